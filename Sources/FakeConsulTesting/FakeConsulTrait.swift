@@ -16,10 +16,10 @@ extension Trait where Self == FakeConsulTrait {
     /// }
     /// ```
     ///
-    /// On a suite it applies to every test in it. Each case of a parameterized test gets a new simulation. If a test
-    /// fails, the message names the seed that repeats the run (Swift 6.2 or newer).
+    /// On a suite, the trait applies to every test. Each case of a parameterized test gets a new simulation. If a test
+    /// fails, the message includes the seed that reproduces the run (Swift 6.2 or newer).
     ///
-    /// The parameters are those of `withFakeConsul`. If it records, only the recordings of failed tests are kept.
+    /// The parameters are the same as for `withFakeConsul`. Recordings are kept only for failed tests.
     public static func fakeConsul(
         servers: Int? = nil,
         clients: Int? = nil,
@@ -51,13 +51,13 @@ extension Trait where Self == FakeConsulTrait {
     }
 }
 
-/// Starts a simulated Consul for each test: see `Trait.fakeConsul`.
+/// A trait that starts a simulated Consul for each test. See `Trait.fakeConsul`.
 public struct FakeConsulTrait: TestTrait, SuiteTrait, TestScoping {
     fileprivate typealias Body = @Sendable (FakeConsul) async throws -> Void
 
     fileprivate let run: @Sendable (_ name: String, Body) async throws -> Void
 
-    /// A suite's simulation is one for each of its tests.
+    /// Always true, so that each test of a suite gets its own simulation.
     public var isRecursive: Bool { true }
 
     public func provideScope(
@@ -94,7 +94,7 @@ public struct FakeConsulTrait: TestTrait, SuiteTrait, TestScoping {
 }
 
 #if compiler(>=6.2)
-/// An error that a test threw, with the seed that repeats the run, and the command that replays its recording.
+/// An error that a test threw, with the seed that reproduces the run and the command that replays its recording.
 private struct SeededError: Error, CustomStringConvertible {
     let error: any Error
     let advice: String
@@ -106,7 +106,7 @@ private struct SeededError: Error, CustomStringConvertible {
 extension FakeConsul {
     @TaskLocal fileprivate static var running: FakeConsul?
 
-    /// The simulation of the running test, which has the trait `.fakeConsul()`. It is an error to ask elsewhere.
+    /// The current test's simulation. Traps if the test does not have the `.fakeConsul()` trait.
     public static var current: FakeConsul {
         guard let running else {
             preconditionFailure("FakeConsul.current: this test has no simulation; add the trait .fakeConsul() to it")

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-// The system's C library. Import this module instead of Glibc or Darwin, so that no other file asks which one it is.
+// The system's C library. Import this module instead of Glibc or Darwin, so that no other file needs a platform check.
 
 #if canImport(Darwin)
 @_exported import Darwin

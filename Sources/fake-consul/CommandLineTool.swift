@@ -4,9 +4,9 @@ import FakeConsul
 import LibC
 
 extension Subcommand {
-    /// The commands that a command line can name. A new one takes a file and a line here.
+    /// Returns the available commands. To add one, create a file and list the command here.
     ///
-    /// Subcommands are left out if the line does not have the word of their group, so that agents start faster.
+    /// A group's subcommands are only included if the command line names the group, so that agents start faster.
     static func all(for words: [String]) -> [Subcommand] {
         [agent, alerts, exam, keygen, replay, run, scenario, sim, upgrade, validate, version] + consul
             + (words.contains("sim") ? simulation : []) + (words.contains("scenario") ? scenarios : [])
@@ -35,7 +35,7 @@ extension Subcommand {
         }
     }
 
-    /// Finds out by the endings of the files which reports `-report` asks for.
+    /// Determines the format of each file in `-report` from its extension.
     static func reports<Run>(
         _ files: String,
         _ html: KeyPath<Run, String>,
@@ -100,7 +100,7 @@ enum CommandLineTool {
         }
     }
 
-    /// Prints why a command's flags are refused, in the words of Go's `flag` package.
+    /// Prints a flag error with the message of Go's `flag` package, and returns the exit status.
     static func refuse(_ refusal: FlagSet.Refusal, of flags: FlagSet, _ usage: String) -> Int32 {
         Terminal.printError(refusal == .help ? usage : String(flags.explanation(of: refusal).dropLast()))
         return 1
@@ -119,8 +119,8 @@ enum CommandLineTool {
 }
 
 extension CommandLineTool {
-    /// The words that may come next on a command line, in the way of `complete -C` in bash: the shell runs the command
-    /// with the unfinished line in `COMP_LINE`, and takes each line of the output as a suggestion.
+    /// Returns the completions for a command line, as bash's `complete -C` expects: the shell runs the command with the
+    /// unfinished line in `COMP_LINE`, and takes each line of the output as a suggestion.
     static func completions(of line: String, _ commands: [Subcommand]) -> [String] {
         var given = line.split(separator: " ", omittingEmptySubsequences: true).dropFirst().map(String.init)
         let last = line.hasSuffix(" ") ? "" : given.popLast() ?? ""
@@ -150,7 +150,7 @@ enum Terminal {
         print(Array(text.utf8))
     }
 
-    /// Prints a value that need not be a text.
+    /// Prints bytes that need not be UTF-8.
     static func print(_ bytes: [UInt8]) {
         write(bytes + [UInt8(ascii: "\n")], to: STDOUT_FILENO)
     }
@@ -185,7 +185,7 @@ enum Terminal {
     }
 }
 
-/// Shows on a terminal how far long work is. Each line takes the place of the one before.
+/// A progress indicator for terminals. Each line replaces the previous one.
 struct Progress {
     let isShown = isatty(STDERR_FILENO) == 1
     private var last = ""

@@ -17,11 +17,12 @@ struct CommandError: Error, CustomStringConvertible {
     var description: String { message }
 }
 
-/// A command of `fake-consul`. The parser, `-help`, shell completion and docs/commands.md follow from its help text.
+/// A command of `fake-consul`. Its parser, `-help`, shell completion and docs/commands.md are derived from its help
+/// text.
 ///
-/// A new command takes a section in `commands.txt`, a function, and a line in `Subcommand.all`.
+/// To add a command, write a section in `commands.txt` and a function, and list it in `Subcommand.all`.
 struct Subcommand: Sendable {
-    /// The name; that of a subcommand includes its parent's: `sim crash`.
+    /// The command's name, including that of its parent: `sim crash`.
     let name: String
     /// One line for the list of commands.
     let summary: @Sendable () -> String
@@ -49,10 +50,10 @@ struct Subcommand: Sendable {
     /// Describes a command.
     ///
     /// - Parameters:
-    ///   - help: the help text; by default that in `commands.txt`.
-    ///   - reach: the options to reach an agent, for Consul's own commands; nil for ours. As in Consul, options cannot
-    ///     stand after arguments then.
-    ///   - others: further flags, which are not in the help text.
+    ///   - help: the help text; by default the one in `commands.txt`.
+    ///   - apiOptions: the HTTP API options of one of Consul's own commands; nil for ours. With them, flags cannot
+    ///     follow positional arguments, as in Consul.
+    ///   - others: additional flags that are not in the help text.
     ///   - takesCommand: whether a command to run can follow after `--`.
     init(
         _ name: String,
@@ -130,7 +131,7 @@ struct Subcommand: Sendable {
     }
 }
 
-/// What a command does, in the words of `commands.txt`.
+/// A command's help text, from `commands.txt`.
 struct CommandHelp {
     let summary: String
     /// The arguments in the usage line: `SELECTOR [options]`.
@@ -156,10 +157,10 @@ struct CommandHelp {
 }
 
 extension CommandHelp {
-    /// The file as a text of C, in which a section is found in no time.
+    /// The file as a C string, so that `strstr` can find a section quickly.
     private static let file = (BuiltInFile.named("commands.txt")?.content ?? []) + [0]
 
-    /// Returns the lines of a section, beginning with its heading.
+    /// Returns the lines of a section, starting with its heading.
     private static func section(_ name: String) -> [String] {
         file.withUnsafeBytes { file in
             let start = file.baseAddress.flatMap {
@@ -190,7 +191,7 @@ extension CommandHelp {
         var options: [String] = []
 
         for line in lines[end...] where !line.isEmpty {
-            // The text of an option goes on in indented lines.
+            // An option's description continues on indented lines.
             if line.hasPrefix("- ") {
                 options.append(String(line.dropFirst(2)))
             } else {
@@ -208,7 +209,7 @@ extension CommandHelp {
         }
     }
 
-    /// Values that texts can contain.
+    /// The placeholders that descriptions can contain, with their values.
     private static let values = [
         ("{release}", "\(ConsulRelease.standard)"),
         ("{clients}", ClientKind.names.joined(separator: ", ")),
@@ -239,7 +240,7 @@ extension CommandHelp {
     }
 }
 
-/// One run of a command: its arguments and flags.
+/// One invocation of a command: its arguments and flags.
 struct CommandCall {
     /// The command after `--`.
     let command: [String]?
@@ -256,7 +257,8 @@ struct CommandCall {
 
     /// Reads a command line.
     ///
-    /// - Parameter flagsFirst: whether the first argument ends the flags. Else they may come between and after them.
+    /// - Parameter flagsFirst: whether flag parsing stops at the first positional argument. Otherwise flags and
+    ///   arguments may be mixed.
     fileprivate mutating func read(
         _ arguments: [String],
         _ flags: FlagSet,
@@ -293,7 +295,7 @@ struct CommandCall {
         all.filter { $0.flag == flag }.map(\.value)
     }
 
-    /// The error for a wrong command line: the message, and then the help text.
+    /// Returns the error for an invalid command line: the message, followed by the help text.
     func misuse(_ message: String, gap: String = "\n\n") -> CommandError {
         CommandError(message + gap + usage())
     }
@@ -302,7 +304,7 @@ struct CommandCall {
         isOn(flag, byDefault: false)
     }
 
-    /// - Parameter standard: the value without the flag.
+    /// - Parameter defaultValue: the value if the flag is absent.
     func isOn(_ flag: String, byDefault standard: Bool) -> Bool {
         values[flag].map { FlagSet.bool($0) ?? true } ?? standard
     }

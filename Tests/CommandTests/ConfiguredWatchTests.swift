@@ -17,7 +17,7 @@ struct ConfiguredWatchTests {
     }
 
     /// The errors of a real agent's start.
-    @Test func wrongWatches_areRefused() {
+    @Test func invalidWatches_areRejected() {
         let cases = [
             (#"{"type":"key","key":"a","args":["x"]}"#, ""),
             (#"{"type":"services","stale":true,"handler":"x"}"#, ""),

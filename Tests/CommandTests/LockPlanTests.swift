@@ -37,7 +37,7 @@ struct LockPlanTests {
         expect(testbed.advance(within: limit) { lock.status != nil })
     }
 
-    @Test func lock_isThereWhileTheChildRuns() {
+    @Test func lock_isHeldWhileTheChildRuns() {
         var plan = plan()
         plan.isVerbose = true
         let lock = start(plan)
@@ -85,7 +85,7 @@ struct LockPlanTests {
         expect(holder.hasChild)
     }
 
-    @Test func otherUseOfTheKey_isRefused() {
+    @Test func otherUseOfTheKey_isRejected() {
         _ = start(plan(limit: 3))
         testbed.advance(by: .seconds(1))
         let locks = [start(plan()), start(plan(limit: 2))]
@@ -187,9 +187,10 @@ struct LockStoryTests {
     }
 }
 
-/// Four `consul lock` that start again whenever they end, while servers fail and commands are killed or interrupted.
+/// Four `consul lock` commands that restart whenever they exit, while servers fail and commands are killed or
+/// interrupted.
 private final class LockStory {
-    /// The most commands that ran at the same time.
+    /// The maximum number of commands that ran concurrently.
     private(set) var mostAtOnce = 0
     private let testbed: Testbed
     private let limit: Int

@@ -5,21 +5,22 @@ import Foundation
 
 @testable import fake_consul
 
-/// Runs a plan in virtual time, with a simulated cluster and a simulated child process. `PlanRunner` runs it for real.
+/// Drives a command's state machine in virtual time, with a simulated cluster and a simulated child process.
+/// `PlanRunner` is the real counterpart.
 final class PlanActor {
     /// The behaviour of a child process.
     struct Child {
         /// How long it runs if no signal ends it.
         var lifetime = Duration.seconds(1)
-        /// How long it goes on after SIGTERM.
+        /// How long it keeps running after SIGTERM.
         var grace = Duration.zero
-        /// The error message if it ends by itself; nil if it succeeds.
+        /// The error message if it exits by itself; nil if it succeeds.
         var failure: String?
     }
 
     /// Called when a child process starts.
     var onStart: (_ input: String?, _ variables: [String]) -> Child = { _, _ in Child() }
-    /// Called when the command ends.
+    /// Called when the command exits.
     var onEnd: () -> Void = {}
     private(set) var output: [String] = []
     private(set) var errors: [String] = []
@@ -93,7 +94,7 @@ final class PlanActor {
         testbed.send(question.method, target, body, to: agent, within: limit) { [self] answer in
             let text = answer.status == 0 ? "no answer" : answer.text
             let answer = PlanAnswer(status: answer.status, index: answer.index, text: text)
-            // Answers take some time, so a busy loop shows in `requests` instead of hanging the test.
+            // Responses take some time, so a busy loop shows up in `requests` instead of hanging the test.
             testbed.after(.milliseconds(1)) { [self] in handle(.answered(answer, question: number)) }
         }
     }
@@ -128,7 +129,7 @@ final class PlanActor {
 }
 
 extension Testbed {
-    /// Sends a request and waits for the answer.
+    /// Sends a request and waits for the response.
     ///
     /// - Parameter agent: the agent's number; nil for the simulation's own API.
     @discardableResult
@@ -151,7 +152,7 @@ extension Testbed {
 }
 
 extension Injection {
-    /// Draws a fault of the leader or a follower that ends before a session with a TTL of 15 seconds expires.
+    /// Returns a random fault of the leader or a follower that ends before a session with a TTL of 15 seconds expires.
     static func shortServerFault(_ random: inout SeededRandom) -> Injection {
         let faults: [Fault] = [
             .crash(.leader),

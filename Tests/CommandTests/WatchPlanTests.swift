@@ -28,7 +28,7 @@ struct WatchPlanTests {
         expect(watch.output[0], hasPrefix: "{\n    \"Key\": \"counter\",\n")
     }
 
-    @Test func watch_ends_whenItsHandlerFails() throws {
+    @Test func watch_exits_whenItsHandlerFails() throws {
         let testbed = try Testbed(simulation: ["servers": .number(1)], configuration: "", seed: 1)
         let watch = PlanActor(WatchPlan(subject: try Self.service(), hasHandler: true), on: testbed)
         watch.onStart = { input, _ in
@@ -176,7 +176,7 @@ private final class WatchStory {
         testbed.advance(by: .seconds(60))
     }
 
-    /// Writes the next number, and goes on until the story is over.
+    /// Writes the next number, and repeats until the scenario ends.
     private func write() {
         counter += 1
         let check: JSONValue = [

@@ -81,7 +81,7 @@ struct FakeConsulTraitTests {
     #if compiler(>=6.2)
     @Test func failure_namesTheSeed() async throws {
         let test = try require(Test.current)
-        // Lets through what does not name the seed, and so fails this test.
+        // Issues that don't name the seed pass through, and so fail this test.
         let catcher = IssueHandlingTrait.filterIssues { issue in
             !issue.comments.contains { $0.rawValue.hasPrefix("FakeConsul ran with seed: 42") }
         }

@@ -6,10 +6,10 @@ import Testing
 
 @testable import FakeConsul
 
-/// Holds the sources to `ARCHITECTURE.md`: what the core must not do, how long a thing may be. `.ci/layers` checks who
-/// uses whom.
+/// Checks the sources against `ARCHITECTURE.md`: what the core must not do, and the size limits. `.ci/layers` checks
+/// the dependencies between folders.
 struct ArchitectureTests {
-    /// The rooms below the shell: no I/O, no time and no chance of their own.
+    /// The layers below the shell must not use I/O, the real time or unseeded randomness.
     static let core = ["Base", "Consul", "Mesh", "World"]
 
     @Test(arguments: SourceFile.all(under: "Sources/FakeConsul", in: core))
@@ -37,9 +37,9 @@ struct ArchitectureTests {
         }
     }
 
-    /// A map must be right: the files and folders that the pages for developers name exist.
+    /// The files and folders that the developer docs mention must exist.
     @Test(arguments: ["ARCHITECTURE.md", "CONTRIBUTING.md"])
-    func mapIsRight(_ page: String) {
+    func documentedPaths_exist(_ page: String) {
         let folders = [
             ".ci", "Benchmarks/Sources", "Sources", "Tests", "bin", "docs", "findings", "fixtures",
         ]
@@ -125,8 +125,8 @@ struct ArchitectureTests {
         }
     }
 
-    /// `KVEndpoint.swift` has `KVEndpointTests.swift`; the parts of a large resource, `AgentCheckEndpoint.swift` and
-    /// its kin, share those of the resource.
+    /// `KVEndpoint.swift` has `KVEndpointTests.swift`. The parts of a large resource, such as
+    /// `AgentCheckEndpoint.swift`, share the resource's tests.
     @Test func everyEndpointHasItsTests() {
         for room in ["Consul/Endpoints", "Mesh"] {
             let tested = SourceFile.all(under: "Tests/FakeConsulTests/" + room)
@@ -162,7 +162,7 @@ struct ArchitectureTests {
     }
 
     @Test(arguments: ["README.md", "docs/compatibility.md"])
-    func recordedAnswers_areAsManyAsThePageSays(_ page: String) throws {
+    func recordedResponses_matchTheDocumentedCount(_ page: String) throws {
         let claim = try require(SourceFile.text(at: page).firstMatch(of: /more than ([\d,]+) recorded answers/))
         let claimed = try require(Int(claim.1.filter { $0 != "," }))
         expectGreaterThan(ContractCase.answerCount(), claimed)

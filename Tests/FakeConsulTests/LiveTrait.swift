@@ -5,8 +5,8 @@ import Testing
 extension Trait where Self == LiveTrait {
     /// For tests with sockets, processes or a running clock, which have to act within real seconds.
     ///
-    /// Most tests are simulations that keep a thread for seconds. At equal priority, each step of a live test would
-    /// wait until all of them have had their turn.
+    /// Most tests are simulations that occupy a thread for seconds. At equal priority, each step of a live test would
+    /// have to wait for all of them.
     static var live: Self { LiveTrait() }
 }
 

@@ -3,9 +3,9 @@
 import Foundation
 import Testing
 
-/// One of our own source files, for the tests that hold the sources to the architecture.
+/// One of the project's source files, for the architecture tests.
 struct SourceFile: Sendable, CustomTestStringConvertible {
-    /// From the top of the checkout.
+    /// The path relative to the repository root.
     let path: String
     let text: String
 
@@ -13,7 +13,7 @@ struct SourceFile: Sendable, CustomTestStringConvertible {
     var name: String { String(path.split(separator: "/").last ?? "") }
     var lines: [Substring] { text.split(separator: "\n", omittingEmptySubsequences: false) }
 
-    /// The text without comments and without what stands in string literals.
+    /// The source without comments and the contents of string literals.
     var code: String {
         lines
             .map { line -> String in
@@ -85,7 +85,7 @@ struct SourceFile: Sendable, CustomTestStringConvertible {
         (try? String(contentsOfFile: root + "/" + path, encoding: .utf8)) ?? ""
     }
 
-    /// Where it is in the file system.
+    /// Returns the location in the file system.
     static func path(of path: String) -> String {
         root + "/" + path
     }
@@ -96,7 +96,7 @@ struct SourceFile: Sendable, CustomTestStringConvertible {
 }
 
 extension Substring {
-    /// Whether the line is little more than a text, which cannot well be broken.
+    /// True if the line is mostly a string literal, which cannot easily be wrapped.
     var holdsLongText: Bool {
         firstIndex(of: "\"").map { distance(from: startIndex, to: $0) < 60 } ?? false
     }

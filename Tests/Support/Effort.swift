@@ -2,10 +2,10 @@
 
 import LibC
 
-/// The amount of work of random tests.
+/// The amount of work that randomized tests do.
 ///
-/// `swift test` tries the same few seeds each time, enough to notice a mistake. `.ci/run` sets `FAKE_CONSUL_EFFORT` to
-/// a multiple of that, and `FAKE_CONSUL_SEED` to another first seed each time.
+/// `swift test` tries the same few seeds each time, which is enough to catch most mistakes. `.ci/run` sets
+/// `FAKE_CONSUL_EFFORT` to a multiple of that, and `FAKE_CONSUL_SEED` to a different first seed each time.
 public enum Effort {
     private static let factor = variable("FAKE_CONSUL_EFFORT") ?? 1
     private static let firstSeed = variable("FAKE_CONSUL_SEED") ?? 1
@@ -14,7 +14,7 @@ public enum Effort {
         getenv(name).flatMap { UInt64(String(cString: $0)) }
     }
 
-    /// True if more than usual is wanted.
+    /// True if more than the default effort was requested.
     public static var isHigh: Bool { factor > 1 }
 
     /// Returns the number of rounds of a test, which usually has `few`.

@@ -215,7 +215,7 @@ private func recordFailure(_ description: String, _ comment: String, _ file: Sta
     Issue.record("\(message)", sourceLocation: SourceLocation(file, line))
 }
 
-/// Returns the line of an expectation, which tells what was expected.
+/// Returns the source line of an expectation, which shows what was expected.
 private func sourceLine(_ path: StaticString, _ line: Int) -> String {
     guard let file = fopen("\(path)", "r") else { return "" }
     defer { fclose(file) }

@@ -2,7 +2,7 @@
 
 @_spi(Benchmarks) import FakeConsul
 
-/// What a day costs in which nothing happens: three servers, a hundred client agents.
+/// Measures the time to simulate an idle day with three servers and 100 client agents.
 enum Day {
     static func run() {
         let world = SilentWorld(servers: 3, clients: 100)

@@ -8,16 +8,16 @@ import Glibc
 import Darwin
 #endif
 
-/// A load of equal requests over keep-alive connections, from one thread: each connection sends its next request when
-/// it has the answer to the last one.
+/// A single-threaded load generator with keep-alive connections. Each connection sends its next request when it has
+/// received the previous response.
 struct Load {
-    /// How many connections.
+    /// The number of connections.
     var connections = 32
     let port: Int
-    /// The bytes of the request with that number.
+    /// Returns the bytes of the request with the given number.
     let makeRequest: (Int) -> [UInt8]
 
-    /// Requests a second, over so many seconds.
+    /// Runs the load for the given duration, and returns the requests per second.
     func rate(over seconds: Double) -> Double {
         var sockets = (0..<connections).map { _ in
             pollfd(fd: Self.connect(to: port), events: Int16(POLLIN), revents: 0)
@@ -95,7 +95,7 @@ struct Load {
     }
 }
 
-/// A client that reads an endless answer on a thread of its own.
+/// A client that reads a streaming response on its own thread.
 struct Reader {
     private let descriptor: Int32
 
@@ -115,12 +115,12 @@ struct Reader {
     }
 }
 
-/// Finds the end of one answer: its head says how long its body is.
+/// Finds the end of a response by its `Content-Length` header.
 struct AnswerReader {
     private var head: [UInt8] = []
     private var bodyLeft: Int?
 
-    /// Takes what came; whether the answer is whole.
+    /// Consumes received bytes. Returns true if the response is complete.
     mutating func take(_ bytes: UnsafeRawBufferPointer) -> Bool {
         if let left = bodyLeft {
             bodyLeft = left - bytes.count

@@ -2,8 +2,7 @@
 
 @_spi(Benchmarks) import FakeConsul
 
-/// What a read of one thing, and a write with the wake-up of its watcher, cost in a full world against an almost empty
-/// one.
+/// Compares a large world with an almost empty one, for a single read and for a write that wakes a watcher.
 enum Scale {
     static func run() {
         let small = SilentWorld()
@@ -28,7 +27,7 @@ enum Scale {
         _ operation: (SilentWorld) -> Void
     ) {
         var times: [[Double]] = [[], []]
-        // Turns, so that whatever else the machine does meets both alike.
+        // Alternate between the two, so that background load affects both equally.
         for _ in 0..<9 {
             for (index, world) in [small, large].enumerated() {
                 let start = Load.now

@@ -2,7 +2,7 @@
 
 @_spi(Benchmarks) import FakeConsul
 
-/// The cost of metrics for each KV read, and of a scrape of a large catalog.
+/// Measures the overhead of metrics for each KV read, and the time to scrape a large catalog.
 enum Scraping {
     static func run() {
         let counting = SilentWorld(#"telemetry { prometheus_retention_time = "1h" }"#)
@@ -11,7 +11,7 @@ enum Scraping {
             world.fill(keys: 10, services: 0)
         }
 
-        // Turns, so that whatever else the machine does meets both alike.
+        // Alternate between the two, so that background load affects both equally.
         let ratios = (0..<999).map { _ in
             let times = [counting, silent].map { world in
                 let start = Load.now

@@ -8,7 +8,7 @@ import Glibc
 import Darwin
 #endif
 
-/// How long `FakeConsul.start` takes in this process, and how long one of Consul's commands takes with it.
+/// Measures the duration of `FakeConsul.start` in this process, and of a Consul CLI command against it.
 enum Start {
     static func run() async throws {
         var milliseconds: [Double] = []
@@ -24,7 +24,8 @@ enum Start {
         try await runCommand()
     }
 
-    /// Times `consul kv get`, from the start of the process to its end. The command has to be built beside this one.
+    /// Times `consul kv get`, from process start to exit. The `fake-consul` executable must be in the same directory as
+    /// this one.
     private static func runCommand() async throws {
         let path =
             CommandLine.arguments[0].split(separator: "/", omittingEmptySubsequences: false).dropLast().joined(

@@ -2,13 +2,14 @@
 
 @_spi(Benchmarks) import FakeConsul
 
-/// Requests a second of an agent, against a bare responder on the same event loop, turn by turn in one run.
+/// Compares an agent's requests per second with those of a bare responder on the same event loop, alternating between
+/// them in one run.
 enum Throughput {
     struct Measurement {
         let name: String
-        /// The share of the bare responder's rate that is wanted.
+        /// The target rate, as a fraction of the bare responder's rate.
         let least: Double
-        /// True if somebody has the simulation's page open meanwhile.
+        /// True if the web UI is open during the measurement.
         var isWatched = false
         let request: (Int) -> [UInt8]
         var rates: [Double] = []
@@ -50,7 +51,7 @@ enum Throughput {
         var measurements = self.measurements
         var bareRates: [Double] = []
 
-        // Turns, so that whatever else the machine does meets all alike.
+        // Interleave the measurements, so that background load affects all of them equally.
         for _ in 0..<3 {
             bareRates.append(Load(port: bare.port) { _ in get("/v1/kv/bench/key") }.rate(over: seconds))
             for index in measurements.indices {

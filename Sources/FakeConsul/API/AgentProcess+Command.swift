@@ -2,15 +2,15 @@
 
 import LibC
 
-/// `fake-consul run`: a simulation for the lifetime of one command.
+/// Implements `fake-consul run`, which runs a simulation for the lifetime of one command.
 extension AgentProcess {
-    /// Runs a command that finds the simulation by its environment variables. The terminal belongs to the command: the
+    /// Runs a command that finds the simulation through environment variables. The command owns the terminal, so the
     /// agents write only to the log file.
     ///
     /// - Parameters:
-    ///   - conclude: called with the command's exit status, as a shell reports it. If nil, the run ends with that
+    ///   - onExit: called with the command's exit status, as a shell reports it. If nil, the run exits with that
     ///     status.
-    ///   - begin: called when the agents are ready. It calls the closure to start the command.
+    ///   - onReady: called when the agents are ready. It must call `start` to launch the command.
     package func run(
         _ command: [String],
         afterwards conclude: ((Int32) -> Void)? = nil,
@@ -109,7 +109,8 @@ extension AgentProcess {
 }
 
 extension ChildProcess {
-    /// Forwards a signal, unless the command has it already: a terminal sends Ctrl-C to the whole process group.
+    /// Forwards a signal, unless the command has already received it: a terminal sends Ctrl-C to the whole process
+    /// group.
     fileprivate func forward(_ signal: Int32) {
         let isFromTerminal = [SIGINT, SIGQUIT, SIGHUP].contains(signal) && tcgetpgrp(STDIN_FILENO) == getpgrp()
         if !isFromTerminal {
@@ -119,16 +120,16 @@ extension ChildProcess {
 }
 
 extension Replay {
-    /// Returns true if the agent's process is dead, so that nothing answers at its address.
+    /// Returns true if the agent's process is dead, so that nothing responds at its address.
     package func isDown(_ agent: String) -> Bool {
         world.cluster.agents.contains { $0.name == agent && world.cluster.links[$0.machine] == .dead }
     }
 
-    /// Opens the agents' ports on the replay's current state, with a paused clock, and answers requests until a signal.
+    /// Serves the replay's current state on the agents' ports, with a paused clock, until SIGINT or SIGTERM.
     ///
     /// - Parameters:
     ///   - port: the port of the first agent's HTTP API, as in `FakeConsul.start`.
-    ///   - ready: gets the agents and the address of the simulation's controls.
+    ///   - ready: called with the agents and the address of the control API.
     package func serve(
         port: Int,
         ready: ([FakeConsul.AgentInfo], _ simAddress: String) -> Void

@@ -2,9 +2,9 @@
 
 import LibC
 
-/// The files beside a running agent: its PID file, the configuration files that it follows, and a server's metadata.
+/// Manages the files of a running agent: its PID file, the watched configuration files, and the server metadata.
 extension AgentProcess {
-    /// Writes the PID file, and begins to follow the configuration files (`auto_reload_config`).
+    /// Writes the PID file and starts watching the configuration files (`auto_reload_config`).
     func attendFiles() throws(IOError) {
         let path = configuration.identity.pidFile
         if !path.isEmpty {
@@ -23,14 +23,14 @@ extension AgentProcess {
         }
     }
 
-    /// The configuration files and certificates, with the marks that tell whether they have changed.
+    /// Fingerprints of the configuration files and certificates, used to detect changes.
     private var fileStamps: [String] {
         let tls = configuration.tls
         let certificates = [tls.internalRPC, tls.grpc, tls.https].flatMap { [$0.keyFile, $0.certFile] }
         return (configurationPaths + certificates.filter { !$0.isEmpty }).flatMap { Files.stamps(of: $0) }
     }
 
-    /// Reloads the configuration once a change of its files is over. Like Consul, waits a second for further changes.
+    /// Reloads the configuration once its files have stopped changing. Like Consul, waits a second for further changes.
     private func followFiles(after seen: [String], hasChanged: Bool = false) {
         loop.schedule(after: .seconds(1)) { [weak self] in
             guard let self else { return }
@@ -42,7 +42,7 @@ extension AgentProcess {
         }
     }
 
-    /// Writes once an hour when the servers were last alive (`server_rejoin_age_max`).
+    /// Records each server's last-seen time once an hour (`server_rejoin_age_max`).
     private func keepServerMetadata() {
         for (agent, directory) in host.directories where host.plan.agents[agent].identity.isServer {
             let text = "{\"last_seen_unix\":\(loop.clock.now.seconds)}\n"
@@ -53,13 +53,13 @@ extension AgentProcess {
 
     // MARK: Requests, timers and handlers for the `watches` of the configuration
 
-    /// Starts watches. Throws Consul's error if one of them is invalid. The result stops them.
+    /// Starts watches and returns a closure that stops them. Throws Consul's error if a watch is invalid.
     package typealias WatchStarter = (AgentProcess, _ watches: [JSONValue]) throws -> () -> Void
 
     package enum WatchHandler {
-        /// A command, which reads the news from its standard input.
+        /// A command, which reads the update from its standard input.
         case command([String])
-        /// An HTTP server, which gets the news as the body of a request.
+        /// An HTTP endpoint, which receives the update as the request body.
         case http(
             url: String,
             method: String,
@@ -69,7 +69,7 @@ extension AgentProcess {
         )
     }
 
-    /// Starts the watches of a configuration in place of those that run.
+    /// Replaces the running watches with those of the given configuration.
     func startWatches(_ configuration: AgentConfiguration) throws {
         stopWatches.take()?()
         if configuration.watches.isEmpty {
@@ -84,7 +84,7 @@ extension AgentProcess {
 
     /// Sends the agent a request, as a client would.
     ///
-    /// - Parameter answer: called once, with the status and the index 0 if there was no answer.
+    /// - Parameter completion: called once. The status and the index are 0 if there was no response.
     package func ask(
         _ target: String,
         token: String,
@@ -101,7 +101,7 @@ extension AgentProcess {
         }
     }
 
-    /// True if the simulation has ended the agent.
+    /// True if the simulation has stopped the agent.
     package var isAgentDown: Bool { host.refusesConnections(to: 0) }
 
     package var now: Instant { loop.clock.now }
@@ -125,7 +125,7 @@ extension AgentProcess {
         var file: String?
         switch handler {
         case .command(let arguments):
-            // A file, as a pipe would block when it is full. The shell opens it.
+            // Use a file, because a pipe would block when it is full. `/bin/sh` redirects it to standard input.
             let path = "\(Environment["TMPDIR"] ?? "/tmp")/consul-watch-\(UInt64.random(in: 0 ... .max))"
             do throws(IOError) {
                 try Files.replace(path, with: Array(news.utf8), syncs: false)
@@ -169,7 +169,7 @@ extension AgentProcess {
 }
 
 extension Files {
-    /// Returns a text for a file, and for each file in a directory. It differs after a change.
+    /// Returns a fingerprint for a file, or for a directory and each file in it. It changes when the file does.
     fileprivate static func stamps(of path: String) -> [String] {
         let names = isDirectory(path) ? (try? names(in: path)) ?? [] : []
         return [stamp(of: path)] + names.map { stamp(of: path + "/" + $0) }
@@ -186,8 +186,8 @@ extension Files {
 extension DataDirectory {
     fileprivate var metadataPath: String { path + "/server_metadata.json" }
 
-    /// Throws if the server has been away for too long to enter its cluster again. Consul repeats the error for a
-    /// minute before it ends.
+    /// Throws if the server has been offline for too long to rejoin its cluster. Consul repeats the error for a minute
+    /// before it exits.
     func checkLastSeen(_ settings: AgentConfiguration.ServerMode, now: Instant) throws(IOError) {
         guard let bytes = try Files.read(metadataPath) else { return }
         guard case .number(let text)? = JSONValue.reading(bytes)?["last_seen_unix"],
@@ -208,10 +208,10 @@ extension DataDirectory {
 }
 
 extension Machine {
-    /// The node ID that belongs to this machine (`disable_host_node_id = false`); nil if it has no ID.
+    /// The node ID derived from the machine ID (`disable_host_node_id = false`), or nil if the machine has none.
     static var nodeID: String? {
         guard let id = Platform.machineID else { return nil }
-        // Hashed, because the IDs of machines that were made together are alike (consul agent/nodeid.go).
+        // Hashed, because machines that were provisioned together have similar IDs (consul agent/nodeid.go).
         return String(uuid: SHA512.hash(Array(id.lowercased().utf8)).prefix(16))
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// The ready file (`-sim-ready-file`), which has the addresses of the agents.
+/// Writes the ready file (`-sim-ready-file`), which lists the agents' addresses.
 extension AgentProcess {
     /// The interval between two checks for a leader.
     private static let pause = Duration.milliseconds(20)
@@ -15,10 +15,10 @@ extension AgentProcess {
         loop.schedule(after: Self.pause) { [weak self] in self?.whenReady(body) }
     }
 
-    /// Tells systemd that the agents are ready, and writes the ready file.
+    /// Notifies systemd that the agents are ready, and writes the ready file.
     func announce() {
         isReady = true
-        // The log of the start may have pushed the banner off the screen.
+        // The startup log may have pushed the banner off the screen.
         say(.info, "Watch and break this simulation", ["page": "http://\(host.simAddress)"])
         notifier?.tell(.ready)
         writeReadyFile()
@@ -38,7 +38,7 @@ extension AgentProcess {
         }
     }
 
-    /// Throws if the ready file cannot be written, because whoever waits for it would wait forever.
+    /// Throws if the ready file cannot be written, because a script that waits for it would hang forever.
     static func checkReadyFile(of configuration: AgentConfiguration) throws(FakeConsul.StartError) {
         let path = configuration.simulation.readyFile
         guard !path.isEmpty else { return }
@@ -56,7 +56,8 @@ extension AgentProcess {
 }
 
 extension Host {
-    /// Returns the running agent that leads a datacenter. If several believe to lead, returns that of the latest term.
+    /// Returns the running leader of a datacenter. If several servers claim leadership, returns the leader with the
+    /// highest term.
     func leader(of datacenter: String) -> Agent? {
         let cluster = world.cluster
         return cluster.agents
@@ -95,7 +96,7 @@ extension Host {
         ]
     }
 
-    /// Returns the text that the process prints before its log: a line for each agent, without a line break at the end.
+    /// Returns the startup banner: one line per agent, without a trailing newline.
     func banner(seed: UInt64) -> String {
         var lines = [("Version", "'\(plan.agents[0].identity.release)'"), ("Seed", "\(seed)")]
         let groups = world.cluster.overview.groups
@@ -137,7 +138,7 @@ extension Host {
             .joined()
     }
 
-    /// The line that names the `raft_multiplier`; empty for a lone client agent, which holds no elections.
+    /// The line that shows the `raft_multiplier`. Empty for a single client agent, which holds no elections.
     private var timingLine: String {
         guard let server = plan.agents.first(where: \.identity.isServer) else { return "" }
         let multiplier = server.configuration.performance.raftMultiplier

@@ -2,7 +2,7 @@
 
 import LibC
 
-/// An agent or a whole simulated cluster in a process of its own: `fake-consul agent`.
+/// The process behind `fake-consul agent`, which runs a single agent or a whole simulated cluster.
 package final class AgentProcess {
     let loop = EventLoop()
     let host: Host
@@ -10,7 +10,7 @@ package final class AgentProcess {
     private let cluster: ClusterPlan
     let seed: UInt64
     private let reload: () throws -> AgentConfiguration
-    /// The configuration files and directories, which `auto_reload_config` follows.
+    /// The configuration files and directories that `auto_reload_config` watches.
     let configurationPaths: [String]
     let watching: WatchStarter?
     var stopWatches: (() -> Void)?
@@ -23,13 +23,13 @@ package final class AgentProcess {
     var notifier = ServiceNotifier(socket: Environment["NOTIFY_SOCKET"])
     var isReady = false
 
-    /// Starts the agents and opens their listeners. They answer after `run` is called.
+    /// Starts the agents and opens their listeners. They serve requests once `run` is called.
     ///
     /// - Parameters:
     ///   - warnings: warnings about the configuration, for the log.
-    ///   - scenarios: the scenarios that the simulation's page offers.
+    ///   - scenarios: the scenarios that the web UI offers.
     ///   - configurationPaths: the configuration files and directories.
-    ///   - watching: runs the configuration's watches.
+    ///   - watchStarter: starts the configuration's watches.
     ///   - reload: reads the configuration again, for SIGHUP.
     package init(
         _ configuration: AgentConfiguration,
@@ -71,7 +71,7 @@ package final class AgentProcess {
         }
 
         host.onReload = { [unowned self] in reloadConfiguration(of: $0) }
-        // If a client made the agent leave, its answer is sent before the process ends.
+        // If a client made the agent leave, send the response before the process exits.
         host.onStop = { [unowned self] status in loop.later { [unowned self] in end(with: status) } }
 
         for warning in warnings {
@@ -121,11 +121,11 @@ package final class AgentProcess {
         plan.meetsProcesses = plan.agents.count == 1 && !plan.hasInstances
         plan.recording = try RecordingFile.open(configuration.simulation)
 
-        // With `-dev`, Consul looks for an administrator's files in the working directory.
+        // With `-dev`, Consul looks for operator-provided files in the working directory.
         return Host(loop: loop, plan: plan, directories: directories, administratorFolder: ".")
     }
 
-    /// A user who replaces a real agent may expect its data.
+    /// Warns about files from a real Consul, because a user who replaces a real agent may expect its data to be loaded.
     private func warnOfForeignFiles() {
         for agent in host.plan.agents.indices {
             let files = host.directories[agent]?.foreignFiles ?? []
@@ -178,7 +178,7 @@ package final class AgentProcess {
         port = found
     }
 
-    /// Prints Consul's banner and answers requests until a signal or a client ends the agent.
+    /// Prints Consul's banner and serves requests until a signal or a client stops the agent.
     ///
     /// - Returns: the exit status for the process.
     package func run() -> Int32 {
@@ -200,7 +200,7 @@ package final class AgentProcess {
         return run(until: signals)
     }
 
-    /// Starts what runs beside the agents. Returns the reason if the configuration does not allow that.
+    /// Starts the watches and the file handling. Returns an error message if the configuration is invalid.
     func begin() -> String? {
         if let refusal = configuration.startRefusal ?? host.ownAgents.first?.local.refusedDefinition {
             return refusal
@@ -240,7 +240,7 @@ package final class AgentProcess {
         host.say(level, message, values, at: agent)
     }
 
-    // MARK: Ending
+    // MARK: Shutdown
 
     private func received(_ signal: Int32) {
         // Go programs ignore SIGUSR2.
@@ -274,7 +274,7 @@ package final class AgentProcess {
             return
         }
 
-        // Without other processes, there is nobody to tell about the leave.
+        // There are no other processes to notify of the leave.
         if isGraceful {
             say(.info, "Graceful exit completed")
         }
@@ -282,7 +282,7 @@ package final class AgentProcess {
         shutDown(status: isGraceful ? 0 : 1)
     }
 
-    /// Responds to the waiting requests, and ends the process.
+    /// Responds to pending requests, and exits.
     private func shutDown(status: Int32) {
         if host.terminateInCluster() {
             loop.schedule(after: .milliseconds(500)) { [weak self] in self?.end(with: status) }
@@ -322,8 +322,8 @@ package final class AgentProcess {
 
     // MARK: Reloading
 
-    /// Reads the configuration again, for one agent or for all running ones. After an error, which is logged and
-    /// returned, nothing changes.
+    /// Reloads the configuration of one agent, or of all running agents. An error is logged and returned, and leaves
+    /// the configuration unchanged.
     func reloadConfiguration(of agent: Int? = nil) -> String? {
         if isReady {
             notifier?.tell(.reloading)

@@ -8,13 +8,13 @@ extension FakeConsul {
         /// The number of client agents.
         public var clients: Int
 
-        /// Makes the size of a datacenter.
+        /// Creates a datacenter with the given numbers of servers and client agents.
         public init(servers: Int, clients: Int = 0) {
             self.servers = servers
             self.clients = clients
         }
 
-        /// Makes a datacenter with servers only.
+        /// Creates a datacenter that has only servers.
         public init(integerLiteral servers: Int) {
             self.init(servers: servers)
         }
@@ -22,8 +22,8 @@ extension FakeConsul {
 
     /// The name and addresses of an agent.
     public struct AgentInfo: Sendable, Equatable {
-        /// The agent's unique name in the simulation: `s1`, `c2`, or `s1.dc2` in other datacenters than the first. A
-        /// single agent has its node name.
+        /// The agent's unique name in the simulation, such as `s1` or `c2`, or `s1.dc2` outside the first datacenter. A
+        /// single agent uses its node name.
         public let name: String
         /// The node name in the catalog.
         public let node: String
@@ -31,7 +31,8 @@ extension FakeConsul {
         public let datacenter: String
         /// True for a server, false for a client agent.
         public let isServer: Bool
-        /// The address of the agent's HTTP API, as `host:port`; empty if it does not listen yet: see `listen(at:)`.
+        /// The address of the agent's HTTP API, as `host:port`. Empty if the agent is not listening yet; see
+        /// `listen(at:)`.
         public let address: String
         /// The address of the agent's HTTPS API, as `host:port`; nil if the configuration has no `ports.https`.
         public let httpsAddress: String?
@@ -52,7 +53,7 @@ extension FakeConsul {
             clusterAddress = agent.identity.address
         }
 
-        /// The URL of the agent's HTTP API, `http://127.0.0.1:PORT`. Traps if it does not listen yet.
+        /// The URL of the agent's HTTP API, `http://127.0.0.1:PORT`. Traps if the agent is not listening yet.
         public var url: String {
             precondition(
                 !address.isEmpty,
@@ -65,7 +66,7 @@ extension FakeConsul {
         public var httpsURL: String? { httpsAddress.map { "https://" + $0 } }
     }
 
-    /// An agent to send requests to.
+    /// A handle for sending requests to one agent.
     ///
     /// ```swift
     /// let s2 = consul.agent("s2")
@@ -77,22 +78,22 @@ extension FakeConsul {
         public let info: AgentInfo
         let consul: FakeConsul
         let number: Int
-        /// The token for requests that have none of their own; empty for none.
+        /// The ACL token for requests that don't set their own; empty for none.
         private(set) var token = ""
 
         /// The agent's name, such as `s1`.
         public var name: String { info.name }
         /// The URL of the agent's HTTP API, `http://127.0.0.1:PORT`.
         public var url: String { info.url }
-        /// The same address as `host:port`.
+        /// The address of the agent's HTTP API, as `host:port`.
         public var address: String { info.address }
         /// The address of the agent's DNS server over UDP and TCP, as `host:port`; nil if `ports.dns` is -1.
         public var dnsAddress: String? { info.dnsAddress }
 
-        /// Returns the same agent, whose requests then carry an ACL token.
+        /// Returns a copy of this handle that sends an ACL token with its requests.
         ///
         /// ```swift
-        /// await consul.first.bearing(secret).kv.put("config/color", "blue")
+        /// await consul.first.withToken(secret).kv.put("config/color", "blue")
         /// ```
         public func bearing(_ token: String) -> Agent {
             var agent = self
@@ -103,7 +104,7 @@ extension FakeConsul {
         /// The KV store, as this agent sees it.
         public var kv: KV { KV(agent: self) }
 
-        /// Sends a request to the agent without a socket and returns the answer: see `FakeConsul.send`.
+        /// Sends a request to the agent in process and returns the response. See `FakeConsul.send`.
         @discardableResult
         public func send(
             _ method: String,
@@ -114,7 +115,7 @@ extension FakeConsul {
             await consul.send(method, target, headers: withToken(headers), body: body, toAgent: number)
         }
 
-        /// Sends a request that never blocks. If it needs virtual time, a paused clock advances.
+        /// Sends a request, and auto-advances a paused clock if the request needs virtual time to complete.
         ///
         /// A failed read is retried for a while, because the agent may not know yet that its leader is gone.
         @discardableResult
@@ -147,16 +148,16 @@ extension FakeConsul {
         return Agent(info: agents[number], consul: self, number: number)
     }
 
-    /// Opens the ports of an agent, and returns it with its addresses. Does nothing if it has some.
+    /// Opens an agent's ports if they are not open yet, and returns the agent with its addresses.
     ///
-    /// In a cluster of more than 60 agents, only the servers and the first 50 client agents of each datacenter have
-    /// ports from the start. Requests from Swift need none: `await consul.agent("c51").kv.get("color")`.
+    /// In a cluster of more than 60 agents, only the servers and the first 50 client agents of each datacenter listen
+    /// at startup. In-process requests don't need a port: `await consul.agent("c51").kv.get("color")`.
     ///
     /// ```swift
     /// let client = MyConsulClient(try await consul.listen(at: "c51").url)
     /// ```
     ///
-    /// - Throws: `StartError` if the process may not open more files.
+    /// - Throws: `StartError` if the process has reached its limit of open files.
     @discardableResult
     public func listen(at name: String) throws(StartError) -> Agent {
         let number = agent(name).number
@@ -172,17 +173,17 @@ extension FakeConsul {
         return agent(name)
     }
 
-    /// The first agent, which gets all requests that name no agent. In a cluster, this is `s1`.
+    /// The first agent, which is the default for calls that don't specify one. In a cluster, this is `s1`.
     public nonisolated var first: Agent { Agent(info: agents[0], consul: self, number: 0) }
 
     /// Returns the URL of an agent's HTTP API, `http://127.0.0.1:PORT`, or nil if there is no agent with this name.
-    /// Traps if the agent does not listen yet.
+    /// Traps if the agent is not listening yet.
     public nonisolated func url(of agent: String) -> String? {
         agents.first { $0.name == agent }?.url
     }
 
-    /// The name of the first datacenter's leader, or nil. If two servers believe to lead, as in a partition, this is
-    /// the one with the later term.
+    /// The name of the first datacenter's leader, or nil. If two servers claim leadership, as can happen during a
+    /// partition, this is the server with the higher term.
     public var leader: String? { agents.first.flatMap { leader(of: $0.datacenter) } }
 
     /// Returns the name of a datacenter's leader, or nil.
@@ -190,7 +191,7 @@ extension FakeConsul {
         host?.leader(of: datacenter).map { agents[$0.number].name }
     }
 
-    /// The service instances: where they answer, whether they are alive, and how often they were called.
+    /// The simulated service instances, with their addresses, liveness and call counts.
     ///
     /// ```swift
     /// try await consul.withFault(.crash("web-2")) {
@@ -199,7 +200,7 @@ extension FakeConsul {
     /// #expect(await consul.instances[1].calls < 3)
     /// ```
     ///
-    /// `journal` has the calls one by one: filter by `agent: "web-2"`.
+    /// To see individual calls, filter `journal` by `agent: "web-2"`.
     public var instances: [InstanceState] { host?.change(as: nil) { $0.cluster.instanceStates } ?? [] }
 
     /// The state of a health check.
@@ -211,7 +212,7 @@ extension FakeConsul {
     public struct Service: Sendable {
         /// The service's name.
         public var name: String
-        /// The ID of this instance; by default the name.
+        /// The service ID. Defaults to the name.
         public var id: String
         /// The service's address; if it is empty, clients use the node's address.
         public var address: String
@@ -224,7 +225,7 @@ extension FakeConsul {
         /// The initial state of the check; nil for a service without a check.
         public var health: Health?
 
-        /// Makes a service to register.
+        /// Creates a service definition.
         public init(
             _ name: String,
             id: String = "",
@@ -249,7 +250,7 @@ extension FakeConsul {
 
     /// Registers a service with the first agent.
     ///
-    /// - Throws: `Refusal` with Consul's own message if the agent refuses it.
+    /// - Throws: `RequestError` with Consul's message if the agent rejects the service.
     public func register(_ service: Service) async throws(Refusal) {
         try await first.register(service)
     }
@@ -259,19 +260,19 @@ extension FakeConsul {
         try await first.deregister(service: id)
     }
 
-    /// Sets the state of a TTL check on the first agent. A check from `register` keeps it for 24 hours of virtual time.
+    /// Sets the status of a TTL check on the first agent. Checks created by `register` have a TTL of 24 hours.
     public func setCheck(_ id: String, _ health: Health, output: String = "") async throws(Refusal) {
         try await first.setCheck(id, health, output: output)
     }
 
-    /// The error of an agent that refused a request.
+    /// An error response from an agent.
     public struct Refusal: Error, CustomStringConvertible, Sendable {
-        /// The HTTP status of the answer.
+        /// The HTTP status code.
         public let status: Int
-        /// Consul's own message.
+        /// Consul's error message.
         public let description: String
 
-        /// Makes an error from an answer.
+        /// Creates an error from a status code and a message.
         public init(status: Int, description: String) {
             self.status = status
             self.description = description
@@ -282,7 +283,7 @@ extension FakeConsul {
 extension FakeConsul.Agent {
     /// Registers a service with the agent.
     ///
-    /// - Throws: `Refusal` with Consul's own message if the agent refuses it.
+    /// - Throws: `RequestError` with Consul's message if the agent rejects the service.
     public func register(_ service: FakeConsul.Service) async throws(FakeConsul.Refusal) {
         try await put("/v1/agent/service/register", service.json)
     }
@@ -292,7 +293,7 @@ extension FakeConsul.Agent {
         try await put("/v1/agent/service/deregister/" + PercentEncoding.encodePath(id), nil)
     }
 
-    /// Sets the state of a TTL check on the agent. A check from `register` keeps it for 24 hours of virtual time.
+    /// Sets the status of a TTL check on the agent. Checks created by `register` have a TTL of 24 hours.
     public func setCheck(
         _ id: String,
         _ health: FakeConsul.Health,

@@ -8,8 +8,8 @@ extension FakeConsul {
     /// await crash.undo()                                    // ends it earlier
     /// ```
     ///
-    /// - Parameter lifetime: the virtual time after which the fault ends by itself; nil if it lasts until it is undone.
-    /// - Throws: `FaultRefusal` if the fault is impossible. Then nothing has changed.
+    /// - Parameter lifetime: the virtual time after which the fault expires. If nil, it lasts until you undo it.
+    /// - Throws: `FaultError` if the fault cannot be applied. In that case, nothing changes.
     @discardableResult
     public func inject(
         _ fault: Fault,
@@ -35,7 +35,7 @@ extension FakeConsul {
         host?.change(as: .control("DELETE", "/sim/v1/faults/\(id)")) { $0.cluster.undo(id) != nil } ?? false
     }
 
-    /// Repairs everything: undoes all faults, ends all named failures, removes all wire rules.
+    /// Undoes all faults, ends all named failures, and removes all wire rules.
     public func healAll() {
         host?.change(as: .control("DELETE", "/sim/v1/faults")) { _ = $0.healAll() }
     }
@@ -49,12 +49,12 @@ extension FakeConsul {
             ?? ClusterState(now: Instant(nanoseconds: 0), agents: [], links: [], faults: [])
     }
 
-    /// The log of the run, with its hash and its latest events.
+    /// The trace of the run, with its hash and its most recent events.
     public var trace: TraceState {
         TraceState(host?.world.cluster.trace ?? Trace(start: now, keeping: 0), last: 10_000)
     }
 
-    /// Makes a server start an election at once. The default is a random follower.
+    /// Makes a server start an election immediately. The default is a random follower.
     ///
     /// - Returns: the names of the candidates.
     @discardableResult
@@ -70,7 +70,7 @@ extension FakeConsul {
     }
 }
 
-/// A fault that was injected.
+/// A handle to an injected fault.
 public struct FaultHandle: Sendable {
     /// The fault and the affected agents.
     public let state: FaultState
@@ -86,7 +86,7 @@ public struct FaultHandle: Sendable {
 }
 
 extension FakeConsul {
-    /// Starts a known failure of Consul.
+    /// Starts a predefined Consul failure, such as the loss of the leader.
     ///
     /// ```swift
     /// let failure = try await consul.fail(.noLeader)
@@ -94,7 +94,7 @@ extension FakeConsul {
     /// await failure.end()
     /// ```
     ///
-    /// - Throws: `SettingError` if this cluster cannot have the failure.
+    /// - Throws: `SettingError` if the failure does not apply to this cluster.
     @discardableResult
     public func fail(_ failure: Failure) throws(SettingError) -> FailureHandle {
         guard let host else { throw SettingError("the simulation was stopped") }
@@ -105,15 +105,15 @@ extension FakeConsul {
         return FailureHandle(name: failure.name, consul: self)
     }
 
-    /// Starts a known failure by its name, such as `no-leader`.
+    /// Starts a predefined failure by name, such as `no-leader`.
     ///
-    /// - Throws: `SettingError` with similar names if there is none, or if this cluster cannot have it.
+    /// - Throws: `SettingError` if the name is unknown, or if the failure does not apply to this cluster.
     @discardableResult
     public func fail(_ name: String) throws(SettingError) -> FailureHandle {
         try fail(Failure.find(name))
     }
 
-    /// Ends a failure. Its changes to Consul's data remain.
+    /// Ends a failure. Changes that it made to Consul's data are not reverted.
     ///
     /// - Returns: false if the failure was not active.
     @discardableResult
@@ -123,10 +123,10 @@ extension FakeConsul {
         } ?? false
     }
 
-    /// The rules that delay, change or break the requests of clients.
+    /// The wire rules, which delay, modify or break client requests.
     public nonisolated var wire: WireFaults { WireFaults(consul: self) }
 
-    /// The wire rules of a simulation, which delay, change or break the requests of clients.
+    /// The wire rules of a simulation, which delay, modify or break client requests.
     ///
     /// ```swift
     /// try await consul.wire.add(WireRule("cut", RequestMatch(method: "GET"), .reset(), probability: Ratio(1, in: 9)))
@@ -135,31 +135,31 @@ extension FakeConsul {
     /// }
     /// ```
     ///
-    /// Delays use virtual time: while the clock is paused, a delayed answer waits for `advance(by:)`. If a rule breaks
-    /// the connection, `FakeConsul.send` returns status 0.
+    /// Delays use virtual time: while the clock is paused, a delayed response waits for `advance(by:)`. If a rule
+    /// breaks the connection, `FakeConsul.send` returns status 0.
     public struct WireFaults: Sendable {
         let consul: FakeConsul
 
-        /// A rule, and how often it was used.
+        /// A rule and its counters.
         public struct State: Sendable {
             /// The rule.
             public let rule: WireRule
             /// The number of requests that matched, including those that were let through.
             public let matched: Int
-            /// The number of requests to which the rule applied.
+            /// The number of requests that the rule was applied to.
             public let acted: Int
         }
 
         /// Adds a rule after the existing ones.
         ///
         /// - Returns: the rule's ID.
-        /// - Throws: `SettingError` if the rule is invalid or its ID is taken.
+        /// - Throws: `SettingError` if the rule is invalid or its ID is already in use.
         @discardableResult
         public func add(_ rule: WireRule) async throws(SettingError) -> String {
             try await consul.addWireRule(rule)
         }
 
-        /// Removes a rule. Connections that it blocks with `.hang` are reset; delayed answers are still sent.
+        /// Removes a rule. Connections that it blocks with `.hang` are reset; delayed responses are still sent.
         ///
         /// - Returns: false if there is no rule with this ID.
         @discardableResult
@@ -181,7 +181,7 @@ extension FakeConsul {
             }
         }
 
-        /// The rules, in the order in which they are tried.
+        /// The rules, in evaluation order.
         public var rules: [State] {
             get async {
                 await consul.run { consul in
@@ -192,7 +192,7 @@ extension FakeConsul {
             }
         }
 
-        /// Runs `body` while a rule applies. The rule is removed afterwards, also if `body` throws.
+        /// Adds a rule while `body` runs, and removes it afterwards, even if `body` throws.
         public func during<Result>(
             _ rule: WireRule,
             isolation: isolated (any Actor)? = #isolation,
@@ -210,13 +210,13 @@ extension FakeConsul {
     }
 }
 
-/// A failure that was started.
+/// A handle to an active failure.
 public struct FailureHandle: Sendable {
     /// The failure's name, such as `no-leader`.
     public let name: String
     let consul: FakeConsul
 
-    /// Ends the failure. Its changes to Consul's data remain.
+    /// Ends the failure. Changes that it made to Consul's data are not reverted.
     public func end() async {
         await consul.endFailure(name)
     }

@@ -3,10 +3,10 @@
 import LibC
 
 extension FakeConsul {
-    /// Calls a closure on the simulation's thread, where it can direct the simulation.
+    /// Calls a closure on the simulation's thread, with direct control over the simulation.
     ///
-    /// - Parameter body: must call `done` once, perhaps later. Until then, the simulation must not be stopped.
-    /// - Returns: what the closure passes to `done`; nil if the simulation was stopped before.
+    /// - Parameter body: must call `done` exactly once, possibly later. Do not stop the simulation before then.
+    /// - Returns: the value passed to `done`, or nil if the simulation has already stopped.
     package func direct<Result: Sendable>(
         _ body: @escaping @Sendable (Testbed, ProgramLauncher, _ done: @escaping (Result) -> Void) -> Void
     ) async -> Result? {
@@ -27,12 +27,12 @@ extension FakeConsul {
     }
 }
 
-/// Starts programs that find a simulation through their environment variables, and ends them.
+/// Starts and stops programs that find a simulation through environment variables.
 package final class ProgramLauncher {
     private let host: Host
     private var programs: [RunningProgram] = []
 
-    /// The time in which programs can end by themselves.
+    /// How long programs get to exit after SIGTERM.
     private static let patience = Duration.seconds(10)
 
     init(_ host: Host) {
@@ -40,9 +40,10 @@ package final class ProgramLauncher {
     }
 
     /// - Parameters:
-    ///   - variables: more environment variables, as `NAME=value`.
+    ///   - variables: additional environment variables, as `NAME=value`.
     ///   - limit: the time after which the program is killed; nil for none.
-    ///   - ended: gets the exit status, or -1 after a signal, and the end of the output. Children may still run.
+    ///   - onExit: called with the exit status (-1 after a signal) and the tail of the output. Child processes may
+    ///     still be running.
     package func start(
         _ command: [String],
         with variables: [String] = [],
@@ -63,7 +64,7 @@ package final class ProgramLauncher {
         }
     }
 
-    /// Ends all programs and their children, by force if they don't end in time. Then calls the closure.
+    /// Terminates all programs and their children, and kills those that don't exit in time. Then calls `done`.
     package func endAll(_ done: @escaping () -> Void) {
         for program in programs {
             program.interrupt()
@@ -84,7 +85,7 @@ package final class ProgramLauncher {
         done()
     }
 
-    /// Returns a closure for other threads, which calls this one on the simulation's thread.
+    /// Wraps a closure so that any thread can call it. The closure runs on the simulation's thread.
     package func callback(_ ended: @escaping (Int32, String) -> Void) -> @Sendable (Int32, String) -> Void {
         nonisolated(unsafe) let ended = ended
         return { [loop = host.loop] status, output in loop.perform { ended(status, output) } }
@@ -92,10 +93,10 @@ package final class ProgramLauncher {
 
     // MARK: Ports
 
-    /// The last port that was given away. Systems choose ports for outgoing connections above this range.
+    /// The last port that was handed out. The system's ephemeral ports are above this range.
     private static let lastPort = Locked(Int.random(in: 20_000..<30_000))
 
-    /// Returns the first of several free ports in a row, each time other ones.
+    /// Returns the first of `count` consecutive free ports. Each call returns a different range.
     package static func freePorts(_ count: Int) -> Int {
         lastPort { last in
             var first = last + 1
@@ -121,7 +122,7 @@ package final class ProgramLauncher {
     }
 }
 
-/// A program in a process group of its own.
+/// A program that runs in its own process group.
 private final class RunningProgram: ReadinessHandler {
     private let loop: EventLoop
     private var ended: ((Int32, String) -> Void)?
@@ -129,7 +130,7 @@ private final class RunningProgram: ReadinessHandler {
     private var isOutputOpen = false
     private var output: [UInt8] = []
     private(set) var hasExited = false
-    /// True if neither the program nor a child with its output runs any more.
+    /// True once the program has exited and none of its children holds its output open.
     var isGone: Bool { hasExited && !isOutputOpen }
 
     private static let mostOutput = 64 << 10
@@ -174,7 +175,7 @@ private final class RunningProgram: ReadinessHandler {
             output = (output + bytes).suffix(Self.mostOutput)
         }
 
-        // A program that prints all the time must not stop the simulation.
+        // A program that prints continuously must not starve the simulation.
         loop.later { [self] in read() }
     }
 

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: MIT
 
 extension FakeConsul {
-    /// Sends a request to an agent without a socket and returns the answer.
+    /// Sends a request to an agent in process, without a socket, and returns the response.
     ///
     /// - Parameters:
     ///   - method: the HTTP method, such as `GET`.
     ///   - target: the percent-encoded path and query, such as `/v1/kv/color?raw`.
     ///   - agent: the name of the agent, by default the first one.
-    /// - Returns: the answer. Its status is 0 if the agent is dead, or if the connection failed before the answer. A
-    ///   paused agent answers after it is resumed.
+    /// - Returns: the response. Its status is 0 if the agent is dead or the connection broke before the response. A
+    ///   paused agent responds once it is resumed.
     @discardableResult
     public func send(
         _ method: String,
@@ -38,7 +38,7 @@ extension FakeConsul {
         }
     }
 
-    /// Runs `body`. Requests that wait for a retry or a timeout meanwhile move the paused clock.
+    /// Runs `body`, and auto-advances a paused clock whenever a request waits for a retry or a timeout.
     func hurrying<Result>(
         isolation: isolated (any Actor)? = #isolation,
         _ body: () async throws -> Result
@@ -54,11 +54,11 @@ extension FakeConsul {
     /// The KV store, as the first agent sees it.
     public nonisolated var kv: KV { first.kv }
 
-    /// Direct access to a simulation's KV store, without a socket. Writes behave like those of any client, so they also
-    /// end blocking queries.
+    /// In-process access to a simulation's KV store. Writes behave like those of any client, so they also wake blocking
+    /// queries.
     ///
-    /// No call waits for you to advance a paused clock. Without a leader, time passes until there is one, or until
-    /// Consul gives up after seven seconds.
+    /// These calls never wait for you to advance a paused clock. If there is no leader, the clock advances until one is
+    /// elected, or until Consul gives up after seven seconds.
     public struct KV: Sendable {
         let agent: Agent
 
@@ -68,7 +68,7 @@ extension FakeConsul {
             public var key: String
             /// The value's bytes.
             public var value: [UInt8]
-            /// The number that the client stored with the value.
+            /// The opaque flags that the client stored with the value.
             public var flags: UInt64
             /// The ID of the session that holds the lock, or nil.
             public var session: String?
@@ -85,13 +85,13 @@ extension FakeConsul {
 
         /// Sets a key.
         ///
-        /// - Returns: false if Consul refuses the key or the value.
+        /// - Returns: false if Consul rejects the key or the value.
         @discardableResult
         public func put(_ key: String, _ value: String, flags: UInt64 = 0) async -> Bool {
             await put(key, bytes: Array(value.utf8), flags: flags)
         }
 
-        /// Sets a key to a value in bytes.
+        /// Sets a key to a binary value.
         @discardableResult
         public func put(_ key: String, bytes: [UInt8], flags: UInt64 = 0) async -> Bool {
             await agent.ask("PUT", target(key, "flags=\(flags)"), body: bytes).text.hasPrefix("true")
@@ -135,15 +135,15 @@ extension FakeConsul {
         }
     }
 
-    /// The requests that agents received.
+    /// The journal of the requests that agents have received.
     public nonisolated var journal: RequestJournal { RequestJournal(consul: self) }
 
-    /// The newest requests that agents received, with their outcomes: 10,000 by default.
+    /// The most recent requests that agents have received, with their outcomes. It keeps 10,000 by default.
     ///
     /// ```swift
     /// let writes = JournalMatch(RequestMatch(method: "PUT", path: "/v1/kv/*"))
-    /// #expect(await consul.journal.verify(writes, .exactly(1)).holds)
-    /// #expect(await consul.journal.verify(.all, .atMostPerSecond(5)).holds)
+    /// #expect(await consul.journal.verify(writes, .exactly(1)).passed)
+    /// #expect(await consul.journal.verify(.all, .atMostPerSecond(5)).passed)
     /// ```
     public struct RequestJournal: Sendable {
         let consul: FakeConsul
@@ -153,9 +153,10 @@ extension FakeConsul {
             await consul.run { $0.host?.world.journalReader.entries(match) ?? [] }
         }
 
-        /// Returns the matching requests in groups, by client, method, path without its numbers, and status.
+        /// Returns the matching requests, grouped by client, method, status and path (ignoring numbers in the path).
         ///
-        /// This tells at one glance what a program asks, how often, and how long it waits after an error.
+        /// Use it to see at a glance which requests a program sends, how often, and how long it backs off after an
+        /// error.
         public func summary(matching match: JournalMatch = .all) async -> [JournalGroup] {
             await consul.run { $0.host?.world.journalReader.summary(match) ?? [] }
         }
@@ -176,19 +177,19 @@ extension FakeConsul {
             }
         }
 
-        /// The number of requests that are no longer in the journal.
+        /// The number of entries that have been dropped from the journal.
         public var dropped: UInt64 {
             get async {
                 await consul.run { $0.host?.world.cluster.journal.dropped ?? 0 }
             }
         }
 
-        /// Changes the number of requests that the journal keeps, from 0 to 1,000,000.
+        /// Sets the number of requests that the journal keeps, from 0 to 1,000,000.
         public func keep(_ capacity: Int) async {
             await consul.run { $0.host?.world.cluster.journal.resize(to: capacity) }
         }
 
-        /// Removes all entries. New ones continue the numbering.
+        /// Removes all entries. The numbering of entries is not reset.
         public func clear() async {
             await consul.run { consul in
                 consul.host?.change(as: .control("DELETE", "/sim/v1/journal")) { $0.cluster.journal.forget() }
@@ -202,8 +203,8 @@ extension FakeConsul {
         body(self)
     }
 
-    /// Makes the first agent answer compact JSON and log no single requests, as deployed agents do. For `Benchmarks/`
-    /// only.
+    /// Makes the first agent send compact JSON and stop logging individual requests, as in production. For
+    /// `Benchmarks/` only.
     @_spi(Benchmarks) public func worksAsDeployed() {
         host?.world.cluster.agents[0].configuration.isDevMode = false
         host?.world.cluster.agents[0].configuration.log.levelName = "INFO"

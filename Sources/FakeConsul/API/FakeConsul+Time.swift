@@ -4,42 +4,42 @@ extension FakeConsul {
     /// The virtual time.
     public var now: Instant { host?.now ?? Instant(nanoseconds: 0) }
 
-    /// Pauses the clock, so that only `advance(by:)` moves it. Agents still answer requests, unless the answer depends
-    /// on time, like that of a blocking query.
+    /// Pauses the clock, so that only `advance(by:)` moves it. Agents still respond to requests, except those that wait
+    /// for time to pass, such as blocking queries.
     public func pause() {
         host?.pause()
     }
 
     /// Resumes the clock.
     ///
-    /// - Parameter rate: virtual seconds per real second, limited to 0.001 … 1,000,000.
+    /// - Parameter rate: virtual seconds per real second, clamped to 0.001 … 1,000,000.
     public func resume(rate: Double = 1) {
         host?.resume(rate: rate)
     }
 
-    /// Moves the clock forward, whether it runs or is paused.
+    /// Advances the clock, whether it is running or paused.
     ///
-    /// Everything that is due until then happens in order: TTLs expire, blocking queries time out, and clients that
-    /// sleep on `clock` wake up. A health check that probes a real service runs only once during the jump.
+    /// Everything that falls due happens in order: TTLs expire, blocking queries time out, and clients that sleep on
+    /// `clock` wake up. A health check that probes a real service runs only once per call.
     ///
     /// ```swift
     /// await consul.advance(by: .seconds(30))          // no client sends heartbeats
     /// ```
     ///
-    /// - Parameter duration: the length of the jump. A negative duration does nothing.
+    /// - Parameter duration: how far to advance. A negative duration does nothing.
     public func advance(by duration: Duration) async {
         _ = await jump(by: duration, .lapse)
     }
 
-    /// Moves the clock forward, while clients send heartbeats.
+    /// Advances the clock, and sends heartbeats on behalf of clients in the meantime.
     ///
     /// ```swift
     /// try await consul.advance(by: .seconds(30), heartbeats: .keep)                       // all clients do
     /// try await consul.advance(by: .seconds(30), heartbeats: .keep(except: ["worker-1"])) // all except one
     /// ```
     ///
-    /// - Parameter heartbeats: the sessions and TTL checks to renew during the jump.
-    /// - Throws: `FaultRefusal` if a dead client is unknown. Then the clock has not moved.
+    /// - Parameter heartbeats: the sessions and TTL checks to renew while the clock advances.
+    /// - Throws: `FaultError` if `heartbeats` excludes an unknown client. In that case, the clock does not move.
     public func advance(by duration: Duration, heartbeats: Heartbeats) async throws(FaultRefusal) {
         try await jump(by: duration, heartbeats).get()
     }
@@ -54,11 +54,11 @@ extension FakeConsul {
         }
     }
 
-    /// Moves the clock forward to the next event, and runs it. An event is a timer, a message between agents, or a
-    /// client that wakes up.
+    /// Advances the clock to the next event, and runs that event: a timer, a message between agents, or a client waking
+    /// up.
     ///
     /// - Returns: the virtual time of the event.
-    /// - Throws: `FaultRefusal` if there is no next event.
+    /// - Throws: `FaultError` if there is no next event.
     @discardableResult
     public func advanceToNextEvent(heartbeats: Heartbeats = .lapse) async throws(FaultRefusal) -> Instant {
         guard let host else { throw FaultRefusal("the simulation was stopped") }
@@ -71,16 +71,16 @@ extension FakeConsul {
         return now
     }
 
-    /// The number of clients that wait in blocking queries.
+    /// The number of clients that are waiting in blocking queries.
     public var blockedQueries: Int { host?.world.cluster.blockedClientCount ?? 0 }
 
-    /// Restarts the simulation without data or faults. The seed, the ports and the configuration stay the same.
-    /// Clients' connections are closed.
+    /// Restarts the simulation without data or faults, and closes all client connections. The seed, the ports and the
+    /// configuration stay the same.
     public func reset() {
         host?.reset()
     }
 
-    /// The simulation's clock, for clients that take one: they then sleep in virtual time.
+    /// The simulation's clock. Pass it to clients that accept a `Clock`, so that they sleep in virtual time.
     ///
     /// ```swift
     /// let worker = Worker(consul.url, clock: consul.clock)     // renews its session every 5 seconds
@@ -88,11 +88,11 @@ extension FakeConsul {
     /// ```
     public nonisolated var clock: Clock { Clock(loop: loop, time: time) }
 
-    /// The virtual time of a simulation.
+    /// A clock that follows a simulation's virtual time.
     ///
-    /// Sleepers wake up in the order of their deadlines, as the clock runs or as `advance(by:)` passes them. `advance`
-    /// stops at each deadline until the client that woke up sleeps again. If it runs for a quarter of a second without
-    /// doing so, time goes on without it.
+    /// Sleeping tasks wake up in deadline order, as the clock runs or as `advance(by:)` passes their deadlines.
+    /// `advance` stops at each deadline until the woken task sleeps again. If the task runs for 250 ms without
+    /// sleeping, the clock continues without it.
     ///
     /// Holding the clock does not keep the simulation running.
     public struct Clock: _Concurrency.Clock {
@@ -105,7 +105,7 @@ extension FakeConsul {
 
         /// Sleeps until the virtual time reaches the deadline.
         ///
-        /// - Parameter tolerance: ignored: virtual time hits every deadline exactly.
+        /// - Parameter tolerance: ignored, because virtual time meets every deadline exactly.
         /// - Throws: `CancellationError` if the task is cancelled, or the simulation stops.
         public func sleep(until deadline: Instant, tolerance: Duration? = nil) async throws {
             try Task.checkCancellation()
@@ -122,7 +122,7 @@ extension FakeConsul {
         }
     }
 
-    /// One call of `Clock.sleep`. Lives on the loop.
+    /// The state of one call to `Clock.sleep`. Only accessed on the event loop.
     private final class Sleep: @unchecked Sendable {
         private var continuation: CheckedContinuation<Void, any Error>?
         private var id: EventID?

@@ -9,25 +9,26 @@ extension FakeConsul {
     /// try await consul.wait(for: .healthy("web", 2), within: .seconds(30))
     /// ```
     ///
-    /// While the clock is paused, a wait advances it from event to event, no further than needed. Clients get time to
-    /// act before each step. A wait for something that only clients can do leaves the clock alone.
+    /// If the clock is paused, this advances it from event to event, no further than needed. Clients get time to act
+    /// before each step. If only clients can meet the condition, the clock does not move.
     ///
-    /// - Parameter limit: the longest wait, in virtual time. Clients get as much real time. The default covers an
+    /// - Parameter limit: the timeout, in virtual time. Clients get the same amount of real time. The default covers an
     ///   election, which takes about 10 seconds with Consul's default timing.
-    /// - Throws: `WaitError`, which says what there was instead; `CancellationError` if the task is cancelled.
+    /// - Throws: `WaitError` on timeout, with the state that was found instead; `CancellationError` if the task is
+    ///   cancelled.
     public func wait(for condition: Condition, within limit: Duration = .seconds(30)) async throws {
         try await wait(within: limit, cause: condition.cause) { condition.shortfall(self) }
     }
 
-    /// Waits until `condition` returns true. An error that it throws counts as false.
+    /// Waits until `condition` returns true. A thrown error counts as false.
     ///
     /// ```swift
     /// try await consul.wait(until: "the worker holds the lock") { await worker.holdsLock }
     /// ```
     ///
-    /// The time limit and a paused clock work as in `wait(for:within:)`.
+    /// The timeout and a paused clock work as in `wait(for:within:)`.
     ///
-    /// - Parameter description: names the condition in the error.
+    /// - Parameter description: describes the condition in the error message.
     public func wait(
         until description: String? = nil,
         within limit: Duration = .seconds(30),
@@ -49,9 +50,9 @@ extension FakeConsul {
         }
     }
 
-    /// A condition that was not met in time.
+    /// An error that indicates that a condition was not met in time.
     public struct WaitError: Error, CustomStringConvertible, Sendable {
-        /// Names the missing thing and the state that was found instead.
+        /// A description of the expected state and the actual state.
         public let description: String
     }
 
@@ -80,10 +81,10 @@ extension FakeConsul {
         let limit: Duration
     }
 
-    /// How long clients must have been quiet before a wait moves the paused clock.
+    /// How long clients must have been idle before a wait advances the paused clock.
     private static let quiet = Duration.milliseconds(50)
 
-    /// Lets something happen that may meet a condition. Returns false if the time is up.
+    /// Advances the clock, or waits for a change that may meet the condition. Returns false on timeout.
     private func awaitProgress(_ wait: Wait) async -> Bool {
         guard let host else { return false }
 
@@ -107,7 +108,7 @@ extension FakeConsul {
 
     /// A condition that a test can wait for: see `wait(for:within:)`.
     public struct Condition: Sendable {
-        /// The cause that can make a condition true. It decides whether a wait moves a paused clock.
+        /// The kind of progress that can meet a condition. It determines whether a wait advances a paused clock.
         enum Cause {
             case time, clients, either
         }
@@ -132,14 +133,14 @@ extension FakeConsul {
             Condition(cause: .either) { $0.missingInstances(of: service, count) }
         }
 
-        /// At least `count` clients wait in blocking queries.
+        /// At least `count` clients are waiting in blocking queries.
         public static func blockedQueries(_ count: Int) -> Condition {
             Condition(cause: .clients) { consul in
                 Shortfall(of: "blocked query", "blocked queries", count, found: consul.blockedQueries)
             }
         }
 
-        /// At least `count` clients sleep on the simulation's `clock`.
+        /// At least `count` clients are sleeping on the simulation's `clock`.
         public static func sleepers(_ count: Int) -> Condition {
             Condition(cause: .clients) { consul in
                 Shortfall(
@@ -152,9 +153,9 @@ extension FakeConsul {
         }
     }
 
-    /// Why a condition is not met.
+    /// The reason why a condition is not met.
     struct Shortfall: Sendable {
-        /// The text before the time limit, such as `no leader within`.
+        /// The part of the error message before the timeout, such as `no leader within`.
         var missing: String
         var instead: String
     }
@@ -187,7 +188,8 @@ extension FakeConsul {
         )
     }
 
-    /// The state of the first datacenter's leader; without one, that of the server that has applied the most.
+    /// The state store of the first datacenter's leader, or, without a leader, of the server with the highest applied
+    /// index.
     private var catalogStore: StateStore? {
         guard let cluster = host?.world.cluster,
             let datacenter = agents.first?.datacenter
@@ -205,7 +207,7 @@ extension FakeConsul {
         return servers.max { $0.lastApplied < $1.lastApplied }?.store
     }
 
-    /// All servers in a few words: `s1 dead, s2 candidate in term 4`.
+    /// A one-line summary of all servers: `s1 dead, s2 candidate in term 4`.
     var summary: String { Self.summary(of: cluster.agents.filter(\.isServer)) }
 
     private static func summary(of servers: [AgentState]) -> String {
@@ -221,7 +223,7 @@ extension FakeConsul {
 }
 
 extension FakeConsul.Shortfall {
-    /// Returns nil if there are enough.
+    /// Returns nil if `found` is at least `count`.
     fileprivate init?(of one: String, _ many: String, _ count: Int, found: Int, instead: String? = nil) {
         if found >= count {
             return nil

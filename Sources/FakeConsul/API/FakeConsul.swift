@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// A simulated Consul in this process: a single agent or a whole cluster.
+/// An in-process simulation of Consul: a single agent or a whole cluster.
 ///
 /// Every agent serves its HTTP API on a free loopback port. The test controls the clock.
 ///
@@ -13,11 +13,12 @@
 /// await consul.stop()
 /// ```
 ///
-/// You can start many simulations at once. Each has its own ports, data, clock and thread. The actor runs on that
+/// You can run many simulations concurrently. Each has its own ports, data, clock and thread. The actor runs on that
 /// thread, so a call never sees a half-finished event.
 public actor FakeConsul {
     let loop: EventLoop
-    /// Nil once stopped. It belongs to the loop's thread: only the actor's methods use it, and `deinit` hands it over.
+    /// Nil once stopped. Confined to the loop's thread: only the actor's methods use it, and `deinit` passes it to the
+    /// loop.
     nonisolated(unsafe) private(set) var host: Host?
 
     /// The virtual clock, for other threads.
@@ -27,16 +28,16 @@ public actor FakeConsul {
     public nonisolated var url: String { "http://" + address }
     /// The same address as `host:port`, the format of `CONSUL_HTTP_ADDR`.
     public nonisolated let address: String
-    /// All agents. Calls that name no agent use the first one.
+    /// All agents. Calls that don't specify an agent use the first one.
     public nonisolated var agents: [AgentInfo] { knownAgents { $0 } }
-    /// Changes when an agent begins to listen.
+    /// Updated when an agent starts listening.
     let knownAgents: Locked<[AgentInfo]>
-    /// The address at which other processes can control the simulation, as `host:port`. Set `CONSUL_SIM_ADDR` to it for
+    /// The address of the control API, as `host:port`. Set `CONSUL_SIM_ADDR` to it to control the simulation with
     /// `fake-consul sim`.
     public nonisolated let simAddress: String
-    /// The random seed. Pass it to `start` to repeat a run: the same calls then give the same answers.
+    /// The random seed. Pass it to `start` to reproduce a run: the same calls then get the same responses.
     public nonisolated let seed: UInt64
-    /// The file of the recording; empty for none.
+    /// The path of the recording; empty for none.
     nonisolated let recording: String
     /// True if the test that uses the simulation has failed.
     nonisolated let hasFailed = Locked(false)
@@ -63,7 +64,7 @@ public actor FakeConsul {
         loop.stop()
     }
 
-    /// Starts an agent or a whole cluster. When this returns, every datacenter has a leader and every agent answers.
+    /// Starts an agent or a whole cluster. When this returns, every datacenter has a leader and every agent is ready.
     ///
     /// ```swift
     /// let alone = try await FakeConsul.start()
@@ -71,28 +72,27 @@ public actor FakeConsul {
     /// let two = try await FakeConsul.start(datacenters: ["dc1": 3, "dc2": .init(servers: 3, clients: 1)])
     /// ```
     ///
-    /// The servers of a cluster are named `s1`, `s2` ..., and its client agents `c1`, `c2` .... In other datacenters
-    /// than the first, the name ends with the datacenter: `s1.dc2`.
+    /// The servers of a cluster are named `s1`, `s2` and so on, and its client agents `c1`, `c2` and so on. Outside the
+    /// first datacenter, names end with the datacenter: `s1.dc2`.
     ///
     /// - Parameters:
     ///   - servers: the number of servers; 1 by default.
     ///   - clients: the number of client agents, all in the first datacenter.
     ///   - datacenters: the numbers of servers and client agents in each datacenter, instead of `servers`.
-    ///   - instances: services with simulated programs that answer and break, and the number of each:
-    ///     `["web": 5, "db": 2]`. `instances` has their addresses.
-    ///   - configuration: settings from Consul's configuration files, in HCL or JSON, on top of those of `-dev`. They
-    ///     apply to every agent, but their services and checks only to the first one. A cluster of several agents has
-    ///     the timings of a deployed one, including Consul's default `raft_multiplier` of 5.
-    ///   - port: the port of the first agent's HTTP API; 0 for any free port. The port of each further agent is 1,000
-    ///     higher, or any free port if that is above 65,535.
+    ///   - instances: the number of simulated instances to run for each service, such as `["web": 5, "db": 2]`. They
+    ///     serve requests and can fail. The `instances` property has their addresses.
+    ///   - configuration: Consul agent configuration in HCL or JSON, applied on top of the `-dev` defaults. Settings
+    ///     apply to every agent, but services and checks only to the first one. A cluster of several agents uses
+    ///     production timings, including Consul's default `raft_multiplier` of 5.
+    ///   - port: the port of the first agent's HTTP API; 0 for any free port. Each subsequent agent's port is 1,000
+    ///     higher, or any free port if that would exceed 65,535.
     ///   - seed: the random seed; a new one by default.
-    ///   - consulVersion: the Consul release that the agents behave as: see `docs/versions.md`.
+    ///   - consulVersion: the Consul release to simulate. See `docs/versions.md`.
     ///   - startsCold: true to return before the agents have found each other and elected a leader.
     ///   - paused: true to start with a paused clock. With the same seed, the same calls then give the same
     ///     `trace.hash` in every run.
-    ///   - recording: the path of a file for everything that happens to the simulation. `fake-consul replay` runs it
-    ///     again. A reset begins the file anew.
-    /// - Throws: `StartError` if the configuration is invalid or a port is taken.
+    ///   - recording: the path of a file to record the run to, for `fake-consul replay`. A reset truncates the file.
+    /// - Throws: `StartError` if the configuration is invalid or a port is in use.
     public static func start(
         servers: Int? = nil,
         clients: Int? = nil,
@@ -186,7 +186,7 @@ public actor FakeConsul {
         return consul
     }
 
-    /// Opens the ports of all agents and of the simulation's controls.
+    /// Opens the ports of all agents and of the control API.
     static func listen(
         _ host: Host,
         _ settings: AgentConfiguration.Simulation,
@@ -215,9 +215,9 @@ public actor FakeConsul {
         loop.stop()
     }
 
-    /// The error of a simulation that could not start.
+    /// An error that prevented a simulation from starting.
     public struct StartError: Error, CustomStringConvertible, Sendable {
-        /// The reason, in Consul's own words if real Consul has this error.
+        /// The error message. It matches Consul's if real Consul has the same error.
         public let description: String
 
         init(_ description: String) {
@@ -242,14 +242,14 @@ extension SystemRandomNumberGenerator {
 /// }
 /// ```
 ///
-/// The function has the parameters of `FakeConsul.start`, and these:
+/// This function takes the parameters of `FakeConsul.start`, and the following:
 ///
 /// - Parameters:
-///   - recordings: a folder for the recording of the run, which `fake-consul replay` runs again. By default, the
-///     environment variable `FAKE_CONSUL_RECORDINGS` names the folder. Without it, nothing is recorded.
-///   - function: the test's name, with which the name of that file begins.
-/// - Returns: what `body` returns.
-/// - Throws: `FakeConsul.StartError` if the simulation cannot start, else what `body` throws.
+///   - recordings: a directory to record the run to, for `fake-consul replay`. Defaults to the environment variable
+///     `FAKE_CONSUL_RECORDINGS`. If neither is set, nothing is recorded.
+///   - function: the test's name, used as the prefix of the recording's file name.
+/// - Returns: the result of `body`.
+/// - Throws: `FakeConsul.StartError` if the simulation cannot start, or any error that `body` throws.
 public func withFakeConsul<Result>(
     servers: Int? = nil,
     clients: Int? = nil,
@@ -288,7 +288,7 @@ public func withFakeConsul<Result>(
     return try await ending({ await consul.stop() }) { try await body(consul) }
 }
 
-/// Runs `body`, and afterwards `end`, also if `body` throws.
+/// Runs `body` and then `cleanup`, even if `body` throws.
 func ending<Result>(
     _ end: () async -> Void,
     isolation: isolated (any Actor)? = #isolation,
@@ -305,16 +305,17 @@ func ending<Result>(
 }
 
 extension FakeConsul {
-    /// Keeps the recording of a failed test.
+    /// Marks the test as failed, so that its recording is kept.
     ///
-    /// - Returns: the seed that repeats the run, and the command that replays the recording, for the test's report.
+    /// - Returns: a hint for the test report, with the seed that reproduces the run and the command that replays the
+    ///   recording.
     package nonisolated func noteFailure() -> String {
         hasFailed { $0 = true }
         let words = "FakeConsul ran with seed: \(seed)"
         return recording.isEmpty ? words : words + "; to see what happened: fake-consul replay \(recording)"
     }
 
-    /// Removes the recording of a test that has ended, unless it has failed.
+    /// Removes the recording of a finished test, unless the test has failed.
     package nonisolated func noteEnd() {
         if !recording.isEmpty, !hasFailed({ $0 }) {
             try? Files.remove(recording)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// Everything that the other rooms know of this one. `World` passes it on.
+/// The interface of the mesh layer to the other layers. `World` passes it to them.
 extension ServiceMesh {
     static var endpoints: [any Endpoint.Type] {
         [

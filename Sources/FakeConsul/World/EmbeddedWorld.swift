@@ -2,12 +2,12 @@
 
 /// Runs a world without sockets and without real time.
 ///
-/// Clients are closures in this process. The clock stands still until a method moves it, and then goes from event to
-/// event. Requests and answers pass the wire rules and the journal, as those over sockets do.
+/// Clients are closures in this process. The clock stands still until a method advances it, and then moves from event
+/// to event. Requests and responses pass through the wire rules and the journal, just as they do over sockets.
 final class EmbeddedWorld: WorldDriver {
     private(set) var world: World
-    /// Gets every effect before its client does. The closure carries out the effects that leave the simulation, such as
-    /// health probes.
+    /// Receives every effect before its client does. The closure performs the effects that leave the simulation, such
+    /// as health probes.
     var onEffect: (Effect) -> Void = { _ in }
     var maxEventsPerMove = World.maxEventsPerMove
 
@@ -18,7 +18,7 @@ final class EmbeddedWorld: WorldDriver {
     /// The rate that clients have set; nil while they have paused the clock.
     private var rate: Double? = 1
 
-    /// Starts a world. Its first effects wait until `carryOut` is called.
+    /// Starts a world. Its first effects stay pending until `perform` is called.
     init(_ plan: WorldPlan, now: Instant) {
         world = World(plan, now: now)
         self.plan = plan
@@ -44,7 +44,7 @@ final class EmbeddedWorld: WorldDriver {
         agenda.cancel(timer)
     }
 
-    /// Cancels all timers of clients, and so lets go of what their closures hold.
+    /// Cancels all client timers, which releases whatever their closures capture.
     func cancelAll() {
         agenda = EventQueue()
     }
@@ -85,7 +85,7 @@ final class EmbeddedWorld: WorldDriver {
 
     // MARK: Effects
 
-    /// Carries out all effects. Call it after a direct change of the world.
+    /// Performs all pending effects. Call this after changing the world directly.
     func carryOut() {
         carryOutEffects()
         while !orders.isEmpty {

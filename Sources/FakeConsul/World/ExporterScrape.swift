@@ -9,7 +9,7 @@ final class ExporterScrape {
     private var metrics = MetricsPrometheus()
     private var isFine = true
 
-    /// The exporter's default timeout for each query (`--consul.timeout`). By default it also accepts stale answers
+    /// The exporter's default timeout for each query (`--consul.timeout`). By default it also accepts stale responses
     /// (`--consul.allow_stale`).
     private static let patience = Duration.milliseconds(500)
 
@@ -23,7 +23,7 @@ final class ExporterScrape {
         self.finish = finish
     }
 
-    /// - Parameter answer: called once with the metrics in Prometheus' text format.
+    /// - Parameter completion: called once with the metrics in Prometheus' text format.
     static func run(
         _ target: ExporterTarget,
         on driver: any WorldDriver,
@@ -70,7 +70,7 @@ final class ExporterScrape {
             }
             add(.services, Double(names.count))
         } then: { [self] in
-            // A name that begins with a slash cannot be asked for (consul#1096).
+            // A name that starts with a slash cannot be queried (consul#1096).
             let names = names.filter { !$0.hasPrefix("/") }
             var left = names.count
             if names.isEmpty {
@@ -120,7 +120,7 @@ final class ExporterScrape {
         finish(metrics.text)
     }
 
-    // MARK: Answers
+    // MARK: Responses
 
     private func add(_ metric: ExporterMetric, _ value: Double, _ labels: String...) {
         // Go's client library sorts labels by name.
@@ -190,8 +190,8 @@ final class ExporterScrape {
     }
 }
 
-/// A metric of Prometheus' consul_exporter, which turns answers of Consul's HTTP API into gauges. Its names and labels
-/// are not those of Consul's own telemetry.
+/// A metric of Prometheus' consul_exporter, which turns responses of Consul's HTTP API into gauges. Its names and
+/// labels differ from those of Consul's own telemetry.
 package enum ExporterMetric: String, CaseIterable, Sendable {
     case up, services = "catalog_services", value = "catalog_kv"
     case raftPeers = "raft_peers", raftLeader = "raft_leader"

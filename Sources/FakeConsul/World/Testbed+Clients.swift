@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: MIT
 
-/// What simulated clients do: they send requests, ask DNS, and call service instances.
+/// The operations of simulated clients: HTTP requests, DNS queries, and calls to service instances.
 extension Testbed {
     /// Sends a request.
     ///
     /// - Parameters:
     ///   - client: the client's name in the journal; empty for the scenario itself.
     ///   - agent: the agent's number; nil for the simulation's own API, `/sim/v1/`.
-    ///   - limit: The client's timeout, after which the answer has status 0.
-    ///   - answer: called once.
+    ///   - limit: The client's timeout, after which the response has status 0.
+    ///   - completion: called once.
     package func send(
         _ method: String,
         _ target: String,
@@ -87,10 +87,10 @@ extension Testbed {
         send("GET", "/", by: client, to: instance.number, within: limit, answer: answer)
     }
 
-    /// Asks an agent's DNS server for the addresses of a name, such as `web.service.consul`.
+    /// Queries an agent's DNS server for the addresses of a name, such as `web.service.consul`.
     ///
-    /// - Parameter answer: gets the addresses, with ports for SRV, or nil if the server fails or does not answer in
-    ///   time, and the response code, such as `SERVFAIL`, or `no answer`.
+    /// - Parameter completion: receives the addresses (with ports for SRV), or nil if the server fails or times out. It
+    ///   also receives the response code, such as `SERVFAIL`, or `no answer`.
     package func lookUp(
         _ name: String,
         type: String = "A",
@@ -121,7 +121,8 @@ extension Testbed {
 }
 
 extension DNSMessage {
-    /// The addresses in the answers, in order. SRV records have theirs among the additional ones, and a port.
+    /// The addresses in the answer section, in order. For SRV records, they come from the additional section and
+    /// include a port.
     fileprivate var addresses: [String] {
         answers.compactMap { record in
             switch record.data {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// What exams need to know of a program: its requests, locks, services, and its calls to service instances.
+/// The observations that exams make of a program: its requests, locks, services, and calls to service instances.
 extension Testbed {
     package func keepRequests(_ count: Int) {
         cluster.journal.resize(to: count)
@@ -40,8 +40,8 @@ extension Testbed {
         return Set(own.compactMap { $0.value.service?.name }).sorted()
     }
 
-    /// Starts three instances of a service, which answer. Their agent is the leader, because few faults of an exam hit
-    /// it.
+    /// Starts three running instances of a service. They register with the leader, because few of an exam's faults
+    /// affect it.
     package func startInstances(of service: String) {
         let settings = InstanceSettings(service)
         let agent = leader(of: agents[0].datacenter) ?? 0

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-/// A simulation as scenarios use it. Its simulated clients send requests, and the scenario observes the cluster.
+/// The interface of a simulation for scenarios. Simulated clients send requests through it, and the scenario observes
+/// the cluster.
 package final class Testbed {
     package struct Agent: Sendable {
         package let name, datacenter: String
@@ -24,18 +25,18 @@ package final class Testbed {
     private let usualAgents: [Int]
     /// Called once after all events of one moment, if they may have changed the cluster.
     package var onChange: () -> Void = {}
-    /// The changes of the data that call `onChange`. Changes of processes and leaders always do.
+    /// The data changes that trigger `onChange`. Changes of processes and leaders always do.
     package var watchedData = WatchedData.all
-    /// True if answered requests call `onChange`.
+    /// True if completed requests trigger `onChange`.
     package var watchesRequests = false
 
-    /// The metrics that agents show to Prometheus; nil for all. Hundreds of scrapes are fast only with a few.
+    /// The metrics that agents expose to Prometheus; nil for all. Hundreds of scrapes are only fast with few metrics.
     package var shownMetrics: [Metric]? {
         get { cluster.shownMetrics }
         set { cluster.shownMetrics = newValue }
     }
 
-    /// Makes the agents show the metrics of agents with a data directory.
+    /// Makes the agents expose the metrics that agents with a data directory have.
     package func showDisks() {
         cluster.showsDisks = true
     }
@@ -48,7 +49,7 @@ package final class Testbed {
     let driver: any WorldDriver
     /// The number of requests to each path, and the record of the journal up to which they were counted.
     var counts: [String: (upTo: UInt64, count: Int)] = [:]
-    /// Parsed requests, without body and token. Simulated clients send the same ones again and again.
+    /// Parsed requests, without body and token. They are cached because simulated clients repeat the same requests.
     var parsed: [String: Request] = [:]
     private var isLooking = false
     /// The index of the newest change of the catalog that each server has applied.
@@ -86,7 +87,7 @@ package final class Testbed {
         }
     }
 
-    /// The time of the cluster's present event. On a busy machine, a running clock is ahead of it.
+    /// The time of the cluster's current event. On a busy machine, a running clock is ahead of it.
     package var now: Instant { cluster.now }
     package var seed: UInt64 { cluster.random.seed }
     package var raftMultiplier: Int { cluster.agents[0].configuration.performance.raftMultiplier }
@@ -137,7 +138,7 @@ extension Testbed {
         return changedProcesses.union(cluster.serverAgents.map(\.number)).filter(agents.indices.contains).sorted()
     }
 
-    /// The server that a client agent asks first; nil for a server.
+    /// Returns the server that a client agent tries first; nil for a server.
     package func askedServer(of agent: Int) -> Int? {
         cluster.agents[agent].askedServer
     }
@@ -175,7 +176,7 @@ extension Testbed {
         newestStore(of: datacenter)?.passingIDs(ofService: service) ?? []
     }
 
-    /// The number of these instances. After a change, this is much faster than their list.
+    /// Returns the number of passing instances. After a change, this is much faster than listing them.
     package func passingCount(_ service: String, in datacenter: String) -> Int {
         newestStore(of: datacenter).map { $0.healthCache.passingCount(of: service, in: $0.catalog) } ?? 0
     }
@@ -218,7 +219,7 @@ extension Testbed {
         return running.first { !agents[$0].isServer } ?? running.first ?? 0
     }
 
-    /// The reason why the cluster has not settled; nil if it has. In a settled cluster, all servers of a datacenter
+    /// The reason why the cluster has not converged; nil if it has. In a converged cluster, all servers of a datacenter
     /// follow one leader, and all agents see each other.
     package var unrest: String? {
         for (datacenter, servers) in cluster.serversByDatacenter {
@@ -267,7 +268,7 @@ extension Testbed {
         return nil
     }
 
-    /// The links that were cut or changed since a time, each time that this changed: `[from, to, change]`.
+    /// Returns the partitioned or degraded links after each change since a time, as `[from, to, change]`.
     package func changedLinks(since start: Instant) -> [(at: Duration, changed: [[String]])] {
         driver.world.history.updateLinks(of: cluster)
         return driver.world.history.links.map { (max(.zero, $0.since - start), $0.changed) }
@@ -306,7 +307,7 @@ extension Testbed {
     ///   - simulation: the settings of the stanza `simulation`, such as `servers`.
     ///   - configuration: settings from Consul's configuration files, in HCL or JSON.
     ///   - recording: the target of a recording, which `endRecording` completes.
-    ///   - isObserved: false if nobody will read the agents' logs and metrics.
+    ///   - isObserved: false if the agents' logs and metrics will not be read.
     package convenience init(
         simulation: JSONValue,
         configuration: String,
@@ -334,13 +335,13 @@ extension Testbed {
         settled.isObserved = isObserved
         var plan = WorldPlan(settled, seed: seed)
 
-        // Scenarios begin with leaders, even if the configuration asks for a cold start.
+        // Scenarios start with leaders, even if the configuration requests a cold start.
         plan.startsCold = false
         plan.recording = recording
         let embedded = EmbeddedWorld(plan, now: Self.start)
         self.init(embedded)
         embedded.onEffect = { [unowned embedded] effect in
-            // Nothing is outside the simulation: probes succeed, and external servers do not answer.
+            // There is nothing outside the simulation: probes succeed, and external servers do not respond.
             switch effect {
             case .stop(let agent, _):
                 embedded.world.recorder?.end()
@@ -378,7 +379,7 @@ extension Testbed {
         (driver as? EmbeddedWorld)?.advance(by: duration)
     }
 
-    /// Checks a fault against the agents of the cluster. Who leads by then is not known yet.
+    /// Validates a fault against the cluster's agents. It is not yet known which server will lead when it is injected.
     package func check(_ fault: Fault) throws(SettingError) {
         do throws(SettingError) {
             try check { (aim) throws(FaultRefusal) in
@@ -432,7 +433,7 @@ extension StateStore {
 }
 
 extension Fault {
-    /// Returns why the fault is refused, without the field's name: scenarios name the first field after the fault.
+    /// Removes the field name from a fault's error message, because scenarios name the first field after the fault.
     package func inScenario(_ refusal: String) -> String {
         let name = [kind, "to", "groups", "from and to"].first { refusal.hasPrefix($0 + ": ") }
         return name.map { String(refusal.dropFirst($0.count + 2)) } ?? refusal

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
-/// Calls: requests of programs to service instances.
+/// Calls, which are requests from programs to service instances.
 extension World {
-    /// Notes a call that found nobody at an address, because the instance there is dead, cut off or elsewhere.
+    /// Records a call that could not connect, because the instance at the address is dead, partitioned or has moved.
     ///
     /// - Parameters:
     ///   - location: the address, as `ip:port`.
@@ -25,7 +25,7 @@ extension World {
         cluster.journal.missed(words, from: client, at: instance.number, now: cluster.now)
     }
 
-    /// Lets an instance answer a request.
+    /// Delivers a request to an instance.
     func call(_ instance: Instance, _ request: Request, id: RequestID) {
         cluster.requests.accept(id)
         instance.calls.add(at: cluster.now)
@@ -37,7 +37,7 @@ extension World {
         let machine = instance.machine
         let links = cluster.links
         if !links.passesBothWays(between: .outside, and: machine) {
-            // Like TCP, the caller tries again until it gives up.
+            // Like TCP, the caller retries until it times out.
             return later(.seconds(1), id, at: instance) { [unowned self] in
                 proceed(with: request, id: id, to: instance)
             }
@@ -89,14 +89,14 @@ extension World {
         }
     }
 
-    /// Notes how a connection to an instance's program has ended.
+    /// Handles the end of a tunneled connection to an instance.
     func ended(_ id: RequestID, _ answer: Response) {
         guard cluster.requests.arrived(id) else { return }
         cluster.requests.close(id)
         cluster.effects.append(.respond(id, answer))
     }
 
-    /// Goes on with a call after a time, if the caller and the process are still there. Nil: never.
+    /// Continues a call after a delay, if the caller and the process still exist. With a nil delay, the call hangs.
     private func later(
         _ time: Duration?,
         _ id: RequestID,

@@ -4,7 +4,7 @@ extension World {
     /// The names of the active failures, in the order in which they were produced.
     var activeFailures: [String] { failures.map(\.name).unique }
 
-    /// Produces a failure, which its name identifies from then on.
+    /// Produces a failure, which can then be ended by its name.
     func fail(_ failure: Failure) throws(SettingError) {
         let setup = try produce(failure)
         failures.append(setup)
@@ -176,7 +176,7 @@ extension World {
 
     private func setGossip(of number: Int, isOn: Bool) {
         let agent = cluster.agents[number]
-        // The gossip of a frozen process returns with the process.
+        // A frozen process only resumes gossiping when it is resumed itself.
         if isOn, cluster.links[agent.machine] != .running {
             return
         }
@@ -228,7 +228,7 @@ extension World {
     private func forgetRegistrations() {
         for (number, agent) in cluster.agents.enumerated() {
             let state = agent.local.state
-            // Simulated instances would register again at once.
+            // Simulated instances would re-register immediately.
             for (id, service) in state.services.pairs
             where service.service != nil && !service.isDeleted && cluster.instances.named(id) == nil {
                 order("PUT", "/v1/agent/service/deregister/" + escaped(id), at: number)
@@ -244,17 +244,17 @@ extension World {
         PercentEncoding.encodePath(id)
     }
 
-    // MARK: Requests of the simulation itself
+    // MARK: Internal requests
 
-    /// The slot of requests whose answers are ignored.
+    /// The slot of requests whose responses are ignored.
     private static let slot: Int32 = -4
 
     /// The agent that clients use: the first client agent, or the first server if there is none.
     private var clientsAgent: Int { cluster.agents.firstIndex { !$0.identity.isServer } ?? 0 }
 
-    /// Sends a request past wire rules, journal and ACLs.
+    /// Sends a request that bypasses wire rules, the journal and ACLs.
     ///
-    /// - Parameter agent: the receiver; nil for `clientsAgent`.
+    /// - Parameter agent: the receiver; nil for `defaultAgent`.
     private func order(_ method: String, _ target: String, _ body: String = "", at agent: Int? = nil) {
         let node = cluster.agents[agent ?? clientsAgent].identity.nodeName
         let body = body.split(separator: "{node}", omittingEmptySubsequences: false).joined(separator: node)

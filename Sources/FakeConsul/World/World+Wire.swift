@@ -4,7 +4,7 @@
 struct Wire {
     var desk: WireRuleTable
     var cases: [RequestID: WireCase] = [:]
-    /// The requests that wait for their answers without a rule, and their agents. A new rule may apply to them.
+    /// The in-flight requests that no rule has matched, with their agents. A new rule may apply to them.
     var waiting: [RequestID: (request: Request, agent: Int)] = [:]
 
     var isIdle: Bool { desk.isEmpty && cases.isEmpty }
@@ -21,14 +21,14 @@ struct Wire {
     }
 }
 
-/// A request that matched a rule. It is kept until the client has its answer.
+/// A request that matched a rule. It is kept until the client has its response.
 struct WireCase {
     enum Phase {
         /// Consul is working on the request.
         case asked
-        /// The request is never answered.
+        /// The request never gets a response.
         case hanging
-        /// The answer is ready. It is sent after a delay, or slowly.
+        /// The response is ready, and is being delayed or sent slowly.
         case answering
     }
 
@@ -36,7 +36,7 @@ struct WireCase {
     var request: Request
     let agent: Int
     var phase = Phase.asked
-    /// The answer that replaces Consul's.
+    /// The response that replaces Consul's.
     var substitute: Response?
     var timer: EventID?
 
@@ -44,7 +44,7 @@ struct WireCase {
 }
 
 extension Sequence<RequestID> {
-    /// The requests in the order in which rules treat them.
+    /// The requests in the order in which rules process them.
     fileprivate var inOrder: [RequestID] { sorted { ($0.slot, $0.serial) < ($1.slot, $1.serial) } }
 }
 
@@ -83,8 +83,8 @@ extension World {
         return entry.rule.id
     }
 
-    /// Removes a rule. Requests that it left hanging are reset. Answers that it delays still arrive. It does not change
-    /// later answers.
+    /// Removes a rule. Requests that it left hanging are reset, and responses that it delayed still arrive. Later
+    /// responses are not affected.
     ///
     /// - Returns: False if there is no such rule.
     @discardableResult
@@ -126,7 +126,7 @@ extension World {
         }
     }
 
-    /// Tells the shell which agents' listeners must close or open.
+    /// Notifies the shell of the agents whose listeners must close or open.
     private func updateListeners() {
         for agent in Array(cluster.agents.indices) + cluster.instances.all.map(\.number) {
             let refuses = wire.desk.refuses(cluster.name(of: agent), isInstance: agent >= Instance.first)
@@ -195,7 +195,7 @@ extension World {
         var item = item
         let plan = item.hit.plan
 
-        /// Keeps the request from Consul. Returns false if Consul carries it out all the same.
+        /// Withholds the request from Consul. Returns false if Consul executes it anyway.
         func withdraw() -> Bool {
             if isNew {
                 return !plan.carriesOut
@@ -232,7 +232,7 @@ extension World {
         }
     }
 
-    /// Asks Consul once more for a client that already waits. A blocking query waits only for the rest of its time.
+    /// Dispatches a waiting client's request again. A blocking query only waits for its remaining time.
     private func askAgain(_ request: Request, id: RequestID, at agent: Int) {
         var request = request
         if let sent = cluster.journal.open(id)?.at {
@@ -243,7 +243,7 @@ extension World {
 
     /// Handles a client that has disconnected or will send nothing more.
     ///
-    /// - Returns: True if an answer will still be sent; nil if the request did not match a rule.
+    /// - Returns: True if a response will still be sent; nil if the request did not match a rule.
     func clientHungUpOnWire(_ id: RequestID) -> Bool? {
         wire.waiting[id] = nil
         guard let item = wire.cases[id] else { return nil }
@@ -270,12 +270,13 @@ extension Request {
         query = QueryParameters(pairs: query.pairs.map { $0.name == "wait" ? ("wait", rest) : $0 })
     }
 
-    /// True if an ACL token decides what the answer shows. The ACL endpoints look at the token itself.
+    /// True if the response is filtered by the ACL token. The ACL endpoints are excluded, because they inspect the
+    /// token itself.
     fileprivate var readsData: Bool { method == .get && !path.starts(with: "/v1/acl/".utf8) }
 }
 
 extension WirePlan.Manner {
-    /// True if the client receives nothing of the actual answer.
+    /// True if the client receives no part of the actual response.
     var hidesAnswer: Bool {
         switch self {
         case .whole, .wrongLength, .reset(.some): false

@@ -35,9 +35,9 @@ extension World {
         }
     }
 
-    /// Handles Consul's answer to a request that matched a rule.
+    /// Handles Consul's response to a request that matched a rule.
     private func answeredOnWire(_ response: Response, to item: WireCase, _ id: RequestID) {
-        // A hanging request is carried out, but not answered.
+        // A hanging request is executed, but gets no response.
         guard item.phase == .asked else { return }
         wire.cases[id] = nil
         if let key = item.hit.remembersAs {
@@ -87,7 +87,7 @@ extension World {
             cluster.effects.append(.hangUp(id, .emptyReply, response))
         case .garbage(let count):
             var bytes = wireRandom.bytes(count)
-            // Set the high bit, so that no client takes the byte for the H of HTTP.
+            // Set the high bit, so that no client mistakes the byte for the H of HTTP.
             bytes[0] |= 0x80
             cluster.effects.append(.hangUp(id, .garbage(bytes), response))
         }
@@ -156,7 +156,7 @@ extension World {
         item.timer = nil
         wire.cases[id] = item
 
-        // A write that is already in the log will be answered soon.
+        // A write that is already in the log will get its response soon.
         if cluster.clientHungUp(id) {
             return
         }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-/// The complete core: a cluster, and the API of its agents. It is pure. The shell or a test tells it the time and
-/// carries out its effects.
+/// The complete core: a cluster and the API of its agents. It does no I/O. The shell or a test advances its time and
+/// performs its effects.
 final class World {
     /// Only a checkpoint replaces these.
     private(set) var cluster: Cluster
@@ -10,23 +10,23 @@ final class World {
     /// The faults between the agents and their clients.
     var wire: Wire
     var wireRandom: SeededRandom
-    /// The active failures of the catalogue, in the order in which they were produced.
+    /// The active known failures, in the order in which they were produced.
     var failures: [FailureSetup] = []
-    /// Numbers the requests that the simulation itself sends to agents.
+    /// The serial of the last request that the simulation itself sent to an agent.
     var lastOrder: UInt64 = 0
     /// The agents whose listeners are closed by a rule.
     var refusingAgents: Set<Int> = []
-    /// The past of the cluster, for pictures.
+    /// The history of the cluster, for diagrams.
     let history = History()
     /// The time at which the world was ready for its first client.
     var readyAt: Instant
-    /// Gets every fact before it takes effect.
+    /// Receives every input before it takes effect.
     private(set) var recorder: Recorder?
-    /// Passes a fact to all processes that share this world. Nil if there is only one.
+    /// Replicates an input to all processes that share this world. Nil if there is only one process.
     var share: ((Fact) -> Void)?
     /// The agents of each process that shares this world.
     var processes: [String: [Int]] = [:]
-    /// The `launchedAt` with which each of these processes has joined last.
+    /// The `launchedAt` of each of these processes when it last joined.
     var launches: [String: Instant] = [:]
 
     static var routes: [Route] { (API.endpoints + ServiceMesh.endpoints).flatMap { $0.routes } }
@@ -79,7 +79,7 @@ final class World {
         recorder = plan.recording.map { Recorder(plan, $0, of: cluster) }
     }
 
-    /// Goes on with another cluster, which has the same agents. There must be no faults on the wire.
+    /// Switches to another cluster that has the same agents. No wire rules may be active.
     func replace(_ new: Cluster) {
         cluster = new
         api = API(cluster: new, routes: Self.routes)
@@ -91,8 +91,8 @@ final class World {
         recorder?.cluster = new
     }
 
-    /// Puts an agent into the state before its second full sync, which a new agent of Consul begins within three
-    /// seconds. Until then, results of checks don't reach the catalog on their own.
+    /// Puts an agent into the state before its second full sync, which a new Consul agent starts within three seconds.
+    /// Until then, check results don't reach the catalog on their own.
     private func awaitSecondSync(of agent: Agent) {
         cluster.withLocal(of: agent) {
             $0.restartSync(after: LocalAntiEntropy.serverUpInterval / 2, at: cluster.now)
@@ -126,10 +126,10 @@ final class World {
         }
     }
 
-    // MARK: Facts
+    // MARK: Inputs
 
-    /// Passes on a fact that is about to take effect: to all processes if several share this world, so that it takes
-    /// effect later, and otherwise to the recorder. Returns true in the first case.
+    /// Replicates an input if several processes share this world, and returns true: the input is applied later, from
+    /// the log. Otherwise records it and returns false.
     func divert(_ fact: @autoclosure () -> Fact) -> Bool {
         if let share {
             share(fact())
@@ -139,7 +139,7 @@ final class World {
         return false
     }
 
-    /// Handles news from outside: a DNS message, or the result of an effect.
+    /// Handles an external input: a DNS message, or the result of an effect.
     func report(_ fact: Fact) {
         if divert(fact) {
             return
@@ -169,8 +169,7 @@ final class World {
         cluster.settle()
     }
 
-    /// Handles a fact as it comes from a recording or from other processes. Those that are no message from outside have
-    /// no effect.
+    /// Applies an input from a recording or from the replicated log. Inputs that only control a replay are ignored.
     func take(_ fact: Fact) throws(FormatError) {
         switch fact {
         case .request(let request, let id, let agent?):
@@ -209,7 +208,7 @@ final class World {
         }
     }
 
-    /// Handles a request to an agent. The answer is among the effects, now or later.
+    /// Handles a request to an agent. The response is emitted as an effect, now or later.
     func received(_ request: Request, id: RequestID, at agent: Int) {
         if divert(.request(request, id, agent: agent)) {
             return
@@ -285,7 +284,7 @@ final class World {
     /// Handles a client that has disconnected or will send nothing more. As in Consul, most waiting requests continue,
     /// and keep their connection until they have a response.
     ///
-    /// - Returns: True if an answer will still be sent.
+    /// - Returns: True if a response will still be sent.
     func clientHungUp(_ id: RequestID) -> Bool {
         let continues = wire.cases[id] == nil && cluster.outlivesClient(id)
         if divert(.hangUp(id)) {
@@ -303,7 +302,7 @@ final class World {
             cluster.requests.abandon(id)
         }
 
-        // A frozen agent learns that later.
+        // A frozen agent only notices the disconnect later.
         let isFrozen = cluster.journal.open(id).map { cluster.links[MachineID($0.agent)] == .frozen } ?? false
         if !isAnswered || isFrozen {
             cluster.journal.ended(id, .hangUp, now: cluster.now)
@@ -329,7 +328,7 @@ final class World {
         cluster.reload(agent, with: new ?? agent.configuration)
     }
 
-    /// Makes clients renew their sessions and checks from now on. Call this before the clock jumps.
+    /// Makes clients renew their sessions and checks from now on. Call this before advancing the clock.
     func startHeartbeats(_ heartbeats: Heartbeats) {
         if heartbeats != .lapse {
             recorder?.note(.heartbeats(heartbeats))
@@ -337,7 +336,7 @@ final class World {
         cluster.startHeartbeats(heartbeats)
     }
 
-    /// Stops what `startHeartbeats` began. Call this after the clock has jumped.
+    /// Stops the renewals that `startHeartbeats` started. Call this after advancing the clock.
     func stopHeartbeats() {
         if !cluster.heartbeats.clients.isEmpty {
             recorder?.note(.heartbeats(nil))
@@ -345,7 +344,7 @@ final class World {
         cluster.stopHeartbeats()
     }
 
-    /// Returns the effects for the shell, in order. Call this after each fact.
+    /// Returns the effects for the shell, in order. Call this after each input.
     func takeEffects() -> [Effect] {
         var taken = cluster.takeEffects()
         if !taken.isEmpty {
@@ -365,7 +364,7 @@ final class World {
         return taken
     }
 
-    /// Carries out all effects, including those that follow from them.
+    /// Performs all effects, including those that result from them.
     func carryOutEffects(_ carryOut: (Effect) -> Void) {
         while !cluster.effects.isEmpty {
             for effect in takeEffects() {
@@ -374,7 +373,7 @@ final class World {
         }
     }
 
-    /// Carries out an effect as if there were nothing outside the simulation. Health checks keep their status.
+    /// Performs an effect as if nothing existed outside the simulation. Health checks keep their status.
     ///
     /// - Returns: false if the effect concerns the simulation itself.
     func carryOutAlone(_ effect: Effect) -> Bool {
@@ -440,7 +439,7 @@ final class World {
 }
 
 extension Request {
-    /// An order to the simulation needs no headers once it is allowed.
+    /// The request without its headers, which a control request no longer needs once it is authorized.
     fileprivate var withoutHeaders: Request {
         var request = self
         request.headers = HTTPHeaders()

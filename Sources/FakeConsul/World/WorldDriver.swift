@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// Moves a world and its clients through time: `EmbeddedWorld` without sockets, `Host` with them.
+/// Runs a world and its clients. `EmbeddedWorld` does so without sockets, `Host` with them.
 protocol WorldDriver: AnyObject {
     var world: World { get }
 
@@ -10,10 +10,10 @@ protocol WorldDriver: AnyObject {
 
     func cancel(_ timer: EventID)
 
-    /// The clients' requests that have not been answered yet.
+    /// The clients' requests that are in flight.
     var requests: DirectRequests { get }
 
-    /// Carries out the effects so far.
+    /// Performs the pending effects.
     func carryOut()
 }
 
@@ -22,8 +22,8 @@ extension WorldDriver {
     ///
     /// - Parameters:
     ///   - agent: the agent's number; nil for the simulation's own API, `/sim/v1/`.
-    ///   - onPiece: gets each piece of a body that comes in pieces. Without it, the client hangs up on endless bodies.
-    ///   - answer: called once, perhaps before this returns. The response is nil if the connection broke.
+    ///   - onChunk: receives each chunk of a streamed body. If it is nil, the client disconnects from endless streams.
+    ///   - completion: called once, possibly before this returns. The response is nil if the connection broke.
     @discardableResult
     func send(
         _ request: Request,
@@ -43,7 +43,7 @@ extension WorldDriver {
         return id
     }
 
-    /// Ends a client's connection. The client gets no answer.
+    /// Closes a client's connection. The client gets no response.
     func hangUp(_ id: RequestID) {
         guard requests.remove(id) else { return }
         _ = world.clientHungUp(id)
@@ -52,7 +52,8 @@ extension WorldDriver {
 
     /// Sends a DNS message to an agent.
     ///
-    /// - Parameter answer: called at most once, perhaps before this returns; with nil if the agent does not answer.
+    /// - Parameter completion: called at most once, possibly before this returns; with nil if the agent does not
+    ///   respond.
     func ask(
         _ message: [UInt8],
         at agent: Int,
@@ -65,9 +66,9 @@ extension WorldDriver {
         carryOut()
     }
 
-    /// Sends a request, and hangs up if there is no answer in time.
+    /// Sends a request, and disconnects if there is no response in time.
     ///
-    /// - Parameter answer: called once, perhaps before this returns.
+    /// - Parameter completion: called once, possibly before this returns.
     func send(
         _ request: Request,
         to agent: Int?,
@@ -95,17 +96,16 @@ extension WorldDriver {
     }
 }
 
-/// Requests and DNS questions from clients in this process, which use no socket. They stay here until they are
-/// answered.
+/// The in-flight HTTP requests and DNS queries of in-process clients, which use no socket.
 final class DirectRequests {
-    /// Called once. The response is nil if the connection broke before the answer.
+    /// Called once. The response is nil if the connection broke first.
     typealias Completion = (RequestID, Response?) -> Void
 
     private struct Waiter {
         let agent: Int?
         let onPiece: ((RequestID, [UInt8]) -> Void)?
         var answer: Completion
-        /// An answer whose body is still incomplete.
+        /// A response whose body is still incomplete.
         var partial: Response?
     }
 
@@ -115,7 +115,7 @@ final class DirectRequests {
     private static let slot: Int32 = -1
 
     private var questions: [RequestID: ([UInt8]?) -> Void] = [:]
-    /// Far from the numbers of questions that come over sockets.
+    /// Starts high, so that it never collides with the serials of queries that arrive over sockets.
     private var lastQuestion: UInt64 = 1 << 62
 
     func add(
@@ -129,12 +129,12 @@ final class DirectRequests {
         return id
     }
 
-    /// Forgets a request. Returns false if it was already answered.
+    /// Removes a request. Returns false if it has already completed.
     func remove(_ id: RequestID) -> Bool {
         waiting.removeValue(forKey: id) != nil
     }
 
-    /// Adds a DNS question and returns its ID. The answer is nil if there is none.
+    /// Adds a DNS query and returns its ID. The completion receives nil if there is no response.
     func addQuestion(answer: @escaping ([UInt8]?) -> Void) -> RequestID {
         lastQuestion += 1
         let id = RequestID(slot: RequestID.dnsSlot, serial: lastQuestion)
@@ -156,7 +156,7 @@ final class DirectRequests {
         }
     }
 
-    /// Carries out an effect if it answers one of these requests. Otherwise returns false.
+    /// Performs an effect if it concerns one of these requests. Otherwise returns false.
     func carryOut(_ effect: Effect, of world: World) -> Bool {
         switch effect {
         case .respond(let id, let response) where id.slot == Self.slot:
@@ -187,7 +187,7 @@ final class DirectRequests {
         if head.headers[.contentLength] != nil {
             waiting[id]?.partial = head
         } else if let waiter = waiting[id], waiter.onPiece != nil {
-            // Only pieces follow, and perhaps the end of the connection.
+            // Only chunks follow, and possibly the end of the connection.
             waiting[id]?.answer = { _, _ in }
             waiter.answer(id, head)
         } else {
@@ -201,7 +201,7 @@ final class DirectRequests {
     }
 }
 
-/// A request that concerns the clock or the whole world. It is carried out after all effects of the same turn.
+/// A control request for the clock or the whole world. It is performed after all effects of the same turn.
 struct PendingOrder {
     let id: RequestID
     let order: ControlOrder
@@ -213,14 +213,14 @@ extension FaultRefusal {
 }
 
 extension World {
-    /// The maximum number of events that one order may run, so that no client waits forever.
+    /// The maximum number of events that one control request may run, so that no client waits forever.
     static let maxEventsPerMove = 3_000_000
-    /// The number of events to run before their effects are carried out.
+    /// The number of events to run before their effects are performed.
     private static let batch = 1_024
 
     /// Runs everything that is due until a time, in order.
     ///
-    /// - Parameter flush: carries out the effects so far.
+    /// - Parameter flush: performs the pending effects.
     /// - Throws: If more events are due than the limit allows. The clock then stops at the last event that ran.
     func move(
         to target: Instant,

@@ -19,9 +19,9 @@ struct WorldPlan {
 extension WorldPlan {
     var hasInstances: Bool { !(agents.first?.configuration.simulation.instances.isEmpty ?? true) }
 
-    /// Plans the world that a configuration describes. Every setting of a world gets there through this initializer.
+    /// Plans the world that a configuration describes. All of a world's settings pass through this initializer.
     ///
-    /// - Parameter nodeIDs: the agents' node IDs, in order; nil to draw them from the seed.
+    /// - Parameter nodeIDs: the agents' node IDs, in order; nil to generate them from the seed.
     init(_ configuration: AgentConfiguration, seed: UInt64, nodeIDs: [String]? = nil) {
         let cluster = ClusterPlan(configuration, seed: seed)
         let agents = cluster.agents(
@@ -49,9 +49,9 @@ extension WorldPlan {
         }
     }
 
-    /// The time that the world runs before "now". In this time, leaders are elected and get to know their members
-    /// before the first request arrives. It is zero if the cluster cannot elect a leader by itself, or if it continues
-    /// an earlier process, whose sessions and checks must not age in the meantime.
+    /// How long the world runs before "now", so that leaders are elected and discover their members before the first
+    /// request arrives. It is zero if the cluster cannot elect a leader on its own, or if it resumes from an earlier
+    /// process, whose sessions and checks must not age in the meantime.
     var past: Duration {
         if startsCold || agents.contains(where: \.isRestarted) {
             return .zero
@@ -59,7 +59,7 @@ extension WorldPlan {
         return electors.map(timeToSettle).max() ?? .zero
     }
 
-    /// The servers that will get a leader without further help.
+    /// The servers that will elect a leader without intervention.
     var electors: [AgentPlan] {
         if agents.count == 1 {
             return agents.filter(\.bootstrapsAlone)

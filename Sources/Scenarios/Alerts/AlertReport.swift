@@ -2,7 +2,7 @@
 
 import FakeConsul
 
-/// When each alert of a file fires, in all runs together.
+/// The firing times of each alert in a rule file, across all runs.
 package struct AlertReport: Sendable {
     /// An alert in one scenario, over all seeds. Times count from the first step of the run.
     struct Summary: Sendable {
@@ -10,11 +10,11 @@ package struct AlertReport: Sendable {
         let runs: Int
         /// The seeds with which the alert does not fire after the first step.
         let silentSeeds: [UInt64]
-        /// The earliest and latest moment at which it fires first; nil if it never does.
+        /// The earliest and latest time at which the alert first fires; nil if it never does.
         let firesAfter: ClosedRange<Duration>?
-        /// The earliest and latest moment at which it is over for good; nil if it is not, in any run.
+        /// The earliest and latest time at which the alert finally resolves; nil if it resolves in no run.
         let clearsAfter: ClosedRange<Duration>?
-        /// How often it fires again after it has cleared, at most.
+        /// The maximum number of times that the alert fires again after resolving.
         let flaps: Int
         /// True if it already fires before the first step.
         let firesEarly: Bool
@@ -37,7 +37,7 @@ package struct AlertReport: Sendable {
     let alerts: [Alert]
     let runs: [AlertRun]
 
-    /// True if each alert fires when it has to, and is silent before a fault.
+    /// True if each alert fires when it should, and does not fire before a fault.
     package var isGood: Bool { alerts.allSatisfy { $0.problem == nil } }
 
     private var timing: String { ScenarioRun.timing(runs.map(\.raftMultiplier)) }
@@ -81,7 +81,7 @@ package struct AlertReport: Sendable {
     /// The problem of an alert that fires although nothing is wrong.
     static let earlyAlert = "fires before the fault, when nothing is wrong"
 
-    /// Tells in which scenario an alert came closest to firing.
+    /// Describes the scenario in which an alert came closest to firing.
     private static func closest(
         to rule: RuleFile.Rule,
         _ histories: [(scenario: String, alert: AlertHistory)]
@@ -113,7 +113,7 @@ package struct AlertReport: Sendable {
             + "never \(comparison.sign) \(text(comparison.number))"
     }
 
-    /// A number with at most three decimals.
+    /// Formats a number with at most three decimals.
     private static func text(_ number: Double) -> String {
         guard number.magnitude < 1e15 else { return "\(number)" }
         let text = "\((number * 1_000).rounded() / 1_000)"
@@ -122,7 +122,7 @@ package struct AlertReport: Sendable {
 }
 
 extension AlertTest.Options {
-    /// The reason why an alert that fires somewhere is not reliable; nil if it is.
+    /// Returns the reason why an alert that fires in some runs is unreliable; nil if it is reliable.
     fileprivate func problem(in scenarios: [AlertReport.Summary]) -> String? {
         let early = scenarios.count(where: \.firesEarly)
         if early == scenarios.count || judgesEachScenario && early > 0 {
@@ -181,9 +181,9 @@ extension AlertReport.Summary {
 }
 
 extension AlertTest {
-    /// Plays scenarios with the seeds from 1 on, on all cores.
+    /// Runs scenarios with the seeds from 1 to `seeds`, on all cores.
     ///
-    /// - Parameter progress: called now and then with the number of runs so far.
+    /// - Parameter progress: called periodically with the number of completed runs.
     package func play(
         _ scenarios: [Scenario],
         seeds: Int,
@@ -281,7 +281,7 @@ extension AlertReport: CustomStringConvertible {
         return first == last ? first : "\(first)-\(last)"
     }
 
-    /// The duration without zeros at the end: `5m`.
+    /// Formats a duration without trailing zero units: `5m`.
     static func text(_ duration: Duration) -> String {
         var text = GoDuration.format(.seconds((duration.milliseconds + 500) / 1_000))
         if text.hasSuffix("m0s") {

@@ -2,20 +2,20 @@
 
 import FakeConsul
 
-/// Plays scenarios in virtual time while a Prometheus scrapes the cluster, and has promtool judge the alerts of a rule
-/// file.
+/// Runs scenarios in virtual time while a simulated Prometheus scrapes the cluster, and then evaluates the alerts of a
+/// rule file with promtool.
 package struct AlertTest: Sendable {
     package struct Options: Sendable {
         package var scraping: Scraping
-        /// Faults last at least this long. By default, five minutes longer than alerts wait before they fire.
+        /// The minimum duration of faults. Default: five minutes more than the longest `for` of any alert.
         package var outage: Duration?
-        /// The number of servers; nil for as many as a scenario has.
+        /// The number of servers; nil for each scenario's own.
         package var servers: Int?
         /// True if an alert that fires in a scenario has to fire in all its runs. Otherwise, one scenario is enough.
         package var judgesEachScenario = false
-        /// The share of a scenario's runs in which alerts have to fire, in percent.
+        /// The percentage of a scenario's runs in which alerts have to fire.
         package var share = 100
-        /// True to keep the values that alerts compare, for a picture.
+        /// True to keep the values that alerts compare, for charts.
         package var keepsCurves = false
 
         package init(_ scraping: Scraping = Scraping()) {
@@ -25,12 +25,12 @@ package struct AlertTest: Sendable {
 
     let file: RuleFile
     let options: Options
-    /// The judged alerts, and their places among all rules.
+    /// The alerts under test, with their indexes among all rules.
     let alerts: [(number: Int, rule: RuleFile.Rule)]
-    /// The names of the alerts that cannot fire here, because they watch something else than Consul.
+    /// The names of the alerts that cannot fire here, because they monitor something other than Consul.
     let others: [String]
 
-    /// - Parameter names: the alerts to judge; empty for all that watch Consul.
+    /// - Parameter names: the alerts to test; empty for all that monitor Consul.
     /// - Throws: `SettingError` if promtool is not installed.
     package init(_ file: RuleFile, alerts names: [String] = [], _ options: Options) throws {
         try Promtool.require()
@@ -83,7 +83,7 @@ package struct AlertTest: Sendable {
         )
     }
 
-    /// Has promtool evaluate the alerts on everything that was scraped.
+    /// Evaluates the alerts with promtool on everything that was scraped.
     private func judge(_ log: JSONValue, over length: Duration) throws -> [AlertHistory] {
         let interval = options.scraping.evaluationInterval
         let times = (0..<Int(length.nanoseconds / interval.nanoseconds)).map { interval * $0 }
@@ -109,8 +109,8 @@ package struct AlertTest: Sendable {
         }
     }
 
-    /// The time that rules look back, or wait. The cluster is left alone as long before and after a run, so that each
-    /// alert can show that it is silent.
+    /// The longest time that a rule looks back or waits. The cluster runs without faults for this long before and after
+    /// a run, to verify that no alert fires then.
     private var calm: Duration {
         let longest = alerts.map { $0.rule.query.reach + $0.rule.holds + $0.rule.keepsFiring }.max() ?? .zero
         return min(longest, .seconds(7_200)) + max(
@@ -131,7 +131,7 @@ package struct AlertTest: Sendable {
 
     private static let longestOutage = Duration.seconds(7_200)
 
-    /// Returns the same story with agents that Prometheus can scrape, and with faults that last long enough.
+    /// Returns the scenario with agents that Prometheus can scrape, and with faults that last long enough.
     private func prepared(_ scenario: Scenario) -> Scenario {
         var scenario = scenario
         scenario.consulVersion = options.scraping.release ?? scenario.consulVersion
@@ -163,7 +163,7 @@ package struct AlertTest: Sendable {
 }
 
 extension RuleFile.Rule {
-    /// Returns true if the expression may have a metric that Consul, its exporter or a scrape of them gives.
+    /// Returns true if the expression may use a metric from Consul, its exporter, or a scrape of either.
     ///
     /// - Parameter recorded: the metrics that the file's own rules record.
     fileprivate func watchesConsul(_ scraping: Scraping, _ recorded: Set<String>) -> Bool {
@@ -203,7 +203,7 @@ package struct AlertRun: Sendable {
     /// The history of each alert, in the order of the file.
     let alerts: [AlertHistory]
 
-    /// - Parameter began: when the run began.
+    /// - Parameter began: the time at which the run started.
     init(_ run: ScenarioRun, began: Duration, length: Duration, alerts: [AlertHistory]) {
         scenario = run.title
         seed = run.seed
@@ -227,7 +227,7 @@ struct AlertHistory: Sendable {
         let labels: String
         private(set) var points: [(at: Duration, value: Double)] = []
 
-        /// Adds a value. Of a row of equal ones, only the first and the last are kept.
+        /// Adds a value. In a run of equal values, only the first and the last are kept.
         mutating func add(_ value: Double, at time: Duration) {
             if points.count > 1, points.suffix(2).allSatisfy({ $0.value == value }) {
                 points.removeLast()
@@ -235,7 +235,7 @@ struct AlertHistory: Sendable {
             points.append((time, value))
         }
 
-        /// Keeps every second point, or every third and so on, and the last one.
+        /// Downsamples the curve to every nth point, plus the last one.
         mutating func thinOut(to most: Int) {
             let step = (points.count + most - 1) / most
             guard step > 1, let last = points.last else { return }
@@ -251,7 +251,7 @@ struct AlertHistory: Sendable {
     /// True if there were too many curves, or too many values to keep them all.
     let isCut: Bool
 
-    /// The longest time for which the condition held before the alert fired, or did not.
+    /// The longest time for which the alert was pending, whether or not it fired afterwards.
     var longestPending: Duration { pending.map { $0.to - $0.from }.max() ?? .zero }
 
     private static let mostCurves = 12

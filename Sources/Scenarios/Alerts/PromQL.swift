@@ -2,7 +2,7 @@
 
 import FakeConsul
 
-/// The structure of a PromQL expression, as far as a check of metric names needs it. Prometheus evaluates it, not we.
+/// The syntax tree of a PromQL expression, in as much detail as the linter needs. Prometheus does the evaluation.
 struct PromQL: Sendable {
     indirect enum Form: Sendable {
         case number(Double)
@@ -14,7 +14,7 @@ struct PromQL: Sendable {
     }
 
     struct Selector: Sendable {
-        /// The metric; nil if only matchers choose it.
+        /// The metric name; nil if the selector has only matchers.
         let metric: String?
         let matchers: [Matcher]
 
@@ -42,9 +42,9 @@ struct PromQL: Sendable {
 
     let form: Form
     private(set) var clauses: [Clause] = []
-    /// Its place in the expression, in bytes.
+    /// The node's byte range in the expression.
     let range: Range<Int>
-    /// How far it looks back, with everything in it.
+    /// How far the node looks back in time, including its subexpressions.
     let reach: Duration
 
     init(_ expression: String) throws(PromQLError) {
@@ -90,7 +90,7 @@ struct PromQL: Sendable {
         "sum", "min", "max", "avg", "group", "stddev", "stdvar", "count", "count_values", "quantile",
     ])
 
-    /// The aggregations whose results are some of their series, as they were.
+    /// The aggregations that return a subset of their input series unchanged.
     static let selections: Set<String> = ["bottomk", "topk", "limitk", "limit_ratio"]
 
     var comparison: (left: PromQL, sign: String, right: PromQL)? {
@@ -104,7 +104,7 @@ struct PromQL: Sendable {
         }
     }
 
-    /// The sign for a comparison with exchanged sides.
+    /// Returns the operator for the same comparison with its operands swapped.
     static func mirrored(_ sign: String) -> String {
         switch sign {
         case ">": "<"
@@ -125,7 +125,7 @@ private struct Parser {
     private static let maxNesting = 64
     private static let mostOperations = 1_000
 
-    /// Binary operators, from the loosest to the tightest.
+    /// Binary operators, from the lowest precedence to the highest.
     private static let levels: [Set<String>] = [
         ["or"],
         ["and", "unless"],
@@ -200,14 +200,14 @@ private struct Parser {
         return left
     }
 
-    /// Reads `on (…)`, `group_left (…)` and their like.
+    /// Parses vector matching clauses such as `on (…)` and `group_left (…)`.
     private mutating func matching() throws(PromQLError) -> [PromQL.Clause] {
         guard let matching = try clause(.on, .ignoring) else { return [] }
         guard let group = try clause(.groupLeft, .groupRight) else { return [matching] }
         return [matching, group]
     }
 
-    /// Reads a word and the labels after it. Returns nil if another word is next.
+    /// Parses one of the keywords and the labels after it. Returns nil if the next token is none of them.
     private mutating func clause(_ words: PromQL.Clause.Word...) throws(PromQLError) -> PromQL.Clause? {
         guard let word = words.first(where: { token.isWord($0.rawValue) }) else { return nil }
         next += 1

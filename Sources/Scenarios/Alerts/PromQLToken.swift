@@ -2,7 +2,7 @@
 
 import FakeConsul
 
-/// A word of a PromQL expression.
+/// A token of a PromQL expression.
 struct PromQLToken: Equatable {
     enum Kind: Equatable {
         /// A metric, function, label or keyword.
@@ -17,7 +17,7 @@ struct PromQLToken: Equatable {
 
     let kind: Kind
     let spelling: String
-    /// Its place in the expression, in bytes.
+    /// The token's byte range in the expression.
     let range: Range<Int>
 
     var isName: Bool { kind == .name }
@@ -26,16 +26,16 @@ struct PromQLToken: Equatable {
         kind == .symbol && spelling == symbol
     }
 
-    /// Keywords and functions are the same in upper and lower case.
+    /// Keywords and functions are case-insensitive.
     func isWord(_ word: String) -> Bool {
         kind == .name && spelling.lowercased() == word
     }
 }
 
-/// An expression that is not PromQL.
+/// A syntax error in a PromQL expression.
 struct PromQLError: Error, Equatable {
     let reason: String
-    /// Its place in the expression, in bytes.
+    /// The error's byte offset in the expression.
     let offset: Int
 }
 
@@ -43,7 +43,7 @@ extension PromQLToken {
     private static let symbols = ["==", "!=", ">=", "<=", "=~", "!~"]
     private static let longest = 64 << 10
 
-    /// Splits an expression into words, without comments and blanks. The last one is the end.
+    /// Splits an expression into tokens, skipping comments and whitespace. The last token is `.end`.
     static func scan(_ expression: String) throws(PromQLError) -> [PromQLToken] {
         let text = Array(expression.utf8)
         if text.count > longest {
@@ -145,7 +145,7 @@ extension PromQLToken {
         ("y", .seconds(31_536_000)),
     ]
 
-    /// Reads a duration of Prometheus, such as `1d` or `1h30m`; nil if it is none, or longer than a hundred years.
+    /// Parses a Prometheus duration, such as `1d` or `1h30m`; nil if it is invalid or longer than a hundred years.
     static func duration(_ text: String) -> Duration? {
         var rest = text[...]
         var total = Duration.zero

@@ -2,10 +2,10 @@
 
 import FakeConsul
 
-/// Prometheus' own judge of alerts: `promtool test rules`.
+/// Evaluates alerts with Prometheus' own `promtool test rules`.
 ///
-/// It gets the scraped series, and tests that expect no result at any moment. So it complains about every result:
-/// pending and firing alerts, and the values of expressions.
+/// promtool gets the scraped series, and tests that expect an empty result at every moment. It therefore reports every
+/// result as a test failure: pending and firing alerts, and the values of expressions.
 struct Promtool {
     /// The result of an expression at one moment.
     struct Sample: Equatable {
@@ -39,7 +39,7 @@ struct Promtool {
     /// An expression, and the time of the test at which it is evaluated. `ALERTS` gives the alerts with their states.
     typealias Question = (expression: String, at: Duration)
 
-    /// Evaluates the rules all the time, and returns the results of some expressions.
+    /// Evaluates the rules over the whole series, and returns the results of the queries.
     static func evaluate(
         _ questions: [Question],
         _ file: RuleFile,
@@ -82,7 +82,7 @@ struct Promtool {
         return samples
     }
 
-    /// Reads the results from promtool's complaints:
+    /// Parses the results from promtool's test failures:
     ///
     ///     expr: "ALERTS", time: 1m15s,
     ///         exp: nil
@@ -99,7 +99,7 @@ struct Promtool {
 
                 let time = scanner.prefix { $0 != UInt8(ascii: ",") }
                 if scanner.take(", err: ") {
-                    // Without the other expressions, a report tells less, but nothing wrong.
+                    // Without the other expressions, the report has less detail but is still correct.
                     if expression != "ALERTS" {
                         continue
                     }

@@ -12,19 +12,19 @@ package struct RuleFile: Sendable {
         let query: PromQL
         /// The condition; nil for others, such as `absent(...)`.
         let comparison: Comparison?
-        /// The time for which the expression has to hold before the alert fires.
+        /// The rule's `for`: how long the expression has to be true before the alert fires.
         let holds: Duration
-        /// The time for which the alert goes on after that.
+        /// The rule's `keep_firing_for`: how long the alert keeps firing after the expression becomes false.
         let keepsFiring: Duration
         let labels: [String]
-        /// The texts that are filled with the labels of an alert.
+        /// The templates that Prometheus expands with an alert's labels.
         let templates: [Template]
-        /// The place of the expression in the file.
+        /// The location of the expression in the file.
         let line: Int
         let column: Int
     }
 
-    /// A text such as `{{ $labels.node }} is down`.
+    /// A template such as `{{ $labels.node }} is down`.
     struct Template: Sendable {
         let labels: [String]
         let line: Int
@@ -40,7 +40,7 @@ package struct RuleFile: Sendable {
 
     /// Reads a rule file, or Kubernetes manifests that contain rules.
     ///
-    /// - Throws: `SettingError` with the place: `rules.yml:9:5: exp: unknown field; did you mean expr?`.
+    /// - Throws: `SettingError` with the location: `rules.yml:9:5: exp: unknown field; did you mean expr?`.
     package init(parsing text: [UInt8], name: String) throws(SettingError) {
         self.name = name
         let sources = try RuleSource.all(in: text, name: name)
@@ -96,7 +96,7 @@ package struct RuleFile: Sendable {
         return ["groups": .array(groups)]
     }
 
-    /// The label that tells the rules apart, as several alerts can have one name.
+    /// The label that identifies a rule, because several alerts can share a name.
     static let mark = "fake_consul_rule"
 
     /// The same file in JSON, which is YAML too, with the number of each rule as a label.
@@ -175,9 +175,9 @@ extension RuleFile.Rule {
 }
 
 extension RuleFile.Template {
-    /// Returns the names of labels in a template of Go: `$labels.node`, `.Labels.node` or `index $labels "node"`.
+    /// Returns the label names in a Go template: `$labels.node`, `.Labels.node` or `index $labels "node"`.
     fileprivate static func labels(in text: String) -> [String] {
-        // In a loop, the dot is something else than the alert.
+        // Inside `range` and `with`, the dot no longer refers to the alert.
         let hasLoop = text.contains("range") || text.contains("with")
         let starts = ["$labels.", "index $labels \""] + (hasLoop ? [] : [" .Labels.", "{.Labels."])
         var names: [String] = []
@@ -194,7 +194,7 @@ extension RuleFile.Template {
     }
 }
 
-// MARK: The file's form
+// MARK: File schema
 
 private struct Root: Formed {
     let groups: [Group]
@@ -354,7 +354,7 @@ struct Comparison: Sendable {
             self.sign = PromQL.mirrored(sign)
             self.number = number
         default:
-            // The words after the sign say which series belong together.
+            // Keep the vector matching clauses after the operator.
             let matching = text(left.range.upperBound..<right.range.lowerBound).split(separator: sign, maxSplits: 1)
             let rest = matching.last.map(String.init) ?? ""
             value = "(\(text(left.range))) -\(rest)(\(text(right.range)))"
@@ -363,7 +363,7 @@ struct Comparison: Sendable {
         }
     }
 
-    /// Two expressions for the highest and the lowest value until now.
+    /// Returns two expressions for the highest and the lowest value so far.
     ///
     /// - Parameters:
     ///   - length: the time to look back.
@@ -374,7 +374,7 @@ struct Comparison: Sendable {
         }
     }
 
-    /// How far the nearest of these values is from the condition. The condition itself does not hold.
+    /// Returns how close the values came to the threshold, assuming that the condition was never true.
     func distance(to values: ClosedRange<Double>) -> Double {
         switch sign {
         case ">", ">=":

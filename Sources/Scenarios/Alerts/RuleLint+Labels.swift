@@ -2,10 +2,10 @@
 
 import FakeConsul
 
-/// Follows labels through an expression.
+/// Tracks labels through an expression.
 extension RuleLint {
-    /// Returns the labels of an expression's series; nil for a number. Adds a flaw for each label that the expression
-    /// names although no series has it.
+    /// Returns the labels of an expression's series; nil for a scalar. Adds a finding for each label that the
+    /// expression uses although no series has it.
     func labels(of query: PromQL, _ flaws: inout [String]) -> SeriesLabels? {
         switch query.form {
         case .number, .text:
@@ -165,7 +165,7 @@ indirect enum SeriesLabels: Sendable {
     case with(Set<String>, SeriesLabels)
     case either(SeriesLabels, SeriesLabels)
 
-    /// Explains why no series has a label, and names the right one. Nil if one can have it.
+    /// Explains why no series has a label, and suggests the right one. Returns nil if a series can have it.
     func flaw(_ label: String) -> String? {
         switch self {
         case .any:
@@ -209,7 +209,7 @@ indirect enum SeriesLabels: Sendable {
         }
     }
 
-    // MARK: The right label
+    // MARK: Suggestions
 
     private static func advice(_ label: String, _ own: [String]) -> String {
         let known = own.filter { $0 != "quantile" }
@@ -239,7 +239,7 @@ indirect enum SeriesLabels: Sendable {
             .compactMap { $0.first(where: own.contains) }.first
     }
 
-    /// Labels that are often taken for each other. The first ones are the most likely to be meant.
+    /// Labels that are often confused with each other. The first ones are the most likely to be meant.
     private static let synonyms = [
         ["member", "node", "node_name", "host", "hostname", "server", "agent"],
         ["service_name", "service", "name", "app", "service_id"],
@@ -260,9 +260,9 @@ indirect enum SeriesLabels: Sendable {
 
 /// The labels that Prometheus adds to everything that it scrapes.
 struct TargetLabels: Sendable {
-    /// Those in the configuration; nil if it is not known.
+    /// The labels in the Prometheus configuration; nil if that is not known.
     var configured: Set<String>?
-    /// True if the configuration makes labels of everything that it discovers.
+    /// True if the configuration maps discovered metadata to labels (`labelmap`).
     var hasOthers = false
 
     /// Labels that scrape configurations often add.
@@ -289,7 +289,7 @@ struct TargetLabels: Sendable {
             return true
         }
 
-        // The node of an agent is that of its metrics. The exporter's node is not.
+        // On an agent's metrics, a target's node label names the right node. On the exporter's metrics, it does not.
         let synonym = SeriesLabels.synonym(of: label, among: own)
         if hasOthers {
             return synonym == nil && NearestWord.to(label, among: own) == nil
@@ -313,7 +313,7 @@ package struct Vocabulary: Sendable {
         agent = Metric.byPrometheusName(in: release)
     }
 
-    /// A metric of an agent. The sum and count of a summary have names of their own.
+    /// Returns the agent metric with this name. The sum and count of a summary have names of their own.
     func agentMetric(_ name: String) -> Metric? {
         if let metric = agent[name] {
             return metric
@@ -350,7 +350,7 @@ package struct Vocabulary: Sendable {
         agent.contains { $0.value.kind == .gauge && name.hasSuffix($0.key.dropFirst("consul".count)) }
     }
 
-    /// The metrics of agents whose series can have one of these names, and perhaps some more.
+    /// Returns a superset of the agent metrics whose series can have one of these names.
     static func metrics(named names: Set<String>) -> [Metric] {
         Metric.all.filter { metric in
             metric.prometheusNames().contains { own in
@@ -370,7 +370,7 @@ package struct Vocabulary: Sendable {
         (prefix: "consul_raft_wal_", name: "consul_raft_boltdb_*"),
     ]
 
-    /// The metric that a name that does not exist probably means, as a selector; nil if none is close.
+    /// Returns the metric that an unknown name probably means, as a selector; nil if none is close.
     func nearest(to name: String) -> String? {
         if let successor = Self.successors.first(where: { name.hasPrefix($0.prefix) }),
             agent.keys.contains(where: { $0.hasPrefix(successor.name.prefix { $0 != "*" }) })

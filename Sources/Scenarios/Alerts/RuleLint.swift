@@ -10,7 +10,7 @@ package struct RuleLint {
             case alwaysFires = "always fires"
             /// A part of the expression has no effect.
             case partly = "may not work"
-            /// The alert fires, but its text has a label that is always empty.
+            /// The alert fires, but one of its templates uses a label that is always empty.
             case gap = "has a gap in its text"
         }
 
@@ -18,7 +18,7 @@ package struct RuleLint {
         package let kind: Kind
         package let reason: String
         package var text: String { "\(kind.rawValue): \(reason)" }
-        /// The place of the expression in the file.
+        /// The location of the expression in the file.
         package let line: Int
         package let column: Int
     }
@@ -73,7 +73,7 @@ package struct RuleLint {
         }
     }
 
-    /// Returns what is wrong with a rule: first why it does not work, then each wrong label.
+    /// Returns a rule's warnings: first why it does not work, then each wrong label.
     private func check(_ rule: RuleFile.Rule) -> [Warning] {
         let warning = { (kind: Warning.Kind, reason: String) in
             Warning(rule: rule.name, kind: kind, reason: reason, line: rule.line, column: rule.column)
@@ -112,11 +112,11 @@ package struct RuleLint {
 
     // MARK: Outcomes
 
-    /// The result of an expression, as far as it follows from the vocabulary.
+    /// The result of an expression, as far as the known metrics determine it.
     private enum Outcome {
         case unknown
         case number(Double)
-        /// All series have this value, as long as there are any: those of a dead agent end.
+        /// All series have this value while they exist. The series of a dead agent go stale.
         case constant(Double, String)
         /// There are no series.
         case nothing(String)
@@ -275,7 +275,7 @@ package struct RuleLint {
         guard isOfConsul else { return .unknown }
 
         let isExported = vocabulary.exporterMetric(name) != nil
-        // One name is in both vocabularies: consul_raft_peers.
+        // Both the agents and the exporter have consul_raft_peers.
         if let metric = vocabulary.agentMetric(name),
             !isExported || scraping.hasAgents && scraping.hidesHostname
         {
@@ -320,7 +320,7 @@ package struct RuleLint {
         return .nothing("\(name) \(place)\(nearest)")
     }
 
-    /// Why no series of a metric matches; nil if one can.
+    /// Returns the reason why no series of a metric matches; nil if one can.
     private func flaw(
         of selector: PromQL.Selector,
         named name: String,
@@ -353,7 +353,7 @@ package struct RuleLint {
         return nil
     }
 
-    /// The flaw of a comparison between a counter and a number.
+    /// Returns a finding if a counter is compared with a constant.
     private func constantForCounter(_ left: PromQL, _ right: PromQL) -> String? {
         let metric: PromQL
         switch (left.form, right.form) {
@@ -374,7 +374,7 @@ package struct RuleLint {
         "label_replace", "label_join", "max_over_time", "min_over_time", "avg_over_time", "last_over_time",
     ]
 
-    /// The counter of which an expression has the value, if there is one.
+    /// Returns the counter whose value the expression yields, if there is one.
     private func counter(in query: PromQL) -> String? {
         switch query.form {
         case .selector(let selector):
@@ -408,11 +408,11 @@ package struct RuleLint {
 // MARK: Series without labels
 
 extension RuleLint {
-    /// Functions whose result keeps a series that is always 0, and shows it.
+    /// Functions that pass a series that is always 0 through to their result.
     private static let keepsEmptySeries = keepsCounter.subtracting(["sum", "max", "avg", "topk", "quantile"])
 
-    /// The reason why a comparison always holds: Consul shows each gauge with labels also without labels, as 0, and
-    /// agents show gauges that they never set as 0.
+    /// Returns the reason why a comparison is always true: Consul also exports each labeled gauge without labels, as 0,
+    /// and agents export gauges that they never set as 0.
     private func emptySeries(meeting left: PromQL, _ sign: String, _ right: PromQL) -> String? {
         switch (left.form, right.form) {
         case (_, .number(let number)) where Self.holds(0, sign, number): emptySeries(in: left)
@@ -443,7 +443,7 @@ extension RuleLint {
             }
 
             guard
-                // Certificates have no 0 there, but NaN.
+                // Certificate metrics have NaN in that series, not 0.
                 !metric.name.hasSuffix(".expiry"),
                 let label = metric.labels.first,
                 !selector.matchers.contains(where: { $0.needsOne(of: metric.labels) })
@@ -489,7 +489,7 @@ extension RuleLint {
         recorded[name]?.labels
     }
 
-    /// Explains a metric that no rule records, although one records a similar name.
+    /// Returns a finding if no rule records the metric, but one records a similar name.
     private func misspelling(of selector: PromQL.Selector) -> String? {
         guard let name = selector.metric,
             name.contains(":"),

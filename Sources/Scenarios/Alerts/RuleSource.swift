@@ -75,7 +75,7 @@ struct RuleSource {
         return sources
     }
 
-    /// Returns true if a line begins with `groups:`. Other entries of a ConfigMap need not be YAML at all.
+    /// Returns true if a line starts with `groups:`. Other entries of a ConfigMap need not be YAML at all.
     private static func isRuleFile(_ text: String) -> Bool {
         text.utf8.split(separator: UInt8(ascii: "\n")).contains { $0.starts(with: "groups:".utf8) }
     }

@@ -26,13 +26,13 @@ package struct Scraping: Sendable {
     private(set) var allNames: [String]?
     /// Settings that have no effect in a test.
     private(set) var unused: [String] = []
-    /// True if nobody has said how the jobs are called.
+    /// True if the user has not specified the job names.
     private(set) var assumesNames = false
     /// The time between two scrapes.
     package var interval = Duration.seconds(15)
     /// The time between two evaluations of the rules.
     package var evaluationInterval = Duration.seconds(15)
-    /// The release that the servers began with; nil for the usual one.
+    /// The Consul release that the servers were first started with; nil for the default.
     package var release: ConsulRelease?
     private(set) var targetLabels = TargetLabels()
     /// True if the agents leave their host name out of the names of gauges (`telemetry.disable_hostname`).
@@ -57,8 +57,8 @@ package struct Scraping: Sendable {
     var hasExporter: Bool { jobs.contains { $0.kind == .exporter } }
     var hasAgents: Bool { jobs.contains { $0.kind != .exporter } }
 
-    /// Returns true if Prometheus surely has no such job. Without its configuration, that is known only of jobs that
-    /// scrape Consul, so the name has to contain "consul".
+    /// Returns true if Prometheus definitely has no such job. Without its configuration, that is only known for jobs
+    /// that scrape Consul, so the name has to contain "consul".
     func lacks(_ job: String) -> Bool {
         if let allNames {
             return !allNames.contains(job)
@@ -66,7 +66,7 @@ package struct Scraping: Sendable {
         return !assumesNames && job.lowercased().contains("consul") && !jobs.contains { $0.name == job }
     }
 
-    /// The same for a test, in which the jobs have exactly these names.
+    /// A copy for use in a test, where the jobs have exactly these names.
     var settled: Scraping {
         var scraping = self
         scraping.assumesNames = false
@@ -96,18 +96,18 @@ extension Scraping: CustomStringConvertible {
 // MARK: prometheus.yml
 
 extension Scraping {
-    /// The number of targets that a job can have in a simulation.
+    /// The maximum number of targets per job in a simulation.
     private static let mostTargets = 100
     private static let agentPath = "/v1/agent/metrics"
     /// Settings of a job that change labels, which is not simulated.
     private static let relabelling = ["relabel_configs", "metric_relabel_configs", "honor_labels"]
 
-    /// Reads the configuration of a Prometheus.
+    /// Parses a Prometheus configuration.
     ///
-    /// The first job that scrapes `/v1/agent/metrics` has the servers, unless its name says "client". Others have the
-    /// client agents.
+    /// The first job that scrapes `/v1/agent/metrics` targets the servers, unless its name contains "client". Further
+    /// such jobs target the client agents.
     ///
-    /// - Throws: `SettingError` with the place: `prometheus.yml:9:5: ...`.
+    /// - Throws: `SettingError` with the location: `prometheus.yml:9:5: ...`.
     package init(parsing text: [UInt8], name: String) throws(SettingError) {
         let document = try LocatedDocument(ofPrometheus: text, name: name)
         do throws(SettingError) {
@@ -211,7 +211,7 @@ extension Scraping {
         return interval
     }
 
-    /// The possible times between two scrapes. With more than five minutes, Prometheus forgets values in between.
+    /// The allowed scrape intervals. With more than five minutes, series go stale between scrapes.
     package static let limits = Duration.seconds(1)...Duration.seconds(300)
 }
 
@@ -233,7 +233,7 @@ extension UInt8 {
 }
 
 extension LocatedDocument {
-    /// Reads a file of Prometheus, in YAML.
+    /// Parses a Prometheus YAML file.
     init(ofPrometheus text: [UInt8], name: String) throws(SettingError) {
         try Self.checkSize(of: text, name: name)
         do throws(Failure) {
@@ -248,7 +248,7 @@ extension LocatedDocument {
     }
 }
 
-/// Everything that a Prometheus would have stored while it scraped a simulated cluster.
+/// The samples that Prometheus would have stored while scraping a simulated cluster.
 final class ScrapeLog {
     /// The targets, and the time between two scrapes.
     struct Plan: Sendable {
@@ -263,7 +263,7 @@ final class ScrapeLog {
         let agent: Int?
         let path: String
         let labels: String
-        /// The names of the configured labels. A metric's own label of such a name gets another one.
+        /// The names of the configured labels. A metric's own label with such a name gets the prefix `exported_`.
         let names: [String]
 
         init(_ target: Scraping.Target, of job: String, path: String, agent: Int?) {
@@ -300,7 +300,7 @@ final class ScrapeLog {
     }
 
     private static func targets(of job: Scraping.Job, on testbed: Testbed, token: String) -> [Target] {
-        // Each datacenter has a Prometheus of its own, as in production. This one belongs to the first.
+        // Each datacenter has its own Prometheus, as in production. This one scrapes the first datacenter.
         let own = testbed.agents.indices.filter {
             testbed.agents[$0].datacenter == testbed.agents[0].datacenter
         }
@@ -355,7 +355,7 @@ final class ScrapeLog {
         testbed.after(plan.scraping.interval) { [weak self] in self?.scrape() }
     }
 
-    /// Stores the samples of a scrape; nil if it failed.
+    /// Stores the samples of a scrape. `text` is nil if the scrape failed.
     private func note(_ text: String?, of index: Int, at number: Int) {
         var found: Set<String> = []
         let labels = targets[index].labels

@@ -2,34 +2,34 @@
 
 import FakeConsul
 
-/// An exam: how does a program behave on Consul's bad day?
+/// A test suite that checks how a program behaves when Consul fails.
 ///
 /// ```swift
 /// let exam = Exam(of: "orders") { agent in try await OrderService(consul: agent.url).run() }
 /// let report = await exam.run()
-/// #expect(report.isPassed, "\(report)")
+/// #expect(report.passed, "\(report)")
 /// ```
 ///
-/// Each situation has a simulation of its own, and starts the program anew. All of them run side by side, in real time:
-/// a default exam takes about two minutes.
+/// Each test case has its own simulation and starts its own instance of the program. The cases run concurrently, in
+/// real time: a default exam takes about two minutes.
 public struct Exam: Sendable {
-    /// The program, as reports name it.
+    /// The program's name in reports.
     public var name: String
-    /// The situations that Consul gets into. Default: all built-in ones.
+    /// The test cases to run. Default: all built-in ones.
     public var situations = Self.situations
-    /// The rules by which the program is judged.
+    /// The rules that evaluate the program.
     public var rules = ExamRule.all
-    /// How long the program works in peace before something happens. Programs that start slowly need more.
+    /// How long the program runs without faults before a test case starts. Increase it for programs that start slowly.
     public var peace = Duration.seconds(15)
-    /// How many situations run at once.
+    /// The maximum number of test cases that run concurrently.
     public var jobs = 30
-    /// Settings from Consul's configuration files, in HCL or JSON, for all situations.
+    /// Consul configuration, in HCL or JSON, for all test cases.
     public var configuration = ""
-    /// The Consul release that the agents behave as; nil for that of the situation.
+    /// The Consul release that the agents simulate; nil for each test case's own.
     public var consulVersion: ConsulRelease?
-    /// A shell command that runs before the program, and fills Consul with what it needs.
+    /// A shell command that runs before the program, to load the data that it needs into Consul.
     public var setup = ""
-    /// A shell command that prints what the program knows. It is asked every second.
+    /// A shell command that prints the program's current state. The exam runs it every second.
     public var state = ""
 
     private enum Program: Sendable {
@@ -39,22 +39,22 @@ public struct Exam: Sendable {
 
     private let program: Program
 
-    /// The built-in situations.
+    /// The built-in test cases.
     public static var situations: [Scenario] {
         Scenario.situationNames.compactMap { try? Scenario(named: $0) }
     }
 
-    /// Prepares the exam of a command, which finds Consul through `CONSUL_HTTP_ADDR` and `CONSUL_DNS_ADDR`.
+    /// Creates an exam for a command, which finds Consul through `CONSUL_HTTP_ADDR` and `CONSUL_DNS_ADDR`.
     ///
-    /// The environment variable `EXAM_PORT` has a free port, and the nine ports above it are free, too.
-    /// `EXAM_SITUATION` is the name of the situation.
+    /// The environment variable `EXAM_PORT` contains the first of ten consecutive free ports. `EXAM_SITUATION` is the
+    /// name of the test case.
     public init(command: [String]) {
         name = command.map(ScenarioRun.quoted).joined(separator: " ")
         program = .command(command)
     }
 
-    /// Prepares the exam of code in this process. It gets the agent to talk to, and is cancelled at the end of each
-    /// situation.
+    /// Creates an exam for code in this process. The closure receives the agent to connect to, and is cancelled at the
+    /// end of each test case.
     public init(
         of name: String,
         _ program: @escaping @Sendable (FakeConsul.AgentInfo) async throws -> Void
@@ -63,9 +63,9 @@ public struct Exam: Sendable {
         self.program = .task(program)
     }
 
-    /// Plays all situations, and judges the program.
+    /// Runs all test cases and evaluates the program.
     ///
-    /// - Parameter progress: called after each situation, with its result.
+    /// - Parameter progress: called with the result of each test case.
     /// - Throws: `FakeConsul.StartError` if the configuration is invalid, `CancellationError` if the task is cancelled.
     public func run(
         progress: @escaping @Sendable (ExamReport.Situation) -> Void = { _ in }
@@ -144,7 +144,7 @@ public struct Exam: Sendable {
         return result
     }
 
-    /// The program in one situation. Lives on the simulation's thread.
+    /// Sets up and launches the program for one test case. Confined to the simulation's thread.
     private struct Sitting {
         let exam: Exam
         let situation: String
@@ -159,7 +159,7 @@ public struct Exam: Sendable {
 
         private var variables: [String] { ["EXAM_PORT=\(port)", "EXAM_SITUATION=\(situation)"] }
 
-        /// Fills Consul. The closure gets a reason if that failed.
+        /// Runs the setup command. The closure receives an error message if it fails.
         func prepare(_ done: @escaping (String?) -> Void) {
             if exam.setup.isEmpty {
                 return done(nil)
@@ -231,13 +231,13 @@ public struct Exam: Sendable {
 }
 
 extension ExamReport {
-    /// Examines simulated clients in virtual time, which takes less than a second.
+    /// Runs an exam against simulated clients in virtual time, which takes less than a second.
     ///
     /// - Parameters:
     ///   - load: the clients; one is enough.
-    ///   - services: the services that they look up, which get instances.
-    ///   - situations: what happens to Consul. Default: all built-in situations.
-    /// - Throws: `SettingError` if a situation cannot be played.
+    ///   - services: the services that the clients look up. The exam starts instances of them.
+    ///   - testCases: the test cases to run. Default: all built-in ones.
+    /// - Throws: `SettingError` if a test case cannot run.
     public init(
         examining load: Load,
         services: [String] = ["web", "api"],
@@ -263,28 +263,28 @@ extension ExamReport {
     }
 }
 
-/// A rule by which an exam judges a program. It measures one number.
+/// A rule that evaluates a program in an exam, by comparing one metric with two thresholds.
 public struct ExamRule: Sendable {
-    /// The flaw of programs that break the rule: `no back-off`.
+    /// The problem that the rule detects: `no back-off`.
     public let name: String
-    /// The measured number, with its unit.
+    /// A description of the metric, with its unit.
     public let measures: String
-    /// The consequences of the flaw.
+    /// The consequences of the problem.
     public let why: String
-    /// The way to mend the flaw.
+    /// How to fix the problem.
     public let advice: String
-    /// Above this number the program is weak.
+    /// The value above which the verdict is `weak`.
     public var weak: Double
-    /// Above this number it is bad.
+    /// The value above which the verdict is `bad`.
     public var bad: Double
-    /// True if the rule does not count.
+    /// True if the rule does not affect the verdict.
     public var isOff = false
     let measure: @Sendable (Observations) -> Measurement?
 
     struct Measurement {
         /// Infinite if the program never did what it should.
         let value: Double
-        /// The result for people: `retries after 1, 2, 4 s`.
+        /// A human-readable result: `retries after 1, 2, 4 s`.
         let words: String
     }
 
@@ -292,7 +292,7 @@ public struct ExamRule: Sendable {
         isOff || value <= weak ? .good : value <= bad ? .weak : .bad
     }
 
-    /// All rules, in the order in which reports name them. They are in `rules.hcl`.
+    /// All rules, in report order. They are defined in `rules.hcl`.
     public static let all: [ExamRule] = {
         let file = try? LocatedDocument(
             parsing: BuiltInFile.named("rules.hcl")?.content ?? [],
@@ -379,9 +379,9 @@ extension ExamRule {
         ]
     }
 
-    /// Returns all rules, with the changes of a file: `rule "no timeout" { weak = 5  bad = 10 }`.
+    /// Returns all rules, with the overrides from a file applied: `rule "no timeout" { weak = 5 }`.
     ///
-    /// - Throws: `SettingError` with the line of a mistake.
+    /// - Throws: `SettingError` with the line of the error.
     public static func rules(changedBy text: String) throws(SettingError) -> [ExamRule] {
         let document: LocatedDocument
         do throws(LocatedDocument.Failure) {
@@ -398,7 +398,7 @@ extension ExamRule {
                     throw SettingError("no such rule\(near)", field: "rule[\(number)].name")
                 }
 
-                // A single changed limit moves the other one along.
+                // If only one threshold is overridden, adjust the other so that they stay in order.
                 let bad = change.bad ?? max(rules[index].bad, change.weak ?? 0)
                 rules[index].weak = min(change.weak ?? rules[index].weak, bad)
                 rules[index].bad = bad

@@ -2,7 +2,7 @@
 
 import FakeConsul
 
-/// How a program behaved in each situation of an exam.
+/// The results of an exam, for each test case.
 public struct ExamReport: Sendable {
     public enum Verdict: String, Sendable, Comparable {
         case good, weak, bad
@@ -14,11 +14,11 @@ public struct ExamReport: Sendable {
         private var rank: Int { self == .good ? 0 : self == .weak ? 1 : 2 }
     }
 
-    /// A rule and what it found in one situation.
+    /// The result of one rule in one test case.
     public struct Finding: Sendable {
         public let rule: ExamRule
         public let verdict: Verdict
-        /// The measured number; infinite if the program never did what it should.
+        /// The measured value; infinite if the program never did what it should.
         public let value: Double
         /// The program's behaviour, such as `tries again after 1, 2, 4 s`.
         public let words: String
@@ -26,22 +26,22 @@ public struct ExamReport: Sendable {
 
     public struct Situation: Sendable {
         public let name: String
-        /// The event, in a sentence.
+        /// A one-sentence description of the test case.
         public let about: String
-        /// The findings of the rules, the worst first.
+        /// The results of the rules, worst first.
         public let findings: [Finding]
-        /// Why the situation does not concern the program; nil if it does.
+        /// The reason why the test case does not apply to the program; nil if it does.
         public let leftOut: String?
-        /// Why the exam could not be held, for example because the program did not run; nil if it was.
+        /// The reason why the test case could not run, for example because the program did not start; nil if it ran.
         public let failure: String?
         let picture: JSONValue
-        /// The cluster's `raft_multiplier`; nil for a single agent, and if the situation did not run.
+        /// The cluster's `raft_multiplier`; nil for a single agent, or if the test case did not run.
         var raftMultiplier: Int?
 
-        /// True if the program was judged.
+        /// True if the test case ran and was not skipped.
         public var isJudged: Bool { leftOut == nil && failure == nil }
 
-        /// The verdict of the strictest rule.
+        /// The worst verdict of any rule.
         public var verdict: Verdict { findings.map(\.verdict).max() ?? .good }
 
         /// The program's behaviour in one line.
@@ -49,17 +49,17 @@ public struct ExamReport: Sendable {
             if let reason = failure ?? leftOut {
                 return reason
             }
-            // Good sides beside a bad one would only confuse.
+            // Listing good results next to a bad one would be confusing.
             let words = findings.filter { $0.verdict == verdict }.map(\.words).filter { !$0.isEmpty }
             return words.isEmpty ? "goes on as before" : words.joined(separator: "; ")
         }
     }
 
-    /// A rule that the program breaks.
+    /// A rule that the program violates in at least one test case.
     public struct Flaw: Sendable {
         public let rule: ExamRule
         public let verdict: Verdict
-        /// The names of the situations that show it.
+        /// The names of the test cases in which the program violates the rule.
         public let situations: [String]
     }
 
@@ -69,7 +69,7 @@ public struct ExamReport: Sendable {
     /// The time that the exam took.
     public let lasted: Duration
 
-    /// The rules that the program breaks, the worst first. A program without flaws has none.
+    /// The rules that the program violates, worst first.
     public var flaws: [Flaw] {
         ExamRule.all
             .compactMap { rule in
@@ -85,12 +85,12 @@ public struct ExamReport: Sendable {
             .worstFirst(by: \.verdict)
     }
 
-    /// True if the program was examined everywhere, and is nowhere bad.
+    /// True if no test case failed to run and none has the verdict `bad`.
     public var isPassed: Bool { !situations.contains { $0.verdict == .bad || $0.failure != nil } }
 
     private var raftMultipliers: [Int] { situations.compactMap(\.raftMultiplier) }
 
-    /// The timing of the clusters; nil if every situation had a single agent.
+    /// The clusters' `raft_multiplier` as a string; nil if every test case had a single agent.
     private var timing: String? { raftMultipliers.isEmpty ? nil : ScenarioRun.timing(raftMultipliers) }
 
     private static func situations(of baseline: String) throws(SettingError) -> [JSONValue] {
@@ -105,8 +105,7 @@ public struct ExamReport: Sendable {
         _ = try situations(of: baseline)
     }
 
-    /// Returns the situations whose verdict is worse than in an earlier report, or that do not concern the program any
-    /// more.
+    /// Returns the test cases whose verdict is worse than in an earlier report, or that no longer apply to the program.
     ///
     /// - Parameter baseline: an earlier report as JSON.
     public func worsened(since baseline: String) throws(SettingError) -> [Situation] {
@@ -120,7 +119,7 @@ public struct ExamReport: Sendable {
 }
 
 extension Sequence {
-    /// Returns the elements with the worst verdict first. Equal ones keep their order.
+    /// Returns the elements with the worst verdict first. The sort is stable.
     func worstFirst(by verdict: KeyPath<Element, ExamReport.Verdict>) -> [Element] {
         enumerated()
             .sorted { ($1.element[keyPath: verdict], $0.offset) < ($0.element[keyPath: verdict], $1.offset) }
@@ -129,7 +128,7 @@ extension Sequence {
 }
 
 extension ExamReport: CustomStringConvertible {
-    /// The report for a terminal: a line for each situation, and what to change.
+    /// The report for a terminal: a line for each test case, followed by advice.
     public var description: String {
         let judged = situations.filter(\.isJudged)
         let width = situations.map(\.name.count).max() ?? 0
@@ -173,7 +172,7 @@ extension ExamReport: CustomStringConvertible {
 
     public var json: String { value.compact }
 
-    /// A page with a picture of each situation, which works from a file.
+    /// A self-contained HTML report with a diagram of each test case.
     public var html: String { Page.html("exam.html", value) }
 
     public var junit: String {

@@ -4,13 +4,13 @@ import FakeConsul
 
 /// Measurements of a program's calls to service instances.
 extension Observations {
-    /// True if Consul called the same instances healthy during the whole trouble.
+    /// True if the set of healthy instances did not change during the faults.
     var isHealthSteady: Bool { !health.contains { trouble?.contains($0.at) ?? false } }
 
-    /// The times during which Consul called an instance unhealthy that had been healthy before. The end is nil if it
-    /// stayed so.
+    /// The periods during which Consul reported a previously healthy instance as unhealthy. The end is nil if the
+    /// instance never recovered.
     var absences: [(instance: String, from: Instant, to: Instant?)] {
-        // An instance that Consul has forgotten is not unhealthy.
+        // An instance whose registration Consul has lost is not unhealthy.
         if losesData {
             return []
         }
@@ -22,8 +22,8 @@ extension Observations {
         }
     }
 
-    /// The calls that open a connection, because only these are a choice. Simulated callers have no ports and open one
-    /// for each call.
+    /// The calls that open a connection, because only those select an instance. Simulated callers have no ports and
+    /// open a connection for each call.
     private var choices: [JournalEntry] {
         var known: Set<String> = []
         return calls.filter {
@@ -35,12 +35,12 @@ extension Observations {
         "\(number) \(what)\(number == 1 ? "" : "s")"
     }
 
-    /// The time for which the program goes on calling an instance that Consul calls unhealthy.
+    /// The time for which the program keeps calling an instance that Consul reports as unhealthy.
     ///
-    /// Less than a tenth of the usual calls doesn't count: a proxy may look now and then whether the instance is back.
+    /// Less than a tenth of the usual call rate is ignored, because a proxy may probe whether the instance is back.
     var farewell: Measurement? {
         let late = absences.compactMap { absence -> (seconds: Double, calls: Int, instance: String)? in
-            // The health is looked at four times a second, so the last moment may already be after the return.
+            // Health is sampled four times a second, so the instance may have recovered shortly before the sample.
             let to = absence.to.map { $0 - .seconds(1) } ?? end
             let own = calls.filter { $0.agent == absence.instance }
             let after = own.filter { $0.at > absence.from && $0.at < to }
@@ -61,7 +61,7 @@ extension Observations {
         return Measurement(value: worst.seconds, words: words)
     }
 
-    /// The share of connections that go to the busiest of several healthy instances, in percent.
+    /// The percentage of connections that go to the busiest of several healthy instances.
     var preference: Measurement? {
         guard trouble == nil else { return nil }
 
@@ -83,10 +83,10 @@ extension Observations {
         return worst.map { Measurement(value: $0.share, words: $0.words) }
     }
 
-    /// The number of connections that tells a choice from chance: nobody misses one of three instances so often.
+    /// The minimum sample size. Random selection practically never misses one of three instances this many times.
     private static let enough = 25
 
-    /// The time until the program calls an instance again that was unhealthy for a while.
+    /// The time until the program resumes calling an instance that has recovered.
     var comeback: Measurement? {
         guard !isDeployment else { return nil }
 
@@ -121,13 +121,13 @@ extension Observations {
         return worst
     }
 
-    /// The longest time for which the program waited for the answer of an instance.
+    /// The longest time for which the program waited for an instance to respond.
     var patienceWithInstances: Measurement? { patience(in: calls, "a call") }
 
-    /// The share of failed calls after which the program does not try another instance at once, in percent.
+    /// The percentage of failed calls that the program does not immediately retry on another instance.
     ///
-    /// A program that makes the same call again looks like one that makes its next call. But its pause is another one
-    /// than after good calls, or as many calls are answered as before.
+    /// A retry looks the same as the program's next regular call. It counts as a retry if the delay differs from that
+    /// after successful calls, or if as many calls succeed as before the fault.
     var secondTries: Measurement? {
         guard let trouble, isHealthSteady else { return nil }
 
@@ -139,7 +139,7 @@ extension Observations {
         let pause = usual[usual.count / 2]
         let first = calls[before[0]].at
 
-        // Without pauses, nobody can tell.
+        // Without a delay between calls, retries are indistinguishable from regular calls.
         guard pause > .milliseconds(2) else { return nil }
 
         let answered = calls.count { !$0.hasFailed && trouble.contains($0.at) }
@@ -161,14 +161,14 @@ extension Observations {
         return Measurement(value: Double(given * 100) / Double(failed.count), words: words)
     }
 
-    /// Returns the next call to the same service after a call has ended, and how long the program waited before it.
+    /// Returns the next call to the same service after a call has finished, and the delay before it.
     private func next(after index: Int) -> (instance: String, pause: Duration)? {
         guard let end = calls[index].endedAt else { return nil }
         let next = calls[(index + 1)...].first { $0.at >= end && $0.service == calls[index].service }
         return next.map { ($0.agent, $0.at - end) }
     }
 
-    /// The longest time without an answered call while all instances are replaced, beyond the usual pause.
+    /// The longest time without a successful call during a deployment, minus the longest such gap before it.
     var silence: Measurement? {
         guard isDeployment, let trouble else { return nil }
 
@@ -191,7 +191,7 @@ extension JournalEntry {
     /// The service to which the called instance belongs.
     var service: String { Self.service(of: agent) }
 
-    /// Instances are called `web-1`, `web-2` and so on.
+    /// Returns an instance's service. Instances are named `web-1`, `web-2` and so on.
     static func service(of instance: String) -> String {
         String(instance[..<(instance.lastIndex(of: "-") ?? instance.endIndex)])
     }

@@ -11,7 +11,7 @@ extension Observations {
         return Measurement(value: 1, words: "ended \(how) after \(time(seconds))")
     }
 
-    /// Returns the first lock that the program has lost against its will, and when.
+    /// The first lock that the program lost without releasing it, and the time of the loss.
     private var lossOfLock: (key: String, at: Instant)? {
         for (before, after) in zip(belongings, belongings.dropFirst()) {
             guard let key = before.found.locks.first(where: { !after.found.locks.contains($0) }) else {
@@ -34,14 +34,14 @@ extension Observations {
         return nil
     }
 
-    /// The time for which the program goes on with its work after its lock is gone.
+    /// The time for which the program keeps working after it has lost its lock.
     var lostLock: Measurement? {
         guard let (key, lost) = lossOfLock else { return nil }
 
         let path = Client.path(of: key)
         let back = belongings.first { $0.at > lost && $0.found.locks.contains(key) }?.at
 
-        // The locks are looked at four times a second, so the last moment may already be with them.
+        // Locks are sampled four times a second, so the program may have regained the lock shortly before the sample.
         let end = back.map { $0 - .seconds(1) } ?? self.end
         let own = requests.filter { $0.at > lost && $0.at < end }
         let hasNoticed =
@@ -54,7 +54,7 @@ extension Observations {
 
         if !hasNoticed {
             let watched = elapsed(from: lost, to: end)
-            // Too short to tell: the next heartbeat may still come.
+            // Too short to decide: the next session renewal may still come.
             guard watched > 20 else { return nil }
             let words = seconds > 15 ? "works on without its lock" : "does not notice that its lock is gone"
             return Measurement(value: .infinity, words: "\(words), for \(time(watched))")
@@ -67,7 +67,7 @@ extension Observations {
         return Measurement(value: seconds, words: regained ?? "tries to take its lock again")
     }
 
-    /// The time until the program has registered a service again that its agent has lost.
+    /// The time until the program re-registers a service that its agent has lost.
     var registration: Measurement? {
         guard let trouble else { return nil }
 
@@ -98,13 +98,13 @@ extension Observations {
             $0.at > lost && $0.status == 404 && $0.path.hasPrefix("/v1/agent/")
         }
 
-        // Without heartbeats it cannot know, which is common, and weak at most.
+        // Without heartbeats the program cannot notice the loss. That is common, so the verdict is `weak` at worst.
         let value = hasBeenTold ? .infinity : elapsed(from: lost, to: end)
         let words = hasBeenTold ? "is told with 404 that its service is gone, and ignores it" : "never registers again"
         return Measurement(value: value, words: words)
     }
 
-    /// The state that the program showed before the trouble; nil if that changed by itself.
+    /// The state that the program reported before the faults; nil if it was not stable.
     private var steadyState: String? {
         guard let trouble, !inPeace.isEmpty else { return nil }
 
@@ -118,7 +118,7 @@ extension Observations {
         return last.text
     }
 
-    /// The time for which the program shows another state than before the trouble.
+    /// The time for which the program reports a different state than before the faults.
     var memory: Measurement? {
         if losesData {
             return nil
@@ -136,7 +136,7 @@ extension Observations {
         let later = states.filter { $0.at > trouble.lowerBound }
         let lost = lossOfLock?.at
 
-        // A program without its lock has to show that. A momentary fault has consequences, too.
+        // Even a momentary fault has aftereffects. A program that lost its lock is right to report a different state.
         let limit = max(trouble.upperBound, trouble.lowerBound + .seconds(30))
         if let lost, later.first(where: { $0.text != known }).map({ $0.at >= lost }) ?? false {
             return nil
@@ -161,7 +161,7 @@ extension Observations {
         )
     }
 
-    /// The time until the program shows a change of a service whose data it can read, while another one fails.
+    /// The time until the program reports a change in one service while queries for another one fail.
     var newsDelay: Measurement? {
         guard let news,
             let known = steadyState,
@@ -177,7 +177,7 @@ extension Observations {
         )
     }
 
-    /// The time until the program shows that all instances of a service are gone.
+    /// The time until the program reports that all instances of a service are gone.
     var lossDelay: Measurement? {
         guard let loss, let known = steadyState else { return nil }
         guard let change = states.first(where: { $0.at > loss && $0.text != known }) else {
@@ -192,9 +192,9 @@ extension Observations {
         return Measurement(value: seconds, words: "shows after \(time(seconds)) that a service is gone")
     }
 
-    // MARK: In peace
+    // MARK: Baseline
 
-    /// The requests while nothing is wrong, without those at the start, and how many minutes they took.
+    /// The requests of a test case without faults, excluding startup, and the length of that period in minutes.
     private var everyday: (requests: [JournalEntry], minutes: Double)? {
         let start = self.start + .seconds(5)
         let minutes = elapsed(from: start, to: end) / 60
@@ -204,7 +204,7 @@ extension Observations {
 
     var refusals: Measurement? {
         guard let (requests, minutes) = everyday else { return nil }
-        // A missing key is no refusal.
+        // A 404 for a missing key is not an error.
         let refused = requests.filter { $0.isError || $0.status == 404 && !$0.isRead }
         guard let first = refused.first else { return nil }
 
@@ -243,7 +243,7 @@ extension Observations {
 }
 
 extension JournalEntry {
-    /// True for writes that are no part of holding a lock.
+    /// True for KV writes other than acquiring or releasing a lock.
     fileprivate var isWork: Bool {
         !isRead && path.hasPrefix("/v1/kv/") && !query.contains("acquire=") && !query.contains("release=")
     }

@@ -2,43 +2,43 @@
 
 import FakeConsul
 
-/// A program's behaviour in one situation, as Consul saw it.
+/// A program's behavior in one test case, as seen from Consul.
 struct Observations: Sendable {
     /// The program's requests and DNS queries, in the order of their arrival.
     var requests: [JournalEntry] = []
     /// The program's calls to service instances, in the order of their arrival.
     var calls: [JournalEntry] = []
-    /// Each change of the instances that Consul calls healthy.
+    /// Each change in the set of instances that Consul reports as healthy.
     var health: [(at: Instant, instances: Set<String>)] = []
     /// True if all instances of a service are replaced.
     var isDeployment = false
-    /// True if Consul has lost its data, so that the program is right to show another state.
+    /// True if Consul has lost its data, so that the program is right to report a different state.
     var losesData = false
     /// When the program sent its first request.
     var start: Instant
     var end: Instant
-    /// From the beginning of the first fault to the end of the last one; nil if there was none.
+    /// The period from the start of the first fault to the end of the last one; nil if there was none.
     var trouble: ClosedRange<Instant>?
-    /// When a service got an instance during the trouble; nil if none did.
+    /// The time at which a service gained an instance during the faults; nil if none did.
     var news: Instant?
-    /// When a service lost all its instances for good; nil if none did.
+    /// The time at which a service permanently lost all its instances; nil if none did.
     var loss: Instant?
     /// Each change of the program's locks and services.
     var belongings: [(at: Instant, found: Belongings)] = []
-    /// Each change of the state that the program itself shows.
+    /// Each change of the state that the program itself reports.
     var states: [(at: Instant, text: String)] = []
-    /// When the program ended by itself; nil if it did not.
+    /// The program's exit, if it exited by itself.
     var ending: (at: Instant, status: Int32, output: String)?
 
     /// A program's locks and services in Consul.
     struct Belongings: Equatable, Sendable {
         /// The keys that sessions hold.
         var locks: [String] = []
-        /// The IDs of the services that agents have.
+        /// The IDs of the services that are registered with agents.
         var services: [String] = []
     }
 
-    /// The requests before the trouble.
+    /// The requests before the first fault.
     var inPeace: some Collection<JournalEntry> {
         requests.prefix { trouble.map { [at = $0.at] trouble in at < trouble.lowerBound } ?? true }
     }
@@ -54,19 +54,19 @@ struct Observations: Sendable {
     }
 }
 
-/// A purpose for which programs use Consul.
+/// A Consul feature that a program may use.
 public enum Concern: String, Sendable, CaseIterable {
     case http = "HTTP"
     case blockingQueries = "blocking queries"
-    /// Looks services up over HTTP.
+    /// The program looks up services over HTTP.
     case services
     case severalServices = "several services"
     case locks
     case registrations
     case dns = "DNS"
-    /// Calls the instances that it finds.
+    /// The program calls the instances that it discovers.
     case calls = "calls to services"
-    /// Shows its state.
+    /// The program reports its state to the exam.
     case state = "-state"
 
     func isShared(
@@ -99,7 +99,7 @@ public enum Concern: String, Sendable, CaseIterable {
         }
     }
 
-    /// Why a situation is left out.
+    /// The reason why a test case is skipped for a program that does not use the feature.
     var missing: String {
         switch self {
         case .http: "it sends no HTTP requests"
@@ -116,7 +116,7 @@ public enum Concern: String, Sendable, CaseIterable {
 }
 
 extension JournalEntry {
-    /// When the request was answered or given up; nil if it is still open.
+    /// The time at which the request was answered or abandoned; nil if it is still pending.
     var endedAt: Instant? { took.map { at + $0 } }
     var isRead: Bool { method == "GET" || method == "DNS" }
 
@@ -131,23 +131,23 @@ extension JournalEntry {
         return "\(method) \(path)" + (own.isEmpty ? "" : "?" + own.joined(separator: "&"))
     }
 
-    /// How long Consul may take to answer at most: a blocking query waits for news, plus up to a sixteenth.
+    /// The longest time that Consul may take to respond: a blocking query's wait, plus up to a sixteenth as jitter.
     var longestWait: Duration {
         guard options.index ?? 0 > 0 || options.hash != nil else { return .zero }
         let wait = options.wait.flatMap { try? GoDuration.parse($0) } ?? .seconds(300)
         return wait * 17 / 16
     }
 
-    /// False for DNS queries, which nobody can hang up, and for streams.
+    /// False for DNS queries, which have no connection for the client to close, and for streams.
     fileprivate var hasAnEnd: Bool {
         method != "DNS" && path != "/v1/agent/monitor" && path != "/v1/agent/metrics/stream"
     }
 
-    /// True if the request got no good answer. Whoever hangs up has lost patience.
+    /// True if the request got no successful response. A client that disconnects is assumed to have timed out.
     var hasFailed: Bool { isError || status == nil && dnsStatus == nil && took != nil }
 }
 
-/// The measurements of an exam's rules. Each is nil if the situation does not show the number.
+/// The metrics of the exam rules. Each is nil if the test case provides no data for it.
 extension Observations {
     typealias Measurement = ExamRule.Measurement
 
@@ -158,14 +158,14 @@ extension Observations {
 
     // MARK: Errors
 
-    /// The most failed requests for the same thing within ten seconds, as a rate.
+    /// The peak rate of failed requests for the same resource, measured over ten seconds.
     var retries: Measurement? {
         guard let trouble else { return nil }
 
         let failed = requests.filter { $0.hasFailed && $0.at >= trouble.lowerBound }
         guard failed.count > 1 else { return nil }
 
-        // A program that follows fifty services may ask for each of them.
+        // A program that watches fifty services may retry each of them.
         let known = Dictionary(grouping: inPeace, by: \.shape).mapValues { Set($0.map(\.question)).count }
         var worst = 0.0
         for (shape, requests) in Dictionary(grouping: failed, by: \.shape) {
@@ -180,7 +180,7 @@ extension Observations {
         return words.isEmpty ? nil : Measurement(value: worst, words: words)
     }
 
-    /// Returns the largest number of times within any period of this length.
+    /// Returns the largest number of timestamps within any window of this length.
     private func most(_ times: [Instant], within period: Duration) -> Int {
         var first = 0
         var most = 0
@@ -194,7 +194,7 @@ extension Observations {
         return most
     }
 
-    /// Returns the pauses after the failures of the question that failed most, in order.
+    /// Returns the retry delays of the query that failed most often, in order.
     private func pauses(after failed: [JournalEntry]) -> [Duration] {
         let groups = Dictionary(grouping: failed, by: \.question)
         let worst = groups.max { ($0.value.count, $1.key) < ($1.value.count, $0.key) }
@@ -221,7 +221,7 @@ extension Observations {
         return "tries again after \(list) s" + (pauses.count > 6 ? " ..." : "")
     }
 
-    /// The longest time for which the program waited for an answer of Consul that did not come.
+    /// The longest time for which the program waited for a response that Consul never sent.
     var patience: Measurement? { patience(in: requests, "a request") }
 
     func patience(in requests: [JournalEntry], _ name: String) -> Measurement? {
@@ -232,7 +232,7 @@ extension Observations {
             let end = min(request.endedAt ?? self.end, trouble.upperBound)
             let hasGivenUp = end < trouble.upperBound
 
-            // An answer may be slow.
+            // A slow response is not a missing one.
             if hasGivenUp, request.status != nil {
                 continue
             }
@@ -252,7 +252,7 @@ extension Observations {
         }
     }
 
-    /// The time from the end of the trouble until each question that the program keeps asking has a good answer.
+    /// The time from the end of the faults until each of the program's recurring queries has succeeded.
     var recovery: Measurement? {
         guard let trouble else { return nil }
 
@@ -265,7 +265,7 @@ extension Observations {
             }
         }
 
-        // Some questions are only asked at the start.
+        // Ignore queries that the program only sends at startup.
         for (question, times) in asked where times.count > 1 {
             let interval = (times[times.count - 1] - times[0]) / (times.count - 1)
             let isSteady = trouble.lowerBound - times[times.count - 1] < interval * 3
@@ -274,7 +274,7 @@ extension Observations {
             }
         }
 
-        // A program that starts during the trouble has asked nothing before.
+        // A program that starts during the faults has no baseline requests.
         if inPeace.isEmpty, let first = requests.first {
             lasting.insert(first.question)
         }
@@ -283,7 +283,7 @@ extension Observations {
 
         var answered: [String: Instant] = [:]
         for request in requests where !request.hasFailed && answered[request.question] == nil {
-            // A blocking query that waits all the time does not need an answer.
+            // A blocking query that stays parked throughout counts as successful without a response.
             guard request.endedAt.map({ $0 > trouble.upperBound }) ?? true else { continue }
             let hasWaited = request.at > trouble.upperBound || request.endedAt == nil || request.wake != .none
             answered[request.question] = hasWaited ? max(request.at, trouble.upperBound) : request.endedAt
@@ -295,7 +295,7 @@ extension Observations {
             }.max() ?? 0
 
         let during = requests.filter { $0.at >= trouble.lowerBound && $0.at <= trouble.upperBound }
-        // Refused connections are in no journal.
+        // Refused connections don't appear in the journal.
         let hasSuffered = during.isEmpty ? trouble.upperBound > trouble.lowerBound : during.contains(where: \.hasFailed)
         if late == .infinity {
             let seconds = elapsed(from: trouble.upperBound, to: end)
@@ -305,7 +305,7 @@ extension Observations {
         return Measurement(value: late, words: hasSuffered ? "right again after \(time(late))" : "")
     }
 
-    /// The time for which blocking queries waited with an index from before Consul's index went back.
+    /// The time for which blocking queries waited with a stale index after Consul's index went backwards.
     var lostIndex: Measurement? {
         let blocking = requests.filter { $0.options.index != nil }
         var longest = 0.0

@@ -2,22 +2,22 @@
 
 import FakeConsul
 
-/// One situation of an exam: a program works in peace, then something happens, then Consul is well again.
+/// Runs one test case of an exam: a baseline period without faults, then the faults, then recovery.
 ///
-/// It lives on the simulation's thread, and as long as its timers.
+/// It is confined to the simulation's thread, and its timers keep it alive.
 final class SituationRun {
-    /// The program to examine, or simulated clients.
+    /// The program under test, or simulated clients in its place.
     struct Candidate {
         /// The simulated clients that take the place of a program, with the services that they look up.
         var simulated: (load: Load, services: [String])?
-        /// Starts the program. The closure gets its exit status and the end of its output if it ends by itself.
+        /// Starts the program. If it exits by itself, the closure receives its exit status and the tail of its output.
         var start: (_ ended: @escaping (Int32, String) -> Void) -> Void = { _ in }
         var end: (_ done: @escaping () -> Void) -> Void = { $0() }
-        /// Asks the program what it knows; nil if it cannot say.
+        /// Queries the program's state; nil if the exam has no state command.
         var ask: ((_ answer: @escaping (String) -> Void) -> Void)?
-        /// How long it works in peace before something happens.
+        /// How long the program runs before the first fault.
         var peace = Duration.seconds(15)
-        /// True once nobody waits for the result any more.
+        /// Returns true once the exam has been cancelled.
         var isCancelled: () -> Bool = { false }
     }
 
@@ -37,16 +37,16 @@ final class SituationRun {
     private var running: RunningScenario?
     private var run: ScenarioRun?
     private var isAsking = false
-    /// The services that the program looks up, in the order of its first questions.
+    /// The services that the program looks up, in the order of their first lookup.
     private var services: [String] = []
     /// The newest request before the program started.
     private let lastRequest: UInt64
     /// The services whose new instances the program has not looked up yet.
     private var unseen: Set<String> = []
-    /// The newest request that `noteServices` has seen.
+    /// The newest request that `startMissingServices` has processed.
     private var seenRequest: UInt64
 
-    /// How long a program may take until its first request.
+    /// How long a program may take to send its first request.
     private static let patience = Duration.seconds(30)
     private static let interval = Duration.milliseconds(250)
     /// How long a program has to recover.
@@ -103,7 +103,7 @@ final class SituationRun {
         return "the program ended with status \(status) before anything happened" + (words.isEmpty ? "" : ": \(words)")
     }
 
-    // MARK: Watching
+    // MARK: Observation
 
     private func look() {
         guard phase != .over else { return }
@@ -135,7 +135,7 @@ final class SituationRun {
         testbed.after(Self.interval) { [self] in look() }
     }
 
-    /// True once the program has worked in peace for long enough, and has seen the instances that the exam has added.
+    /// True once the baseline period is over and the program has seen the instances that the exam added.
     private var hasSettled: Bool {
         let time = testbed.now - observed.start
         return time >= candidate.peace && (unseen.isEmpty || time >= candidate.peace + Self.patience)
@@ -204,7 +204,7 @@ final class SituationRun {
 
     // MARK: The run
 
-    /// Ends the exam if the situation does not concern the program.
+    /// Skips the test case if it does not apply to the program.
     private func leaveOutIfForeign() {
         guard phase == .peace, let concern = situation.concerns else { return }
 
@@ -256,7 +256,7 @@ final class SituationRun {
         return (0...2).flatMap { rank in zip(services, ranks).filter { $0.1 == rank }.map(\.0) }
     }
 
-    /// Watches the program until it is right again, or has had enough time.
+    /// Observes the program until it has recovered or the recovery timeout expires.
     private func awaitRecovery() {
         guard phase != .over else { return }
 
@@ -272,7 +272,7 @@ final class SituationRun {
         testbed.after(.seconds(5)) { [self] in awaitRecovery() }
     }
 
-    /// Adds what the journal and the run know.
+    /// Completes the observations with data from the journal and the run.
     private func complete() {
         guard let run else { return }
 
@@ -378,7 +378,7 @@ final class SituationRun {
 }
 
 extension JournalEntry {
-    /// The services whose instances the request asks for; two examples if it asks for all services.
+    /// The services that the request looks up; two example names if it lists all services.
     fileprivate var lookedUp: [String] {
         if method == "DNS" {
             let parts = path.split(separator: ".")
@@ -407,17 +407,17 @@ extension JournalEntry {
 }
 
 extension Scenario {
-    /// The name in reports: that of the file without its folder and its ending.
+    /// The name in reports: the file name without directory and extension.
     var title: String {
         String((source.name.split(separator: "/").last ?? "situation").split(separator: ".").first ?? "situation")
     }
 
-    /// The same situation with names for `{service}` and `{other}`, the services that it is about.
+    /// Returns the test case with service names substituted for `{service}` and `{other}`.
     func naming(_ services: [String]) throws(SettingError) -> Scenario {
         let text = self.text
         guard text.contains("{service}"), let first = services.first else { return self }
 
-        // The names stand within quotes, so they are escaped as HCL wants it.
+        // The placeholders are inside HCL strings, so the names must be escaped.
         let names = [first, services.dropFirst().first ?? first].map {
             JSONValue.string($0).compact.dropFirst().dropLast()
         }
@@ -427,7 +427,7 @@ extension Scenario {
 }
 
 extension Action {
-    /// True if Consul has no data after the action.
+    /// True if the action erases all of Consul's data.
     fileprivate var erasesData: Bool {
         if case .fail(let failure) = self {
             failure.name == Failure.startsEmpty.name
@@ -436,7 +436,7 @@ extension Action {
         }
     }
 
-    /// True if the action harms Consul or its clients. Others only change data.
+    /// True if the action disrupts Consul or its clients. Other actions only change data.
     fileprivate var harms: Bool {
         switch self {
         case .fault, .fail, .wire, .restore, .request: true

@@ -11,8 +11,8 @@ import FakeConsul
 /// LinearizabilityChecker.check(history)          // .valid
 /// ```
 ///
-/// Only the order of the calls to `invoke` and `complete` matters; the times are for reports. Use a new value for every
-/// write, so that the checker can tell the writes apart. Start a new history after you restore a snapshot.
+/// Only the order of the calls to `invoke` and `complete` matters; the times are for reports. Use a unique value for
+/// every write, so that the checker can distinguish the writes. Start a new history after you restore a snapshot.
 public struct KVHistory: Sendable {
     /// An operation on a key. Flags, locks and sessions are not supported.
     public enum Action: Sendable, Hashable {
@@ -34,7 +34,7 @@ public struct KVHistory: Sendable {
         case notFound
         /// The write returned `true` or `false`. After `false`, it changed nothing.
         case done(Bool)
-        /// The client got no answer, or an error that leaves open whether the write takes effect, now or later.
+        /// The client got no response, or an error after which the write may still take effect, now or later.
         case unknown
     }
 
@@ -50,9 +50,9 @@ public struct KVHistory: Sendable {
         public let invokedAt: Duration
         /// The result that the client received.
         public fileprivate(set) var outcome = Outcome.unknown
-        /// The time of the answer; nil if there was none.
+        /// The time of the response; nil if there was none.
         public fileprivate(set) var completedAt: Duration?
-        /// The positions of the request and the answer in the order of all events.
+        /// The positions of the request and the response in the order of all events.
         let invoked: Int
         fileprivate(set) var completed: Int?
         fileprivate(set) var isDropped = false
@@ -66,7 +66,7 @@ public struct KVHistory: Sendable {
     private var all: [Operation] = []
     private var events = 0
 
-    /// Makes an empty history.
+    /// Creates an empty history.
     public init() {}
 
     /// The operations in the order of their requests, without dropped ones.
@@ -97,7 +97,7 @@ public struct KVHistory: Sendable {
         all[ticket.number].isDropped = true
     }
 
-    /// Removes all operations that the closure picks.
+    /// Removes all operations that match the predicate.
     mutating func drop(where isDropped: (Operation) -> Bool) {
         for number in all.indices where isDropped(all[number]) {
             all[number].isDropped = true
@@ -128,13 +128,13 @@ extension KVHistory.Operation: CustomStringConvertible {
     }
 }
 
-/// The state of one key, as far as the answers so far reveal it. The checker compares a history with this model.
+/// The state of one key, as far as the responses so far reveal it. The checker compares a history with this model.
 struct KVRegister: Hashable {
     /// The number of the value; nil if the key does not exist.
     private(set) var value: Int?
-    /// The ModifyIndex, once an answer has revealed it.
+    /// The ModifyIndex, once a response has revealed it.
     private var index: UInt64?
-    /// A lower limit: the ModifyIndex is greater than this.
+    /// An exclusive lower bound on the ModifyIndex.
     private var floor: UInt64 = 0
     /// Values that the ModifyIndex cannot have, because a check-and-set with them failed.
     private var excluded: [UInt64] = []
@@ -254,9 +254,9 @@ struct KVStep: Hashable {
     let completed: Int?
 }
 
-/// The answers to writers and readers, to prove that no acknowledged write is lost.
+/// Records the operations of writers and readers, to verify that no acknowledged write is lost.
 ///
-/// Keys that steps change as well are not judged.
+/// Keys that steps also modify are not checked.
 struct Registers {
     private var history = KVHistory()
     /// The values that readers have seen.
@@ -264,7 +264,7 @@ struct Registers {
     /// The keys with an acknowledged write.
     private(set) var keys: Set<Key> = []
     private var touched: [String] = []
-    /// How often a snapshot was restored. What was written before may be gone, so clients go on with new keys.
+    /// The number of snapshot restores. Earlier writes may be gone after one, so clients continue with new keys.
     private var epoch = 0
 
     func key(_ number: UInt64, in folder: String) -> String {
@@ -299,7 +299,7 @@ struct Registers {
         fileprivate let key: Key
     }
 
-    /// A client asks to write a value, or with nil to read.
+    /// Records that a client sends a write or, if `value` is nil, a read.
     mutating func begin(
         _ value: String?,
         _ key: String,
@@ -341,9 +341,9 @@ struct Registers {
         }
     }
 
-    /// Why the answers cannot be right; nil if they can.
+    /// Returns a description of a linearizability violation, or nil if there is none.
     mutating func flaw() -> String? {
-        // A write without an answer that nobody has read changes nothing, but makes the search long.
+        // A write that got no response and was never read cannot change the result, but slows down the search.
         history.drop { operation in
             if case .put(let value) = operation.action,
                 operation.completedAt == nil,

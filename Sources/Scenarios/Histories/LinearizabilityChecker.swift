@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 /// Checks whether a history of a KV store is linearizable: whether each operation could have taken effect at one
-/// instant between its request and its answer.
+/// instant between its request and its response.
 ///
 /// Each key is checked separately (Herlihy and Wing's locality), with the search of Wing and Gong and Lowe's cache of
 /// visited configurations. The search can take exponential time, so it stops at a limit.
@@ -10,9 +10,9 @@ public enum LinearizabilityChecker {
     public enum Result: Sendable, Equatable {
         /// The history is linearizable.
         case valid
-        /// The history is not linearizable. The text names the key and the first operation that does not fit.
+        /// The history is not linearizable. The message names the key and the first operation that does not fit.
         case violated(String)
-        /// The search reached its limit before it found an answer.
+        /// The search reached its limit without a result.
         case unknown
     }
 
@@ -48,7 +48,7 @@ public enum LinearizabilityChecker {
     }
 }
 
-/// Numbers texts from zero up. They count as bytes: strings that only look the same are different.
+/// Assigns consecutive numbers to strings. It compares bytes, so canonically equivalent strings can differ.
 private struct Numbering {
     private struct Key: Hashable {
         let text: String
@@ -116,15 +116,15 @@ extension KVStep {
     }
 }
 
-/// Searches for an order of one key's operations that explains all answers.
+/// Searches for an order of one key's operations that explains all responses.
 ///
-/// The search walks a list of requests and answers in the order in which they happened. Any request may come next in
-/// the order. If an answer comes up whose operation is not in the order yet, the last choice was wrong. Operations with
-/// an unknown outcome have no answer in the list, so they may be left out.
+/// The search walks a list of requests and responses in the order in which they happened. Any request may come next in
+/// the order. If it reaches a response whose operation is not in the order yet, the last choice was wrong. Operations
+/// with an unknown outcome have no response in the list, so they may be left out.
 struct LinearizationSearch {
     enum Result: Equatable {
         case found
-        /// No order explains all answers. The longest one stopped before the answer to this operation.
+        /// No order explains all responses. The longest one stopped before the response to this operation.
         case none(stuckAt: Int)
         case limitReached
     }
@@ -143,7 +143,7 @@ struct LinearizationSearch {
 
     private let steps: [KVStep]
     private let limit: Int
-    /// The list of events. Place 0 is before the first one. A request is 2 × step, its answer 2 × step + 1.
+    /// The list of events. Position 0 is a sentinel. A request is 2 × step, its response 2 × step + 1.
     private var events: [Int] = []
     private var next: [Int] = []
     private var previous: [Int] = []

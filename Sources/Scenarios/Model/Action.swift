@@ -4,40 +4,40 @@ import FakeConsul
 
 /// The action of a step.
 ///
-/// Requests go to the first running client agent, or without one to the first running server. They are repeated every
-/// second until the cluster can carry them out.
+/// Requests go to the first running client agent or, if there is none, to the first running server. They are retried
+/// every second until the cluster can execute them.
 public enum Action: Sendable {
     /// Injects a fault.
     case fault(Fault)
     /// Starts a known failure, such as `no-leader`.
     case fail(Failure)
-    /// Adds a wire rule, which changes answers.
+    /// Adds a wire rule, which modifies responses.
     case wire(WireRule)
-    /// Undoes what the step of this name did, or `everything`.
+    /// Reverts the step with this name, or all steps if the name is `everything`.
     case heal(String)
     /// Sets a key.
     case put(String, value: String)
-    /// Deletes a key, or all keys of a folder: `orders/`.
+    /// Deletes a key, or all keys under a prefix such as `orders/`.
     case delete(String)
-    /// Registers instances of a service, each with a passing check, on the client agents in turn.
+    /// Registers instances of a service, each with a passing check, round-robin across the client agents.
     ///
-    /// Consul removes an instance whose check has been critical for the time `deregistersAfter`.
+    /// Consul deregisters an instance whose check has been critical for `deregistersAfter`.
     case register(String, instances: Int = 1, deregistersAfter: Duration? = nil)
-    /// Removes the first instances of a service, or all.
+    /// Deregisters the first `instances` instances of a service, or all of them.
     case deregister(String, instances: Int? = nil)
-    /// Sets the checks of the first instances of a service, or of all.
+    /// Sets the check status of the first `instances` instances of a service, or of all of them.
     case mark(String, Status, instances: Int? = nil)
-    /// Stops simulated clients, like `kill -STOP`; those that hold locks first. Nil stops all clients of the load.
+    /// Suspends simulated clients, like `kill -STOP`, starting with lock holders. Nil suspends all clients of the load.
     case stop(String, clients: Int? = nil)
-    /// Sends a request: `DELETE /v1/acl/token/...`. The body is a text or a JSON value.
+    /// Sends a request: `DELETE /v1/acl/token/...`. The body is plain text or JSON.
     case request(String, body: String = "", to: Selector? = nil, token: String? = nil)
     /// Saves a snapshot under a name.
     case save(String)
-    /// Restores the snapshot of that name, or from that file.
+    /// Restores the snapshot with that name, or from that file.
     case restore(String)
-    /// Moves the clock.
+    /// Advances the clock.
     case advance(Duration)
-    /// Runs a command with `sh -c`. Only in real time.
+    /// Runs a command with `sh -c`. Only available in real time.
     case run(String)
 
     /// The status of a check.
@@ -253,13 +253,13 @@ extension Action: Formed {
         },
     ]
 
-    /// Takes the line of a request apart: `PUT /v1/session/create`.
+    /// Splits a request line, such as `PUT /v1/session/create`, into method and target.
     static func parts(of line: String) -> (method: String, target: String)? {
         let parts = line.split(separator: " ").map(String.init)
         return parts.count == 2 && parts[1].hasPrefix("/") ? (parts[0], parts[1]) : nil
     }
 
-    /// True if a step can undo the action after a time.
+    /// True if a step can revert the action after a duration.
     var canBeUndone: Bool {
         switch self {
         case .fault(let fault):
@@ -287,7 +287,7 @@ extension Field<Failure> {
 }
 
 extension Field<String> {
-    /// The body of a request: a text, or a JSON value, whose text it becomes.
+    /// A request body: either a string, or a JSON value that is serialized to one.
     fileprivate static func body(_ name: String, _ summary: String) -> Self {
         Field<JSONValue>.value(name, else: .string(""), summary).converted { value in
             if case .string(let text) = value {
@@ -309,7 +309,8 @@ extension Field<String> {
 }
 
 extension JSONValue {
-    /// Returns true if a file can have the value: each name once, no null, no endless number, and no more levels.
+    /// Returns true if a scenario file can represent the value: no duplicate keys, nulls or infinite numbers, and at
+    /// most `levels` levels of nesting.
     fileprivate func fitsFile(levels: Int) -> Bool {
         switch self {
         case .object(let members):

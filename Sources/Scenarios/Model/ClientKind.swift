@@ -2,64 +2,66 @@
 
 import FakeConsul
 
-/// A well-known client, as it was measured: what it asks, how often, and what it does after an error.
+/// The measured behavior of a well-known client: its requests, their frequency, and how it handles errors.
 ///
-/// A new one is a file in `Clients`, and its name in `CFiles.c`.
+/// To add one, put a file in `Clients` and list it in `CFiles.c`.
 public struct ClientKind: Sendable {
     /// The name in scenarios: `traefik`.
     public fileprivate(set) var name = ""
-    /// The client, and the part of it that asks Consul.
+    /// A description of the client, and of the component in it that queries Consul.
     public let about: String
     /// The version that was measured.
     public let version: String
-    /// The day on which it was measured: `2026-12-21`.
+    /// The date of the measurement: `2026-12-21`.
     public let measured: String
     let tasks: [Task]
 
-    /// Requests that follow each other, again and again.
+    /// A sequence of requests that the client sends in a loop.
     struct Task: Sendable {
-        /// The requests of a round, such as `GET /v1/kv/a` or `DNS SRV web.service.consul`. `{service}` and `{number}`
-        /// stand for the client's service and number, `{session}` for its session, and `{name}` for each name that the
-        /// answer before has.
+        /// The requests of one round, such as `GET /v1/kv/a` or `DNS SRV web.service.consul`. `{service}` and
+        /// `{number}` stand for the client's service and number, `{session}` for its session, and `{name}` for each
+        /// name in the previous response.
         let asks: [String]
-        /// The time from the beginning of a round to the next one; zero if blocking queries set the pace.
+        /// The interval between the starts of two rounds; zero if blocking queries set the pace.
         let every: Duration
-        /// The `wait` of the last request, a blocking query; zero to send none. Nil if it does not block.
+        /// The `wait` parameter of the last request, a blocking query; zero to omit it. Nil if the request does not
+        /// block.
         let blocks: Duration?
-        /// The time after which the client gives up a request; nil if it never does.
+        /// The request timeout; nil if the client has none.
         let timeout: Duration?
-        /// The shortest and the longest pause after each of the first errors in a row. The last one is repeated.
+        /// The range of the back-off delay after each consecutive error. The last range applies to all further errors.
         let pauses: [ClosedRange<Duration>]
-        /// The pauses begin again after so long, even if the errors go on.
+        /// The time after which the back-off resets, even if the errors continue.
         let startsAgainAfter: Duration?
-        /// True if it goes on with its index after an error. Otherwise its next query does not block.
+        /// True if the client keeps its index after an error. Otherwise its next query does not block.
         let keepsIndex: Bool
-        /// True if only the failed request is repeated, and not the whole round.
+        /// True if the client retries only the failed request, not the whole round.
         let repeatsRequest: Bool
-        /// The statuses after which it waits for the next round, and the time after which it does so in any case.
+        /// The statuses that make the client abandon the round, and the time after which it does so regardless.
         let givesUpAt: [String]
         let givesUpAfter: Duration?
-        /// The statuses after which it forgets what it knew, and the time without a success after which it does.
+        /// The statuses that make the client discard its cached results, and the time without a success after which it
+        /// does so regardless.
         let forgetsAt: [String]
         let forgetsAfter: Duration?
-        /// The lock that it holds, and the TTL of its session.
+        /// The key of the lock that the client holds, and the TTL of its session.
         let lock: String
         let ttl: Duration
     }
 
-    /// The lock that a client holds; empty for none.
+    /// Returns the key of the lock that a client holds, or an empty string.
     func lock(of client: Int, for service: String) -> String {
         tasks.first { !$0.lock.isEmpty }.map { Self.fill($0.lock, service, client) } ?? ""
     }
 
-    /// Replaces `{service}`, and `{number}` by the client's number, from 1.
+    /// Substitutes `{service}` and `{number}`, the client's 1-based number.
     static func fill(_ text: String, _ service: String, _ client: Int) -> String {
         text.replacing("{service}", with: service).replacing("{number}", with: "\(client + 1)")
     }
 }
 
 extension ClientKind {
-    /// The names of the clients that scenarios can have.
+    /// The names of the clients that scenarios can use.
     public static var names: [String] { BuiltInFile.names(in: "Clients") }
 
     /// Finds a client by its name: `traefik`.
@@ -163,25 +165,25 @@ extension ClientKind.Task: Formed {
     ]
 }
 
-/// A task of a simulated client that behaves like a well-known one.
+/// Runs one task of a simulated client that imitates a well-known client.
 final class TaskRunner {
     private let client: Client
     private let task: ClientKind.Task
     private let service: String
 
-    /// The requests of the present round, without those that are done.
+    /// The remaining requests of the current round.
     private var requests: [String] = []
     private var roundBegan = Duration.zero
     /// The time of the first failure since the last success; nil if the last request succeeded.
     private var failingSince: Duration?
-    /// The failures that set the present pause, and when the first of them was.
+    /// The number of failures that determine the current back-off, and the time of the first one.
     private var failures = (count: 0, since: Duration.zero)
     private var index: UInt64 = 0
     private var now: Duration { client.run.now }
 
-    /// The longest wait for clients that have no timeout.
+    /// The timeout for clients that have none of their own.
     private static let endless = Duration.seconds(3_600)
-    /// The least time between two blocking queries.
+    /// The minimum interval between two blocking queries.
     private static let least = Duration.milliseconds(10)
 
     init(_ task: ClientKind.Task, of client: Client, service: String) {
@@ -235,7 +237,7 @@ final class TaskRunner {
             }
 
             guard isFine, !answer.isCut else { return fail("\(answer.status)") }
-            // Clients take an answer with the same index for the end of their wait.
+            // Clients treat a response with an unchanged index as an expired wait.
             let isNews = !blocks || index == 0 || answer.index != index
             if blocks {
                 index = answer.index < index ? 0 : answer.index
@@ -273,7 +275,7 @@ final class TaskRunner {
         requests.removeFirst()
 
         if let next = requests.first, next.contains("{name}") {
-            // Catalogs are objects with a member for each name.
+            // A catalog response is an object with a key for each name.
             let names = answer?.json.members.map(\.name) ?? []
             if !names.contains(service), client.sight != .nothing {
                 client.sight = .instances([])
@@ -333,7 +335,7 @@ final class TaskRunner {
         }
     }
 
-    /// Opens a session, and takes the lock with it.
+    /// Creates a session and acquires the lock with it.
     private func openSession() {
         let body: JSONValue = ["TTL": .string(GoDuration.format(task.ttl))]
         client.ask("PUT", "/v1/session/create", body.compact, within: task.timeout ?? Self.endless) {
@@ -357,7 +359,7 @@ final class TaskRunner {
             within: task.timeout ?? Self.endless
         ) { [self] answer, isFine in
             guard isFine, !client.session.id.isEmpty else {
-                // It has expired meanwhile.
+                // The session has expired in the meantime.
                 if answer.text.contains("invalid session") {
                     client.session.id = ""
                 }
@@ -371,7 +373,7 @@ final class TaskRunner {
 }
 
 extension HTTPAnswer {
-    /// True if the end of the JSON is missing.
+    /// True if the JSON body is truncated.
     fileprivate var isCut: Bool {
         let last = body.last { $0 > UInt8(ascii: " ") }
         return body.first == UInt8(ascii: "[") && last != UInt8(ascii: "]")

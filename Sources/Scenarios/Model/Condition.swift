@@ -2,7 +2,7 @@
 
 import FakeConsul
 
-/// A condition, read from its text: `errors of orders < 5%`.
+/// A parsed condition, such as `errors of orders < 5%`.
 struct Condition: Sendable {
     enum Measure: String, CaseIterable, Sendable {
         case leaders, errors, requests, slowest, outage, instances, missing, backends, outdated, holders, elections
@@ -20,10 +20,10 @@ struct Condition: Sendable {
             }
         }
 
-        /// True if it is counted over a time, and no state of one moment.
+        /// True if the measure accumulates over time, rather than describing the state at one moment.
         var isCounted: Bool { [.errors, .requests, .slowest, .outage, .elections].contains(self) }
 
-        /// The kinds of clients that it can be measured of; nil for all.
+        /// The kinds of clients that the measure applies to; nil for all.
         var clients: [String]? {
             if self == .missing {
                 return ["registrars"]
@@ -223,7 +223,7 @@ struct Condition: Sendable {
         return number
     }
 
-    /// The number of the load that the condition is about; nil for none or all.
+    /// Returns the index of the load that the condition refers to; nil if it refers to none or to all.
     func load(in scenario: Scenario) -> Int? {
         switch measure.subject {
         case .load, .perhapsLoad, .perhapsLoadOrPath: scenario.loads.firstIndex { $0.name == subject }
@@ -231,7 +231,7 @@ struct Condition: Sendable {
         }
     }
 
-    /// Returns true if the condition can only hold, or only fail, whatever happens: `errors >= 0`.
+    /// Returns true if the condition always has the expected result, whatever happens: `errors >= 0`.
     func isCertain(toHold isExpected: Bool, in scenario: Scenario) -> Bool {
         guard case .number(let bound, let unit) = bound, measure != .leaders else { return false }
 

@@ -2,24 +2,25 @@
 
 import FakeConsul
 
-/// Simulated clients that use Consul while the story goes on.
+/// Simulated clients that use Consul while the scenario runs.
 ///
-/// They are well behaved: after errors they wait longer and longer, they start anew when an index goes back, they keep
-/// the last instances of a service that they know, and they give a lock up in time. A bad habit changes one of these.
+/// They are well behaved: they back off exponentially after errors, reset their index when Consul's goes backwards,
+/// keep the last known instances of a service, and give up a lock in time. A `Misbehavior` changes one of these.
 public struct Load: Sendable {
     /// The load's name in conditions and reports.
     public var name: String
-    /// The work of the clients, and their number.
+    /// The kind and number of clients.
     public var clients: Clients
-    /// When the clients begin: a time since the story began. Without `at` and `after`, they have begun before it.
+    /// The clients' start time, relative to the start of the scenario. Without `at` and `after`, they start before it.
     public var at: Duration?
-    /// When the clients begin: the name of a step that has to be over, or a condition that has to hold.
+    /// The clients' start trigger: the name of a step that has to finish, or a condition that has to become true.
     public var after: String
-    /// The agents that they use in turn. Default: the client agents, or without any the servers.
+    /// The agents that the clients are distributed across. Default: the client agents, or the servers if there are
+    /// none.
     public var via: Selector?
-    /// The datacenter that they use. Default: that of the agents.
+    /// The datacenter that the clients query. Default: their agent's.
     public var datacenter: String?
-    /// Their ACL token. Default: the scenario's.
+    /// The clients' ACL token. Default: the scenario's.
     public var token: String?
     public var habit: Habit?
 
@@ -43,43 +44,43 @@ public struct Load: Sendable {
         self.habit = habit
     }
 
-    /// A bad habit of clients.
+    /// A common client bug.
     public enum Habit: String, Sendable, CaseIterable {
-        /// Sends the next request at once after an error.
+        /// Retries immediately after an error.
         case noBackOff = "no back-off"
-        /// Goes on with its own index when Consul's goes back, and so misses changes.
+        /// Keeps its old index when Consul's goes backwards, and therefore misses changes.
         case ignoresIndex = "ignores an index that goes back"
-        /// Forgets all instances when Consul lists none.
+        /// Discards all known instances when Consul returns an empty list.
         case trustsEmptyList = "trusts an empty list"
-        /// Works on although its session may be gone.
+        /// Keeps working although its session may have expired.
         case keepsLostLock = "keeps a lost lock"
-        /// Never registers again when its agent has forgotten it.
+        /// Never registers again after its agent has lost the registration.
         case registersOnce = "registers once"
     }
 }
 
-/// The work of simulated clients, and their number.
+/// The kind and number of simulated clients.
 public enum Clients: Sendable {
-    /// Write to keys in a folder.
+    /// Write to keys under a prefix.
     case writers(Int, keys: String, rate: Rate = .perSecond(1))
     /// Read the keys that writers write.
     case readers(Int, keys: String, rate: Rate = .perSecond(1), Consistency = .default)
-    /// Follow the instances of a service with blocking queries. After each answer, they pause as the rate says.
+    /// Watch the instances of a service with blocking queries. The rate limits how soon they query again.
     case watchers(Int, service: String, rate: Rate = .perSecond(10))
-    /// Follow a key with blocking queries. After each answer, they pause as the rate says.
+    /// Watch a key with blocking queries. The rate limits how soon they query again.
     case keyWatchers(Int, key: String, rate: Rate = .perSecond(10))
-    /// Take a lock, work under it, release it, and begin again.
+    /// Acquire a lock, hold it for a while, release it, and repeat.
     case lockers(Int, lock: String, holds: Duration = .seconds(10), ttl: Duration = .seconds(15))
     /// Register an instance each and send its heartbeats.
     ///
-    /// Consul removes an instance whose check has been critical for the time `deregistersAfter`.
+    /// Consul deregisters an instance whose check has been critical for `deregistersAfter`.
     case registrars(Int, service: String, ttl: Duration = .seconds(15), deregistersAfter: Duration? = nil)
-    /// Look a service up in DNS.
+    /// Look up a service in DNS.
     case resolvers(Int, service: String, rate: Rate = .perSecond(1))
 
-    /// Call the instances of a service, each at the given rate, whatever became of the call before.
+    /// Call the instances of a service. Each caller keeps the given rate, regardless of its previous call's outcome.
     ///
-    /// A call fails if the caller knows no instance, or gets no answer in time or one with a status above 499.
+    /// A call fails if the caller knows no instance, times out, or gets a status of 500 or above.
     case callers(
         Int,
         service: String,
@@ -91,25 +92,25 @@ public enum Clients: Sendable {
     /// Behave as a well-known client does: `try .like(ClientKind(named: "traefik"), 300, service: "web")`.
     case like(ClientKind, Int = 1, service: String)
 
-    /// How callers find the instances of a service.
+    /// The way callers discover the instances of a service.
     public enum Finder: Sendable {
-        /// Asks DNS before each call.
+        /// Queries DNS before each call.
         case dns
-        /// Asks DNS at the start only.
+        /// Queries DNS only at startup.
         case dnsOnce
-        /// Follows the healthy instances with blocking queries.
+        /// Watches the healthy instances with blocking queries.
         case blockingQuery
-        /// Knows the same instances as a well-known client.
+        /// Discovers instances as a well-known client does.
         case like(ClientKind)
     }
 
-    /// How fresh a read has to be.
+    /// The consistency mode of a read.
     public enum Consistency: String, Sendable, CaseIterable {
         case `default`, consistent, stale
     }
 }
 
-/// How often a client does something: `2/s`, `10/m` or `1/h`.
+/// A client's request rate: `2/s`, `10/m` or `1/h`.
 public struct Rate: Sendable, Equatable {
     /// The time from one request to the next.
     public let interval: Duration
@@ -154,7 +155,7 @@ extension Rate: LosslessStringConvertible {
     }
 
     public var description: String {
-        // The unit whose count is a whole number.
+        // Use the first unit in which the count is a whole number.
         let counts = Self.units.map { ($0.name, ($0.length / interval).rounded(), $0.length) }
         let exact = counts.first { $0.1 >= 1 && $0.2 / Int($0.1) == interval } ?? counts[2]
         return "\(Int(exact.1))/\(exact.0)"
@@ -405,7 +406,7 @@ extension Clients: Formed {
     /// The TTLs that Consul allows.
     private static let sessions = Duration.seconds(10)...Duration.seconds(86_400)
 
-    /// The service that they look for; nil for none.
+    /// The service that the clients look up, or nil.
     var service: String? {
         switch self {
         case .watchers(_, let service, _), .resolvers(_, let service, _), .callers(_, let service, _, _, _),
@@ -416,7 +417,7 @@ extension Clients: Formed {
         }
     }
 
-    /// True if they wait for news with blocking queries.
+    /// True if the clients use blocking queries.
     var block: Bool {
         switch self {
         case .watchers, .keyWatchers, .lockers: true

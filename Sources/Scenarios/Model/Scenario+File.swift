@@ -10,12 +10,12 @@ extension Scenario {
         package var name = ""
         fileprivate var document: LocatedDocument?
 
-        /// The error with its place: `outage.hcl:12:8: crash: must be a string`.
+        /// Prefixes the error with its location: `outage.hcl:12:8: crash: must be a string`.
         fileprivate func locate(_ error: LocatedDocument.Failure) -> SettingError {
             SettingError((name.isEmpty ? "" : name + ":") + error.description)
         }
 
-        /// The line of a part: `step[2]`; 0 without a file.
+        /// Returns the line of a part such as `step[2]`, or 0 if there is no file.
         func line(of part: String) -> Int {
             document?.locate(SettingError("", field: part)).line ?? 0
         }
@@ -24,10 +24,10 @@ extension Scenario {
     private static let mostBytes = 4 << 20
     private static let mostMistakes = 20
 
-    /// Reads a file.
+    /// Parses a scenario file.
     ///
     /// - Parameter name: the file's name, for errors and reports.
-    /// - Throws: `SettingError` with a line for each mistake: `outage.hcl:12:8: crash: must be a string, not 3`.
+    /// - Throws: `SettingError` with one line per error: `outage.hcl:12:8: crash: must be a string, not 3`.
     public init(parsing text: String, name: String = "") throws(SettingError) {
         guard text.utf8.count <= Self.mostBytes else {
             throw SettingError("the file is larger than 4 MiB")
@@ -47,7 +47,7 @@ extension Scenario {
         source.document = document
         var file = document.value
 
-        // Editors find the schema there.
+        // `$schema` is only there for editors.
         if case .object(let members) = file {
             file = .object(members.filter { $0.name != "$schema" })
         }
@@ -64,7 +64,7 @@ extension Scenario {
         _ = try located { () throws(SettingError) in try ResolvedScenario(self) }
     }
 
-    /// Returns what is wrong with each part of a file on its own, and the names that no part has.
+    /// Validates each part of a file separately and returns the errors, including unknown top-level keys.
     private static func mistakes(in file: JSONValue) -> [SettingError] {
         func mistake<Part: Formed>(_: Part.Type, _ json: JSONValue, at path: String) -> SettingError? {
             do throws(SettingError) {
@@ -100,7 +100,7 @@ extension Scenario {
     /// The scenario as a file that `init(parsing:)` reads.
     public var text: String {
         let json = json
-        // HCL takes ${ for an expression.
+        // HCL would parse ${ as an interpolation.
         guard case .object(let members) = json,
             !json.compact.contains("${")
         else {
@@ -172,7 +172,7 @@ extension JSONValue {
         return label + "{\n" + rest.map { "  \($0)\n" }.joined() + "}"
     }
 
-    /// The value as JSON in one line.
+    /// The value as single-line JSON.
     package var compact: String { String(decoding: json, as: UTF8.self) }
 
     package static func number(_ number: Int) -> JSONValue {
@@ -206,15 +206,15 @@ extension JSONValue: ExpressibleByStringLiteral, ExpressibleByDictionaryLiteral 
     }
 }
 
-/// The built-in scenarios. A new one takes a file in `Library`, and its name in `CFiles.c`.
+/// The built-in scenarios. To add one, put a file in `Library` and list it in `CFiles.c`.
 extension Scenario {
-    /// The names of the situations of exams, in the order of reports.
+    /// The names of the built-in exam cases, in report order.
     public static var situationNames: [String] { BuiltInFile.names(in: "Situations") }
 
     /// The names of the built-in scenarios.
     public static var names: [String] { BuiltInFile.names(in: "Library") }
 
-    /// The file of a built-in scenario, to be copied and changed; nil if there is none.
+    /// Returns the source of a built-in scenario, for users to copy and edit; nil if there is none.
     package static func file(named name: String) -> String? {
         let files = ["Library", "Situations"].lazy.compactMap { BuiltInFile.named("\($0)/\(name).hcl") }
         return files.first.map { String(decoding: $0.content, as: UTF8.self) }

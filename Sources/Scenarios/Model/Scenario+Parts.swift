@@ -2,39 +2,39 @@
 
 import FakeConsul
 
-/// Something that is done before the story begins.
+/// A setup action that runs before the scenario starts.
 public struct Given: Sendable {
     public var action: Action
 
-    /// - Parameter action: what is done once the cluster has its leaders.
+    /// - Parameter action: the action to run once the cluster has elected its leaders.
     public init(_ action: Action) {
         self.action = action
     }
 }
 
-/// Something that happens in the story.
+/// An action that runs at a given point in a scenario.
 ///
-/// Without `at` and `after`, a step happens when the one before it is over. A step is over at once, or when its time
-/// `lasts` has passed.
+/// Without `at` and `after`, a step starts when the previous one finishes. A step finishes immediately, or after its
+/// `duration` if it has one.
 public struct Step: Sendable {
     /// The step's name, for `after` and for `Action.heal`.
     public var name: String
-    /// The time since the story began.
+    /// The start time, relative to the start of the scenario.
     public var at: Duration?
-    /// The name of a step that has to be over, or a condition that has to hold: `leader elected`.
+    /// The name of a step that has to finish first, or a condition that has to become true: `leader elected`.
     public var after: String
-    /// The time to wait on top.
+    /// An additional delay before the step starts.
     public var wait: Duration
-    /// How often the step happens.
+    /// The number of times that the step runs.
     public var times: Int
-    /// The time from one repetition to the next.
+    /// The interval between repetitions.
     public var every: Duration
-    /// The time after which the action is undone; nil if it is not. Only faults, failures, wire rules and stopped
-    /// clients can be undone.
+    /// The time after which the action is reverted; nil to leave it in place. Only faults, failures, wire rules and
+    /// suspended clients can be reverted.
     public var lasts: Duration?
     public var action: Action
 
-    /// Makes a step.
+    /// Creates a step.
     public init(
         named name: String = "",
         at: Duration? = nil,
@@ -128,30 +128,30 @@ extension Step: Formed {
     ]
 }
 
-/// Something that must hold.
+/// An expectation that a run must meet.
 ///
-/// Conditions are texts, the same as in files:
+/// Conditions are strings with the same syntax as in scenario files:
 ///
 /// - `leader elected`, `no leader`, both also `in dc2`
 /// - `errors of orders < 5%`, `requests of /v1/kv/* <= 100`, `requests of shop < 50/s`, `slowest of orders < 2s`
-/// - `outage of orders < 8s`: the longest time for which any client of the load got no good answer
+/// - `outage of orders < 8s`: the longest time that any client of the load went without a successful response
 /// - `missing of web = 0`: the registrars of the load that have no passing instance
 /// - `instances of web >= 2`, `outdated of shop = 0`, `holders of jobs <= 1`, `value of config/color = "blue"`
 public struct Expect: Sendable {
-    /// When it begins to count: a time since the story began.
+    /// The time from which the expectation applies, relative to the start of the scenario.
     public var at: Duration?
-    /// When it begins to count: the name of a step that has to be over, or a condition.
+    /// The trigger from which the expectation applies: the name of a step that has to finish, or a condition.
     public var after: String
     public var claim: Claim
 
     public enum Claim: Sendable {
-        /// The condition holds at the end. With a time, it is never false for longer than that.
+        /// The condition is true at the end. With `within`, it is never false for longer than that.
         case that(String, within: Duration?)
-        /// The condition holds all the time.
+        /// The condition is always true.
         case always(String)
-        /// The condition never holds.
+        /// The condition is never true.
         case never(String)
-        /// A check of the journal of requests.
+        /// An assertion on the request journal.
         case journal(JournalMatch, JournalExpectation)
     }
 
@@ -161,7 +161,7 @@ public struct Expect: Sendable {
         self.after = after
     }
 
-    /// The condition holds at the end. With `within`, it is never false for longer than that.
+    /// Expects the condition to be true at the end. With `within`, it must never be false for longer than that.
     public init(
         _ condition: String,
         within limit: Duration? = nil,
@@ -171,17 +171,17 @@ public struct Expect: Sendable {
         self.init(.that(condition, within: limit), at: at, after: after)
     }
 
-    /// The condition holds all the time.
+    /// Expects the condition to always be true.
     public init(always condition: String, at: Duration? = nil, after: String = "") {
         self.init(.always(condition), at: at, after: after)
     }
 
-    /// The condition never holds.
+    /// Expects the condition to never be true.
     public init(never condition: String, at: Duration? = nil, after: String = "") {
         self.init(.never(condition), at: at, after: after)
     }
 
-    /// The matching requests in the journal meet an expectation.
+    /// Expects the matching requests in the journal to meet an expectation.
     public init(journal match: JournalMatch, _ expectation: JournalExpectation) {
         self.init(.journal(match, expectation), at: nil, after: "")
     }

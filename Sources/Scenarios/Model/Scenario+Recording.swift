@@ -2,12 +2,12 @@
 
 import FakeConsul
 
-/// Scenarios from recordings: do something by hand once, and keep it as a test.
+/// Converts a recording to a scenario, so that a manual session can be kept as a test.
 extension Scenario {
-    /// Makes a scenario of everything in a recording that changed the cluster: faults, and requests that write.
+    /// Creates a scenario from everything in a recording that changed the cluster: faults and write requests.
     ///
-    /// Reads are left out, and so are requests that failed, and those with IDs that Consul has drawn: in another run
-    /// they are others. Simulated clients can take their place.
+    /// It omits reads, failed requests, and requests with IDs that Consul generated, because those differ in another
+    /// run. Simulated clients can replace them.
     package init(_ recording: Recording) throws(SettingError) {
         var recorded = RecordedSteps(agents: try recording.agents())
         let replay = try Replay(recording)
@@ -35,7 +35,8 @@ extension Scenario {
         expectations = derivedExpectations(seed: recording.seed)
     }
 
-    /// Plays the story to find out for how long it has no leader. Elections can take longer with another seed.
+    /// Runs the scenario to measure its longest time without a leader. The limit has a margin, because elections can
+    /// take longer with another seed.
     private func derivedExpectations(seed: UInt64) -> [Expect] {
         var draft = self
         draft.expectations = [Expect("leader elected", within: Self.lengths.upperBound)]
@@ -51,7 +52,7 @@ extension Scenario {
         ]
     }
 
-    /// The settings that mean something on another machine.
+    /// Returns the settings that also make sense on another machine.
     private static func portable(_ settings: JSONValue) -> String {
         guard case .object(let members) = settings else { return "" }
         var rest = members.filter { !bound.contains($0.name) }
@@ -61,7 +62,7 @@ extension Scenario {
         return rest.isEmpty ? "" : JSONValue.object(rest).compact
     }
 
-    /// The settings that belong to a process, or that the scenario says itself.
+    /// The settings that are specific to a process, or that the scenario sets itself.
     private static let bound: Set<String> = [
         "addresses", "advertise_addr", "bind_addr", "bootstrap", "bootstrap_expect", "client_addr", "data_dir",
         "datacenter", "log_file", "log_level", "node_id", "node_name", "pid_file", "ports", "retry_join", "server",
@@ -74,16 +75,16 @@ private struct RecordedSteps {
     private var found: [Step] = []
     private var start: Duration?
     private var faults = 0
-    /// The latest step of each kind of heartbeat, and when its first and its last heartbeat came.
+    /// The latest step for each kind of heartbeat, with the times of its first and last heartbeat.
     private var heartbeats: [String: (step: Int, first: Duration, last: Duration)] = [:]
-    /// Everything that clients have sent, to know the IDs that they chose themselves.
+    /// Everything that clients have sent, used to recognize the IDs that they chose themselves.
     private var sent = ""
 
     init(agents: [Testbed.Agent]) {
         self.agents = agents
     }
 
-    /// The steps. Only those that another one heals keep their names.
+    /// The steps. A step keeps its name only if another step heals it.
     var steps: [Step] {
         let healed = found.compactMap {
             if case .heal(let name) = $0.action {
@@ -188,7 +189,7 @@ private struct RecordedSteps {
         add(.request(line, body: body, to: to), at: request.time)
     }
 
-    /// Makes a heartbeat a repetition of the step before it, if it comes after about the same time as the others.
+    /// Merges a heartbeat into its previous step as a repetition, if it arrives at about the same interval.
     ///
     /// - Returns: false if it needs a step of its own.
     private mutating func continues(_ heartbeat: String, at time: Duration) -> Bool {
@@ -213,13 +214,13 @@ private struct RecordedSteps {
         return false
     }
 
-    /// The text of the bytes; nil if they are not UTF-8.
+    /// Decodes the bytes, or returns nil if they are not UTF-8.
     private static func text(_ bytes: [UInt8]) -> String? {
         let text = String(decoding: bytes, as: UTF8.self)
         return text.utf8.elementsEqual(bytes) ? text : nil
     }
 
-    /// The key that a request without options writes.
+    /// Returns the key of a KV request without query parameters.
     private static func key(of target: String) -> String? {
         let prefix = "/v1/kv/"
         guard target.hasPrefix(prefix), !target.contains("?") else { return nil }
@@ -227,7 +228,7 @@ private struct RecordedSteps {
         return path.flatMap(text)
     }
 
-    /// False for sessions, and for IDs that the clients did not choose.
+    /// Returns false for session requests, and for requests with IDs that the clients did not choose.
     private func isRepeatable(_ request: Recording.Request, _ parts: [Substring]) -> Bool {
         if parts.count > 1, parts[1] == "session" {
             return false

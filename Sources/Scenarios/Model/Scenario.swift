@@ -2,7 +2,8 @@
 
 import FakeConsul
 
-/// A story about a cluster: what it looks like at the start, what happens to it, and what must hold all the same.
+/// A chaos test: a cluster's initial state, the faults and other events that it goes through, and the expectations that
+/// it must meet.
 ///
 /// ```swift
 /// let scenario = Scenario("The leader dies under load. Writes resume, and none is lost.", servers: 3, clients: 2) {
@@ -12,12 +13,12 @@ import FakeConsul
 ///     Expect("errors of orders < 5%")
 /// }
 /// let run = try scenario.run(seed: 1)
-/// #expect(run.holds, "\(run)")
+/// #expect(run.passed, "\(run)")
 /// ```
 ///
-/// `text` gives the same scenario as a file for `fake-consul scenario run`.
+/// `text` returns the same scenario as a file for `fake-consul scenario run`.
 public struct Scenario: Sendable {
-    /// The story in a sentence or two.
+    /// A description of the scenario in a sentence or two.
     public var about: String
     /// The number of servers, if there is one datacenter.
     public var servers: Int
@@ -25,34 +26,35 @@ public struct Scenario: Sendable {
     public var clients: Int
     /// Several datacenters, with their servers and client agents: `dc1=3+2,dc2=3`. Empty for one.
     public var datacenters: String
-    /// The Consul release that the agents behave as; nil for the standard one.
+    /// The Consul release that the agents simulate; nil for the default.
     public var consulVersion: ConsulRelease?
     /// Settings of the agents, as in Consul's configuration files, in HCL or JSON.
     public var configuration: String
-    /// The simulated programs of services in a file, as in the stanza `simulation` of the configuration.
+    /// The simulated service instances of a scenario file, as in the configuration's `simulation` stanza.
     package var instances = JSONValue.null
     /// The ACL token of the steps, and of loads without their own.
     public var token: String
-    /// The length of the story. By default it ends ten seconds after the last step.
+    /// The duration of the scenario. By default it ends ten seconds after the last step.
     public var lasts: Duration?
-    /// The time in which the cluster has to come to rest after everything was healed.
+    /// The time within which the cluster must converge after all faults are healed.
     public var settles: Duration
-    /// The use of Consul that this situation is about. Exams leave it out for other programs. Nil: it concerns all.
+    /// The Consul feature that this exam case tests. Exams skip the case for programs that don't use the feature. Nil
+    /// if the case applies to all programs.
     public var concerns: Concern?
-    /// When an exam starts the program, since the story began. Nil: before it.
+    /// The time at which an exam starts the program, relative to the start of the scenario. Nil starts it beforehand.
     public var startsProgram: Duration?
 
-    /// The cluster's state at the start, in order.
+    /// The actions that set up the cluster's initial state, in order.
     public var given: [Given] = []
     /// The simulated clients.
     public var loads: [Load] = []
-    /// The events of the story.
+    /// The steps of the scenario.
     public var steps: [Step] = []
     /// The expectations.
     public var expectations: [Expect] = []
     package var source = Source()
 
-    /// Makes a scenario.
+    /// Creates a scenario.
     public init(
         _ about: String,
         servers: Int = 3,
@@ -81,7 +83,7 @@ public struct Scenario: Sendable {
     }
 }
 
-/// A file's sections and fields, one to one.
+/// The blocks and fields of a scenario file.
 extension Scenario: Formed {
     package static let forms: [Form<Self>] = [
         Form(
@@ -215,7 +217,7 @@ extension Scenario: Formed {
 }
 
 extension Field<String> {
-    /// An object, kept as its JSON text; or a text in HCL or JSON.
+    /// An object, stored as JSON, or a string of HCL or JSON.
     fileprivate static func configuration(_ name: String, _ summary: String) -> Self {
         let value = Field<JSONValue>.value(name, else: .null, summary)
         return value.converted { json in

@@ -2,12 +2,12 @@
 
 import FakeConsul
 
-/// Results in the XML format of JUnit, which CI systems show.
+/// Results in JUnit's XML format, for CI systems.
 enum JUnit {
-    /// A check, with its failure if it has failed, and the reason if it was not really tested.
+    /// A test case, with its failure if it failed, and the reason if it was skipped.
     typealias Case = (name: String, failure: (message: String, details: String)?, skipped: String?)
 
-    /// - Parameter raftMultipliers: those of the clusters that the checks ran on.
+    /// - Parameter raftMultipliers: the multipliers of the clusters that the tests ran on.
     static func xml(_ title: String, raftMultipliers: [Int], _ cases: [Case]) -> String {
         let title = escape(title)
         var xml = """
@@ -44,7 +44,7 @@ enum JUnit {
             case "<": escaped += "&lt;"
             case "\"": escaped += "&quot;"
             case "\n", "\t": escaped += "&#\(scalar.value);"
-            // XML has no other control characters, not even escaped.
+            // XML allows no other control characters, not even escaped.
             case "\u{0}"..<" ", "\u{fffe}", "\u{ffff}": escaped += "?"
             default: escaped.unicodeScalars.append(scalar)
             }
@@ -54,13 +54,13 @@ enum JUnit {
     }
 }
 
-/// Reports as pages that work from a file, without a network.
+/// Self-contained HTML reports, which need no network access.
 enum Page {
     /// - Parameters:
-    ///   - name: the file with the content of this kind of report.
+    ///   - name: the template file for this kind of report.
     ///   - data: the report's data, for the scripts.
     static func html(_ name: String, _ data: JSONValue) -> String {
-        // JSON can stand there as it is: it has no `<`.
+        // The JSON can be embedded as is, because it contains no `<`.
         expand("frame.html", data.compact) + expand(name, "")
     }
 
@@ -81,7 +81,7 @@ enum Page {
 extension ScenarioRun {
     public var json: String { value.compact }
 
-    /// A page that works from a file, without a network.
+    /// A self-contained HTML report.
     public var html: String { Page.html("report.html", value) }
 
     public var junit: String {
@@ -99,7 +99,7 @@ extension ScenarioRun {
 
     private var value: JSONValue { value(with: []) }
 
-    /// - Parameter others: loads that are no part of the scenario.
+    /// - Parameter others: additional loads that are not part of the scenario.
     private func value(with others: [JSONValue]) -> JSONValue {
         var members: [(name: String, value: JSONValue)] = [
             ("scenario", .string(title)),
@@ -178,7 +178,7 @@ extension ScenarioRun {
         ]
     }
 
-    /// The steps, and the loads that began during the story.
+    /// The steps, and the loads that started during the scenario.
     private var steps: [JSONValue] {
         let steps = timeline.steps.map {
             (at: $0.at, what: scenario.steps[$0.step].what, part: "step[\($0.step)]")
@@ -228,7 +228,7 @@ extension ScenarioRun {
         )
     }
 
-    /// Requests from the journal, as those of a client.
+    /// Converts journal entries to the request events of a client.
     private func events(_ requests: [JournalEntry]) -> [RequestEvent] {
         requests.flatMap { request -> [RequestEvent] in
             let at = request.at - began
@@ -249,7 +249,7 @@ extension ScenarioRun {
         }
     }
 
-    /// The picture of a program in an exam: the run, with the program's requests as a load.
+    /// Returns the diagram data for an exam case: the run, with the program's requests as a load.
     func picture(of observed: Observations) -> JSONValue {
         let states = observed.states.map { JSONValue.array([.seconds($0.at - began), .string($0.text)]) }
         let run = value(
@@ -320,7 +320,7 @@ extension ScenarioRun {
 }
 
 extension Timeline.State {
-    /// The state as `[since, phase, term]`, and for a client agent also the server that it asks.
+    /// The state as `[since, phase, term]`, followed for a client agent by the server that it uses.
     fileprivate var json: JSONValue {
         .array(
             [

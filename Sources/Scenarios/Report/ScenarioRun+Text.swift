@@ -3,7 +3,7 @@
 import FakeConsul
 
 extension ScenarioRun: CustomStringConvertible {
-    /// The result for a person: what was broken, what happened before, and how to repeat it.
+    /// A human-readable report: what failed, the events leading up to it, and how to reproduce it.
     public var description: String {
         var lines = [summary]
         if case (.impossible, let reason)? = trouble {
@@ -51,7 +51,7 @@ extension ScenarioRun: CustomStringConvertible {
         return "\(title) \(words): \(conditions)\(load)\(steps)\(untested)"
     }
 
-    /// Names the multipliers of one or more runs: `raft_multiplier 1 and 5`.
+    /// Formats the multipliers of one or more runs: `raft_multiplier 1 and 5`.
     static func timing(_ multipliers: [Int]) -> String {
         "raft_multiplier " + Set(multipliers).sorted().map(String.init).joined(separator: " and ")
     }
@@ -64,7 +64,7 @@ extension ScenarioRun: CustomStringConvertible {
         return "fake-consul scenario run \(Self.quoted(name)) -seed \(seed)\(rest)"
     }
 
-    /// A word as a shell reads it.
+    /// Quotes a word for the shell, if necessary.
     package static func quoted(_ word: String) -> String {
         let isPlain = !word.isEmpty && word.allSatisfy { $0.isLetter || $0.isNumber || "-_./:=,@%+".contains($0) }
         if isPlain {
@@ -103,7 +103,7 @@ extension ScenarioRun: CustomStringConvertible {
             .enumerated()
             .sorted { ($0.1.at, $0.0) < ($1.1.at, $1.0) }
 
-        // The step that caused it all may have been long ago.
+        // Include the step that caused the failure, even if it ran long before.
         let cause = sorted.dropLast(Self.maxBufferedEvents).last { $0.element.text.hasPrefix("step ") }
         events = ([cause].compactMap { $0 } + sorted.suffix(Self.maxBufferedEvents)).map(\.element)
         return zip(
@@ -112,7 +112,7 @@ extension ScenarioRun: CustomStringConvertible {
         ).flatMap { event, next in [event] + errors(from: event.at, to: next) }
     }
 
-    /// The errors of each load in a part of the story.
+    /// Returns the errors of each load within a time range.
     private func errors(from start: Duration, to end: Duration) -> [(at: Duration, text: String)] {
         var errors: [Int: (at: Duration, first: String, count: Int)] = [:]
         for event in requests where event.at >= start && event.at < end {
@@ -131,7 +131,7 @@ extension ScenarioRun: CustomStringConvertible {
 }
 
 extension ScenarioRun {
-    /// The loads that began during the story, in order.
+    /// The loads that started during the scenario, in order.
     var lateLoads: [(load: Int, at: Duration)] {
         timeline.loads
             .filter { $0.value >= .zero }
@@ -141,11 +141,11 @@ extension ScenarioRun {
 }
 
 extension ExpectationCheck {
-    /// The result, and a reason why it may prove nothing.
+    /// The measured value, plus the reason if the run did not exercise the expectation.
     var finding: String { found + (gap.map { " (not tested: \($0))" } ?? "") }
 }
 
 extension Step {
-    /// The step's action as it stands in a file.
+    /// The step's action in file syntax.
     var what: String { action.json.memberText }
 }

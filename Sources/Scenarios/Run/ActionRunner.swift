@@ -2,7 +2,7 @@
 
 import FakeConsul
 
-/// Carries out the actions of a run, as requests to the agents and to the simulation.
+/// Performs the actions of a run by sending requests to the agents and to the simulation.
 final class ActionRunner {
     private unowned let run: RunningScenario
     private var testbed: Testbed { run.testbed }
@@ -32,11 +32,11 @@ final class ActionRunner {
     private var remedies: [Int: [() -> Void]] = [:]
     /// The numbers of the registered instances of each service.
     private var instances: [String: Set<Int>] = [:]
-    /// The steps that have registered instances. Each repetition brings new ones.
+    /// The steps that have registered instances. Each repetition of such a step registers new ones.
     private var deployments: Set<Int> = []
     private var snapshots: [String: [UInt8]] = [:]
 
-    /// How long a request is repeated that the cluster cannot carry out.
+    /// The maximum number of retries, one per second, for a request that the cluster cannot execute.
     private static let patience = 60
 
     init(_ run: RunningScenario) {
@@ -45,12 +45,12 @@ final class ActionRunner {
 
     typealias Done = (_ refusal: String?) -> Void
 
-    /// Carries out an action.
+    /// Performs an action.
     ///
     /// - Parameters:
-    ///   - step: the number of its step; nil before the run.
-    ///   - time: the time after which it is undone.
-    ///   - done: called once, with the reason if the action is impossible.
+    ///   - step: the index of the action's step; nil during setup.
+    ///   - time: the time after which the action is reverted.
+    ///   - done: called once, with an error message if the action failed.
     func carryOut(_ action: Action, of step: Int?, for time: Duration?, done: @escaping Done) {
         switch action {
         case .fault(let fault):
@@ -119,10 +119,10 @@ final class ActionRunner {
         }
     }
 
-    /// Shows in the report that something is broken.
+    /// Adds a fault to the report's timeline.
     ///
-    /// - Parameter time: the time after which it ends by itself.
-    /// - Returns: a closure to call when it ends.
+    /// - Parameter time: the time after which the fault ends by itself.
+    /// - Returns: a closure to call when the fault ends.
     private func show(
         _ what: String,
         _ detail: String,
@@ -188,7 +188,7 @@ final class ActionRunner {
         }
     }
 
-    /// Notes that the servers may have lost their logs: terms begin anew, and writes are gone.
+    /// Records that the servers may have lost their logs: terms restart, and writes are gone.
     private func forgetLogs() {
         run.registers.forgetAll()
         run.timeline.forgetLeaders()
@@ -200,10 +200,10 @@ final class ActionRunner {
         testbed.after(.milliseconds(100)) { [self] in awaitEnd(of: kind, id, until: limit, done) }
     }
 
-    /// Starts something that ends when its path is deleted.
+    /// Starts a fault, failure or wire rule, which ends when its path is deleted.
     ///
-    /// - Parameter show: gets the answer, and shows in the report what has begun. Returns the last part of the path,
-    ///   and a closure to call at the end.
+    /// - Parameter show: receives the response and adds an entry to the timeline. Returns the last path component, and
+    ///   a closure to call when the entry ends.
     private func start(
         _ path: String,
         _ body: JSONValue,
@@ -235,7 +235,7 @@ final class ActionRunner {
         guard let snapshot = snapshots[name] ?? (try? Files.read(name)) else {
             return done("there is no snapshot \(GoQuote.quote(name)): save it in an earlier step, or name a file")
         }
-        // Later writes are gone now.
+        // The restore discards all writes after the snapshot.
         run.registers.forgetAll()
         send(Order("PUT", "/v1/snapshot", snapshot)) { done($0.refusal) }
     }
@@ -295,7 +295,7 @@ final class ActionRunner {
         return order("PUT", "/v1/agent/service/register", body, at: number)
     }
 
-    /// An order for the agent that an instance belongs to.
+    /// Returns a request for the agent that an instance belongs to.
     private func order(
         _ method: String,
         _ target: String,
@@ -339,14 +339,14 @@ final class ActionRunner {
         remove("/sim/v1/faults")
     }
 
-    /// Ends something that may have ended by itself.
+    /// Removes a fault, failure or wire rule, which may already have ended.
     private func remove(_ target: String) {
         send(Order("DELETE", target), triesLeft: 0)
     }
 
     // MARK: Requests
 
-    /// Sends all requests at once. One that hangs does not delay the others.
+    /// Sends all requests concurrently, so that a request that hangs does not delay the others.
     private func sendAll(_ orders: [Order], _ done: @escaping Done) {
         if orders.isEmpty {
             return done(nil)
@@ -365,7 +365,7 @@ final class ActionRunner {
         }
     }
 
-    /// Sends a request to any agent until it is carried out.
+    /// Sends a request to any agent, and retries it after transient errors.
     func send(_ method: String, _ target: String, then: @escaping (HTTPAnswer) -> Void) {
         send(Order(method, target), then: then)
     }
@@ -397,7 +397,7 @@ final class ActionRunner {
 }
 
 extension Action {
-    /// The body that registers one instance of a service.
+    /// Returns the request body that registers one instance of a service.
     static func registration(
         of service: String,
         _ number: Int,
@@ -423,7 +423,7 @@ extension Action {
 }
 
 extension HTTPAnswer {
-    /// Why the request was not carried out; nil if it was.
+    /// The reason why the request failed; nil if it succeeded.
     fileprivate var refusal: String? {
         switch status {
         case 0: "no answer"

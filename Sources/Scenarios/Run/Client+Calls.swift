@@ -4,7 +4,7 @@ import FakeConsul
 
 /// Calls to the instances of a service.
 extension Client {
-    /// Begins to look for instances, and to call them.
+    /// Starts discovering and calling instances.
     func call(_ service: String, _ finds: Clients.Finder, _ rate: Rate, within limit: Duration) {
         switch finds {
         case .dns:
@@ -32,7 +32,7 @@ extension Client {
         }
     }
 
-    /// Calls at a steady pace, as those whose requests the client serves don't wait for each other.
+    /// Calls at a fixed rate, because the client's own users don't wait for each other.
     private func repeatCalls(
         to service: String,
         every pace: Duration,
@@ -88,12 +88,12 @@ extension Client {
 }
 
 extension String {
-    /// The first 200 characters. Counting bytes is much faster than counting those.
+    /// The first 200 characters. The byte count is checked first, because counting characters is much slower.
     var shortened: String { utf8.count <= 200 ? self : String(prefix(200)) }
 }
 
 extension JSONValue {
-    /// The address of an instance in an answer of `/v1/health/service/`.
+    /// The address of an instance in a `/v1/health/service/` response.
     var target: String {
         "\(self["Service"]?.text("Address") ?? ""):\(self["Service"]?.text("Port") ?? "")"
     }

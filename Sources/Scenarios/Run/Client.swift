@@ -2,9 +2,9 @@
 
 import FakeConsul
 
-/// A simulated client, which sends one request after the other.
+/// A simulated client, which sends its requests sequentially.
 final class Client {
-    /// The latest answer to a client's watch.
+    /// The latest result of a client's watch.
     enum Sight: Hashable {
         case nothing
         case instances([String])
@@ -12,11 +12,11 @@ final class Client {
         case value(String?)
     }
 
-    /// What a client knows. Clients that know the same are judged together.
+    /// A client's view of the cluster. Clients with equal views are evaluated as a group.
     struct Knowledge: Hashable {
         let datacenter: String
         var sight = Sight.nothing
-        /// True if the latest list of instances was empty, and the client goes on with the one before.
+        /// True if the latest list of instances was empty, and the client kept the previous one.
         var distrustsList = false
     }
 
@@ -29,7 +29,7 @@ final class Client {
     private let token: String
     /// The client's name in the journal: that of its load.
     let name: String
-    /// True if the client calls instances. Then only its calls count, and not what it asks Consul.
+    /// True if the client calls instances. Only its calls count then, not its requests to Consul.
     private let isCaller: Bool
     unowned let run: RunningScenario
     var random: SeededRandom
@@ -49,7 +49,7 @@ final class Client {
 
     /// The addresses of the instances that the client knows, for calls.
     var targets: [String] = []
-    /// The client's session, and since when it is certain that it exists.
+    /// The client's session, and the last time at which it was known to exist.
     var session = (id: "", since: Duration.zero)
 
     /// True while the client believes that it holds its lock.
@@ -93,7 +93,7 @@ final class Client {
         random = SeededRandom(seed: run.testbed.seed, name: "client \(description.name) \(number)")
     }
 
-    /// Begins after a random time, so that clients are not in step.
+    /// Starts the client after a random delay, so that clients are not synchronized.
     func start(_ clients: Clients) {
         let begin = { [self] (spread: Duration, work: @escaping () -> Void) in
             wait(random.duration(upTo: spread), then: work)
@@ -117,7 +117,7 @@ final class Client {
         case .callers(_, let service, let finds, let rate, let limit):
             begin(rate.interval) { [self] in call(service, finds, rate, within: limit) }
         case .like(let kind, _, let service):
-            // Programs that were started at different times are out of step.
+            // Real programs start at different times, so their tasks are not synchronized.
             for task in kind.tasks {
                 begin(max(task.every, .seconds(1))) { [self] in
                     TaskRunner(task, of: self, service: service).begin()
@@ -126,7 +126,7 @@ final class Client {
         }
     }
 
-    /// The client's knowledge in words, for exams.
+    /// A description of the client's state, for exams.
     var words: String {
         switch sight {
         case .nothing:
@@ -165,7 +165,7 @@ final class Client {
         run.testbed.after(time) { [self] in act(work) }
     }
 
-    /// Waits before the next request; after errors longer and longer.
+    /// Waits before the next request, with exponential back-off after errors.
     func rest(_ time: Duration, then work: @escaping () -> Void) {
         guard failures > 0 else { return wait(time, then: work) }
         if habit == .noBackOff {
@@ -186,7 +186,7 @@ final class Client {
         return run.now
     }
 
-    /// Sends a request. The statuses in `fine` are no errors.
+    /// Sends a request. The statuses in `expectedStatuses` do not count as errors.
     func ask(
         _ method: String,
         _ target: String,
@@ -267,7 +267,7 @@ final class Client {
         let path = "/v1/health/service/" + PercentEncoding.encodePath(service) + "?passing&"
         follow(path, from: index, fine: [200], rate) { [self] answer in
             let (found, addresses) = run.instances(in: answer)
-            // A service that is gone all at once is more often Consul's mistake than true.
+            // If all instances disappear at the same time, Consul is more likely wrong than right.
             if found.isEmpty,
                 habit != .trustsEmptyList,
                 case .instances(let known) = sight,
@@ -305,7 +305,7 @@ final class Client {
             guard isFine else { return rest(.zero) { next(index) } }
 
             see(answer)
-            // An answer that comes at once and brings nothing new is as good as an error.
+            // Treat an immediate response without a newer index as an error, to avoid a busy loop.
             if answer.index <= index, index > 0, run.now - sent < .seconds(1) {
                 failures += 1
             }
@@ -324,7 +324,7 @@ final class Client {
         }
     }
 
-    /// Asks DNS for the addresses of a name. The closure gets nil after a failure.
+    /// Resolves a name in DNS. The closure receives nil if the lookup fails.
     func resolve(
         _ name: String,
         _ type: String = "A",
@@ -367,7 +367,7 @@ final class Client {
         }
     }
 
-    /// Renews the session until it is gone, or may be gone.
+    /// Renews the session until it has expired, or may have.
     private func renew(_ id: String, for job: Job) {
         let end = session.since + job.ttl
         wait(end - run.now) { [self] in
@@ -396,7 +396,7 @@ final class Client {
         }
     }
 
-    /// Stops the work, and queues for the lock again. A client that waits for the lock notices by itself.
+    /// Stops the work and contends for the lock again. A client that is still waiting for the lock notices by itself.
     private func loseSession(for job: Job) {
         session.id = ""
         guard holdsLock, habit != .keepsLostLock else { return }
@@ -404,14 +404,14 @@ final class Client {
         openSession(for: job)
     }
 
-    /// Waits until nobody holds the lock, and takes it, as Consul's own client does.
+    /// Waits until the lock is free and acquires it, as Consul's own client does.
     private func awaitLock(for job: Job, _ id: String, from index: UInt64 = 0) {
         guard session.id == id else { return openSession(for: job) }
 
         let target = Self.path(of: job.lock) + "?wait=15s&index=\(index)"
         ask("GET", target, within: .seconds(30), fine: [200, 404]) { [self] answer, isFine in
             let holder = answer.json.elements.first?.text("Session") ?? ""
-            // The lock can still be the client's own, if its release failed.
+            // The client may still hold the lock if its release failed.
             if isFine, holder.isEmpty || holder == id {
                 return takeLock(for: job, id)
             }
@@ -424,7 +424,7 @@ final class Client {
 
         ask("PUT", Self.path(of: job.lock) + "?acquire=" + id, "\(number)") { [self] answer, isFine in
             guard isFine, answer.text.hasPrefix("true"), session.id == id else {
-                // Another client was faster, or the lock-delay is not over.
+                // Another client was faster, or the lock-delay has not expired.
                 return rest(.seconds(5)) { [self] in awaitLock(for: job, id) }
             }
 

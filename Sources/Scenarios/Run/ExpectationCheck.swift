@@ -2,24 +2,24 @@
 
 import FakeConsul
 
-/// An expectation of a scenario, and what the run has shown of it so far.
+/// Tracks one expectation during a run.
 struct ExpectationCheck {
-    /// Nil for a check of the journal, which happens at the end.
+    /// Nil for a journal assertion, which is evaluated at the end.
     private let expected: ResolvedScenario.Expectation?
-    /// The requests since the expectation counts; nil before.
+    /// The request statistics since the expectation became active; nil until then.
     private var tally: Tally?
     private var falseSince: Duration?
-    /// The longest time for which it was false.
+    /// The longest time for which the condition was false.
     private(set) var longest = Duration.zero
-    /// True if it was still false when it was last measured, so that `longest` is only a lower bound.
+    /// True if the condition was still false at the last measurement, so that `longest` is only a lower bound.
     private(set) var isCutOff = false
-    /// When the expectation was broken; nil if it holds.
+    /// The time at which the expectation failed; nil if it has not.
     private(set) var brokenAt: Duration?
     /// The latest measurement, such as `12%`.
     private(set) var found = ""
-    /// True while a condition about the cluster's state has never been false, not even before it began to count.
+    /// True while a condition on the cluster's state has never been false, even before the expectation became active.
     private var wasAlwaysTrue: Bool
-    /// Why the run does not test the expectation; nil if it does.
+    /// The reason why the run does not exercise the expectation; nil if it does.
     private(set) var gap: String?
 
     init(_ expected: ResolvedScenario.Expectation?) {
@@ -27,9 +27,9 @@ struct ExpectationCheck {
         wasAlwaysTrue = expected.map { $0.manner.mayBeFalse && !$0.condition.measure.isCounted } ?? false
     }
 
-    /// Checks what has to hold now.
+    /// Evaluates the expectation at the current time.
     ///
-    /// - Parameter recheck: gets the time after which this has to be called again.
+    /// - Parameter recheck: receives the delay after which the caller must evaluate the expectation again.
     mutating func look(at run: RunningScenario, recheck: (Duration) -> Void) {
         guard brokenAt == nil, let expected else { return }
 
@@ -69,7 +69,7 @@ struct ExpectationCheck {
         }
     }
 
-    /// Returns true once the expectation counts.
+    /// Activates the expectation if its trigger has fired, and returns true if it is active.
     private mutating func begins(
         _ expected: ResolvedScenario.Expectation,
         _ run: RunningScenario,
@@ -124,15 +124,16 @@ struct ExpectationCheck {
         }
     }
 
-    /// The condition if it is false, but still has time; nil otherwise.
+    /// A description of the condition if it is false but still within its time limit; nil otherwise.
     var pending: String? {
         guard falseSince != nil, brokenAt == nil else { return nil }
         return expected.map { "\($0.condition.text) does not hold" }
     }
 
-    /// Checks what has to hold at the end.
+    /// Evaluates the expectation at the end of the run.
     ///
-    /// - Parameter isCutShort: true if the run's command ended first. What has not begun to count does not matter then.
+    /// - Parameter isCutShort: true if the run's command exited early. Expectations that never became active don't fail
+    ///   then.
     mutating func conclude(_ claim: Expect.Claim, _ run: RunningScenario, isCutShort: Bool) {
         guard brokenAt == nil else { return }
 
@@ -175,14 +176,14 @@ struct ExpectationCheck {
     }
 }
 
-/// Whether a condition holds at one moment.
+/// The result of evaluating a condition at one moment.
 struct ConditionState {
     let holds: Bool
     /// The measured value, such as `12%`.
     let found: String
 }
 
-/// Conditions about the state of the run at one moment.
+/// Evaluation of conditions against the current state of the run.
 extension RunningScenario {
     /// - Parameter tally: the requests that count for this condition.
     func check(_ condition: Condition, _ tally: inout Tally) -> ConditionState {
@@ -286,7 +287,7 @@ extension RunningScenario {
         }
     }
 
-    /// The number of clients that have not seen the latest state of what they follow.
+    /// Returns the number of clients that have not seen the latest state of what they watch.
     private func outdated(_ load: Int) -> Int {
         (knowledge[load] ?? [:]).reduce(0) { sum, group in
             guard let truth = truth(for: group.key, of: load) else { return sum }
@@ -294,13 +295,13 @@ extension RunningScenario {
         }
     }
 
-    /// The state that a client should see; nil if it watches nothing.
+    /// Returns the result that a client should see; nil if it watches nothing.
     private func truth(for client: Client.Knowledge, of load: Int) -> Client.Sight? {
         switch scenario.loads[load].clients {
         case .watchers(_, let service, _):
             .instances(testbed.passing(service, in: client.datacenter))
         case .like(_, _, let service):
-            // Other clients follow something else.
+            // Some well-known clients watch something other than instances.
             if case .instances = client.sight {
                 .instances(testbed.passing(service, in: client.datacenter))
             } else {
@@ -322,34 +323,34 @@ extension Double {
     }
 }
 
-/// A request of a simulated client, or its answer.
+/// A simulated client's request, or the response to it.
 struct RequestEvent {
     struct Answer {
         let isError: Bool
         let status: Int
         let took: Duration
-        /// The request and the beginning of its answer; empty unless it is an error.
+        /// The request and the start of the response; empty unless it is an error.
         let words: String
     }
 
     let at: Duration
     let load: Int
     let client: Int
-    /// Nil when the request is sent.
+    /// Nil for the event of sending the request.
     let answer: Answer?
 }
 
-/// The sums over a part of the requests: of one load or all, from some moment on.
+/// Request statistics for one load or for all, starting at a given event.
 struct Tally {
     private(set) var requests = 0
     private(set) var answers = 0
     private(set) var errors = 0
     private(set) var slowest = Duration.zero
-    /// The longest time for which a client got no good answer, of those that got one again.
+    /// The longest completed outage: the time that a client went without a successful response.
     private var longestOutage = Duration.zero
-    /// Since when clients get none.
+    /// The start of each client's ongoing outage.
     private var outages: [Client: Duration] = [:]
-    /// The most requests within any second.
+    /// The peak number of requests within one second.
     private(set) var busiest = 0
 
     private struct Client: Hashable {
@@ -360,7 +361,7 @@ struct Tally {
     private var tail: Int
     private var recent = 0
 
-    /// The longest time for which any client got no good answer.
+    /// Returns the longest time that any client went without a successful response.
     func outage(at now: Duration) -> Duration {
         outages.values.reduce(longestOutage) { max($0, now - $1) }
     }
@@ -370,13 +371,13 @@ struct Tally {
         outage(at: now) > longestOutage
     }
 
-    /// - Parameter event: the number of the first event that counts.
+    /// - Parameter event: the index of the first event to include.
     init(from event: Int) {
         next = event
         tail = event
     }
 
-    /// Adds the events since the last time, of one load or, with nil, of all.
+    /// Adds the events since the last call, for one load or, if `load` is nil, for all.
     mutating func read(_ events: [RequestEvent], of load: Int?) {
         for event in events[next...] where load == nil || load == event.load {
             guard let answer = event.answer else {

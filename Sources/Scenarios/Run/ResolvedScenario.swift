@@ -4,7 +4,7 @@ import FakeConsul
 
 /// A scenario whose names and conditions are resolved.
 struct ResolvedScenario {
-    /// When a step happens, or an expectation begins to count.
+    /// The trigger that starts a step or a load, or activates an expectation.
     enum Trigger {
         case at(Duration)
         case over(Int)
@@ -40,12 +40,12 @@ struct ResolvedScenario {
 
     let scenario: Scenario
     let triggers: [Trigger]
-    /// When the clients of each load begin; nil if they have begun before the run.
+    /// The start trigger of each load; nil if its clients start before the run.
     let starts: [Trigger?]
-    /// The expectations; nil for checks of the journal.
+    /// The expectations; nil for journal assertions.
     let expectations: [Expectation?]
 
-    /// The quantities that are measured while the run goes on.
+    /// The measures that are evaluated continuously during the run.
     private var watched: Set<Condition.Measure> {
         let beginnings = triggers.map(\.condition) + (starts + expectations.map { $0?.start }).map { $0?.condition }
         let claims = expectations.map { expectation -> Condition? in
@@ -55,10 +55,10 @@ struct ResolvedScenario {
         return Set((beginnings + claims).compactMap { $0?.measure })
     }
 
-    /// True if each request can matter.
+    /// True if any request can change the result of a condition.
     var watchesRequests: Bool { !watched.isDisjoint(with: [.errors, .requests, .slowest, .outage]) }
 
-    /// The data whose changes can matter.
+    /// The data whose changes can affect a condition.
     var watchedData: Testbed.WatchedData {
         let watchesKeys = scenario.loads.contains {
             if case .keyWatchers = $0.clients {
@@ -124,7 +124,7 @@ struct ResolvedScenario {
         }
     }
 
-    /// Returns a step that never happens, because the steps before it wait for each other.
+    /// Returns a step that can never start because of a dependency cycle, or nil.
     private static func endlessStep(_ triggers: [Trigger]) -> Int? {
         var isFine = triggers.map { _ in false }
         for start in triggers.indices {
@@ -146,9 +146,9 @@ struct ResolvedScenario {
         return nil
     }
 
-    /// Checks what depends on the agents.
+    /// Validates the parts of the scenario that depend on the agents.
     ///
-    /// - Parameter isAlone: true if no command runs meanwhile, which could register services of its own.
+    /// - Parameter isAlone: true if no command runs alongside, which could register services of its own.
     func check(on testbed: Testbed, isAlone: Bool) throws(SettingError) {
         if isAlone {
             try checkServices()
@@ -208,7 +208,7 @@ struct ResolvedScenario {
         }
     }
 
-    /// Refuses misspelt names of services that the scenario registers.
+    /// Rejects misspelled names of services that the scenario registers.
     private func checkServices() throws(SettingError) {
         let actions = (scenario.given.map(\.action) + scenario.steps.map(\.action))
         let texts =
@@ -275,7 +275,7 @@ extension ResolvedScenario.Trigger {
     }
 }
 
-/// The names that a scenario's texts can refer to.
+/// The names that a scenario's conditions and actions can refer to.
 private struct Names {
     let scenario: Scenario
     let loads: [String]

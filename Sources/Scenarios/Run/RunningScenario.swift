@@ -4,27 +4,27 @@ import FakeConsul
 
 /// One run of a scenario on a testbed.
 ///
-/// The cluster is set up, the steps happen while clients work, everything is healed, and the cluster has to come to
-/// rest. Then the expectations are judged.
+/// It sets up the cluster, runs the steps while clients generate load, heals all faults, and waits for the cluster to
+/// converge. Then it evaluates the expectations.
 package final class RunningScenario {
     let resolved: ResolvedScenario
     var scenario: Scenario { resolved.scenario }
     let testbed: Testbed
 
     private(set) var clients: [Client] = []
-    /// For each load, the number of clients that know the same.
+    /// For each load, the number of clients with each view of the cluster.
     private(set) var knowledge: [Int: [Client.Knowledge: Int]] = [:]
     private var lastList = (body: [UInt8](), ids: [String](), addresses: [String]())
-    /// The requests of all simulated clients, and their answers, in order.
+    /// The requests of all simulated clients, and their responses, in order.
     private(set) var requests: [RequestEvent] = []
-    /// What callers have asked Consul.
+    /// The number of requests that callers have sent to Consul.
     var lookups = 0
     var registers = Registers()
     var timeline: Timeline
     private(set) var checks: [ExpectationCheck]
-    /// Broken invariants, and steps that did not happen.
+    /// Violated invariants, and steps that did not run.
     private(set) var flaws: [(text: String, at: Duration)] = []
-    /// True if the command ended before everything was healed.
+    /// True if the command exited before all faults were healed.
     private var isCutShort = false
     private lazy var actions = ActionRunner(self)
 
@@ -33,30 +33,30 @@ package final class RunningScenario {
     }
 
     private var progress: [Progress]
-    /// The number of elections before each step that has happened.
+    /// The number of elections before each step that has run.
     private var electionsBefore: [Int: Int] = [:]
     private var began: Instant
     private(set) var healed: Duration?
     /// True once the clients have stopped.
     private(set) var isOver = false
-    /// The command that the scenario runs for, if any. The run does not end before it.
+    /// The command under test, if any. The run does not end until the command exits.
     let command: [String]?
     private let startCommand: () -> Void
     private var isCommandOver: Bool
     private var finish: (ScenarioRun) -> Void
 
-    /// How long clients work before and after the run.
+    /// How long clients run before and after the steps.
     package struct Pace {
-        /// The time in which they send their first requests, which do not count.
+        /// The warm-up period. Requests during it are not counted.
         var headStart = Duration.seconds(2)
-        /// The time for which they go on after everything was healed.
+        /// The time for which clients keep running after all faults are healed.
         var aftermath = Duration.seconds(10)
     }
 
     private let pace: Pace
     /// How long a step waits for its condition.
     private static let patience = Duration.seconds(600)
-    /// More than any sensible scenario has.
+    /// An upper limit that no reasonable scenario reaches.
     private static let mostEvents = 10_000_000
 
     init(
@@ -81,12 +81,12 @@ package final class RunningScenario {
         prepare(0)
     }
 
-    /// The time since the run began.
+    /// The time since the run started.
     var now: Duration { testbed.now - began }
 
     // MARK: Clients
 
-    /// Notes that a client sends a request, or gets an answer.
+    /// Records that a client sent a request or received a response.
     @discardableResult
     func note(_ client: Client, _ answer: RequestEvent.Answer?) -> Duration {
         guard now >= .zero else { return now }
@@ -137,8 +137,8 @@ package final class RunningScenario {
         }
     }
 
-    /// Returns false while it is too early to judge a condition about clients. They need a moment for their first
-    /// answers, but each of their requests counts.
+    /// Returns false while it is too early to evaluate a condition on clients. They need a moment to get their first
+    /// responses, but conditions on request statistics apply immediately.
     func canJudge(_ condition: Condition) -> Bool {
         guard let load = condition.load(in: scenario) else { return true }
         guard let start = timeline.loads[load] else { return false }
@@ -158,7 +158,7 @@ package final class RunningScenario {
         }
     }
 
-    /// Gives the clients time for their first requests, which do not count. Then the run begins.
+    /// Gives the clients time for their first requests, which are not counted, and then starts the run.
     private func warmUp() {
         began = testbed.now + pace.headStart
         for load in resolved.starts.indices where resolved.starts[load] == nil {
@@ -168,7 +168,7 @@ package final class RunningScenario {
     }
 
     private func begin() {
-        // Reports show who called each instance.
+        // Reports show the callers of each instance.
         if !testbed.instances(since: began).isEmpty {
             testbed.keepRequests(200_000)
         }
@@ -262,7 +262,7 @@ package final class RunningScenario {
             return testbed.after(pace.aftermath) { [self] in heal() }
         }
 
-        // Only a condition can keep the others waiting for ever.
+        // Only a condition can block the remaining steps forever.
         guard !progress.contains(.happening) else { return }
 
         if let step = steps.first(where: { condition(for: $0) != nil }) {
@@ -282,7 +282,7 @@ package final class RunningScenario {
         }
     }
 
-    /// The condition that a step waits for. It counts from the step before it on.
+    /// Returns the condition that a step is waiting for. It only applies once the previous step has started.
     private func condition(for step: Int) -> Condition? {
         guard progress[step] == .waiting,
             step == 0 || progress[step - 1] != .waiting,
@@ -294,8 +294,8 @@ package final class RunningScenario {
         return condition
     }
 
-    /// Returns true if a condition holds that something waits for. `leader elected` means that there was an election
-    /// since the step before, or since the run began. The old leader does not count.
+    /// Returns true if a trigger's condition is met. `leader elected` requires an election since the previous step, or
+    /// since the run started. The old leader does not count.
     func hasCome(_ condition: Condition, after step: Int? = nil) -> Bool {
         var tally = Tally(from: 0)
         guard canJudge(condition), check(condition, &tally).holds else { return false }
@@ -303,10 +303,10 @@ package final class RunningScenario {
         return timeline.elections > (step.map { electionsBefore[$0] ?? -1 } ?? 0)
     }
 
-    // MARK: Looking
+    // MARK: Evaluation
 
-    /// Returns the IDs and addresses of the instances in an answer. Thousands of clients get the same answer, so the
-    /// last one is not parsed again.
+    /// Returns the IDs and addresses of the instances in a response. Thousands of clients get the same response, so the
+    /// last result is cached.
     func instances(in answer: HTTPAnswer) -> (ids: [String], addresses: [String]) {
         if answer.body != lastList.body || answer.body.isEmpty {
             let instances = answer.json.elements
@@ -339,9 +339,9 @@ package final class RunningScenario {
         }
     }
 
-    // MARK: The end
+    // MARK: Finishing
 
-    /// The command that the scenario runs for has ended. What has not happened yet does not happen any more.
+    /// Handles the exit of the command under test. Steps that have not started yet are skipped.
     package func commandEnded(with status: Int32) {
         isCommandOver = true
         if status != 0 {
@@ -355,7 +355,7 @@ package final class RunningScenario {
         }
 
         heal(isEarly: true)
-        // Real time matters only to the command. The simulated clients still need some.
+        // Only the command needs real time. Speed up the clock for the time that the simulated clients still need.
         testbed.send(
             "PUT",
             "/sim/v1/clock",
@@ -365,7 +365,7 @@ package final class RunningScenario {
         ) { _ in }
     }
 
-    /// The event without which a run means nothing, if it has not happened yet.
+    /// The event that a meaningful run requires, if it has not happened yet.
     private var missingBeginning: String? {
         if timeline.steps.isEmpty, !scenario.steps.isEmpty {
             return "the first step"
@@ -391,7 +391,7 @@ package final class RunningScenario {
         testbed.after(pace.aftermath) { [self] in settle() }
     }
 
-    /// Returns why something that waited for a condition did not happen.
+    /// Returns the reason why a step or load that waited for a condition never started.
     private func explain(_ condition: Condition?) -> String {
         guard let condition else { return "" }
 
@@ -404,7 +404,7 @@ package final class RunningScenario {
         return ": \(condition.text) did not hold, found \(state.found)"
     }
 
-    /// Waits until the cluster is at rest, and the command has ended.
+    /// Waits until the cluster has converged and the command has exited.
     private func settle() {
         guard !isOver, let healed else { return }
 
@@ -421,7 +421,7 @@ package final class RunningScenario {
         compare()
     }
 
-    /// Waits until all servers have the same data, now that no client writes any more.
+    /// Waits until all servers have the same data, now that the clients have stopped writing.
     private func compare() {
         guard let difference = testbed.difference else { return readBack(registers.keys.sorted()[...]) }
         if now > (healed ?? .zero) + scenario.settles + .seconds(10) {
@@ -430,7 +430,7 @@ package final class RunningScenario {
         testbed.after(.milliseconds(100)) { [self] in compare() }
     }
 
-    /// Reads every key that was written, so that a lost write shows.
+    /// Reads back every key that was written, to detect lost writes.
     private func readBack(_ keys: ArraySlice<Registers.Key>) {
         guard let key = keys.first else { return end(with: nil) }
 

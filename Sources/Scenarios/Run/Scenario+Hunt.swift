@@ -2,11 +2,11 @@
 
 import FakeConsul
 
-/// The search for a seed that breaks a scenario.
+/// Searching for a failing seed, and minimizing a failing scenario.
 extension Scenario {
     /// Runs the scenario with many seeds, on all cores, until one fails.
     ///
-    /// - Parameter progress: called now and then with the number of runs so far.
+    /// - Parameter progress: called periodically with the number of completed runs.
     /// - Returns: the run with the lowest seed that fails, or else the last one.
     public func run(
         seeds: some Sequence<UInt64>,
@@ -40,10 +40,10 @@ extension Scenario {
 
     private static let batch = 64
 
-    /// Looks for the shortest story that still breaks what this one breaks with the seed.
+    /// Returns the smallest scenario found that fails in the same way with this seed.
     ///
-    /// It removes steps, clients and expectations, and halves numbers and times, as long as the same thing breaks
-    /// first.
+    /// It removes steps, clients and expectations, and halves numbers and durations, as long as the first failure stays
+    /// the same.
     public func shortened(seed: UInt64) -> Scenario {
         guard let goal = try? run(seed: seed).complaint else { return self }
 
@@ -65,7 +65,7 @@ extension Scenario {
                 best = simpler
                 isBetter = true
 
-                // The next part has moved up to this place.
+                // The next part has moved up to this index.
                 edit -= 1
             }
         }
@@ -77,16 +77,16 @@ extension Scenario {
 }
 
 extension ScenarioRun {
-    /// The first thing that broke, without the finding; nil if everything held.
+    /// The first failure, without the measured value; nil if the run passed.
     fileprivate var complaint: String? {
         broken.first?.what ?? (outcome == .unsettled ? "unsettled" : nil)
     }
 }
 
 extension Scenario {
-    /// The file with one thing less, or with a halved number or time; nil after the last edit.
+    /// Returns the file with one part removed, or with one number or duration halved; nil after the last edit.
     ///
-    /// The state at the start stays, and what is expected is never changed: that would be another story.
+    /// It keeps the initial state and never modifies an expectation, because that would be a different scenario.
     private func simplified(by edit: Int) -> JSONValue? {
         let members = json.members
         let edits = Self.edits.flatMap { name, edits -> [() -> JSONValue] in
@@ -106,16 +106,16 @@ extension Scenario {
 }
 
 extension JSONValue {
-    /// The value without each of the parts that can go, and without parts of them.
+    /// The variants of the value that each lack one removable part, at any depth.
     fileprivate var removals: [() -> JSONValue] {
         parts.enumerated().flatMap { index, part in
-            // A fault that never ends is another story.
+            // Without `for`, the fault would never end, which is a different scenario.
             (part.name == "for" ? [] : [removing(index)])
                 + part.value.removals.map { new in { replacing(index, by: new()) } }
         }
     }
 
-    /// The value with half of each number and time.
+    /// The variants of the value that each have one number or duration halved.
     fileprivate var halvings: [() -> JSONValue] {
         if let half {
             return [{ half }]
@@ -152,7 +152,7 @@ extension JSONValue {
         }
     }
 
-    /// Half of a number or a time; nil for others, and if it is small.
+    /// Half of a number or duration; nil for small values and for other types.
     private var half: JSONValue? {
         switch self {
         case .number(let text):

@@ -6,7 +6,7 @@ import FakeConsul
 package struct ScenarioComparison: Sendable {
     /// The fields that differ.
     private let names: [String]
-    /// What is measured.
+    /// The measured quantities.
     private let columns: [(title: String, unit: Unit)]
     private var titles: [String] { columns.map(\.title) }
 
@@ -26,15 +26,15 @@ package struct ScenarioComparison: Sendable {
         }
     }
 
-    /// The numbers of one run that people compare.
+    /// The metrics of one run.
     private struct Figures: Sendable {
         /// A number for each column.
         let numbers: [Measurement]
         let raftMultiplier: Int
-        /// The first thing that broke; nil if everything held.
+        /// The first failure; nil if the run passed.
         let complaint: String?
 
-        /// - Parameter awaited: the numbers of the expectations that have a column.
+        /// - Parameter timed: the indexes of the expectations that have a column.
         init(_ run: ScenarioRun, awaited: [Int]) {
             let tallies = run.scenario.loads.indices.map { load in
                 var tally = Tally(from: 0)
@@ -42,7 +42,7 @@ package struct ScenarioComparison: Sendable {
                 return tally
             }
 
-            // Blocking queries have no answer for minutes, even if all is well.
+            // Blocking queries get no response for minutes, even in a healthy cluster.
             let outages = zip(run.scenario.loads, tallies)
                 .filter { !$0.0.clients.block }
                 .map { _, tally in
@@ -67,7 +67,7 @@ package struct ScenarioComparison: Sendable {
 
     /// Runs a scenario with each combination of the values, and with each seed, on all cores.
     ///
-    /// - Parameter progress: called now and then with the share of the runs that are over.
+    /// - Parameter progress: called periodically with the fraction of completed runs.
     package init(
         _ scenario: Scenario,
         _ variations: [Variation],
@@ -169,7 +169,7 @@ package struct ScenarioComparison: Sendable {
         }
     }
 
-    /// The same as JSON. Shares are in percent, and times in milliseconds. `cut_off` names the columns whose numbers
+    /// The results as JSON. Ratios are in percent, and times in milliseconds. `cut_off` lists the columns whose numbers
     /// are only lower bounds.
     package var json: String {
         let rows = rows.map { values, runs -> JSONValue in

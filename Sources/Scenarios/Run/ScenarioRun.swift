@@ -4,14 +4,14 @@ import FakeConsul
 
 /// The result of one run of a scenario.
 public struct ScenarioRun: Sendable {
-    /// How a run ends.
+    /// The overall result of a run.
     public enum Outcome: String, Sendable {
         case held
-        /// An expectation or an invariant did not hold.
+        /// An expectation failed, or an invariant was violated.
         case broken
-        /// The cluster did not come to rest after everything was healed.
+        /// The cluster did not converge after all faults were healed.
         case unsettled
-        /// A step cannot be carried out, or the scenario is too large.
+        /// A step could not be executed, or the scenario is too large.
         case impossible
     }
 
@@ -22,7 +22,7 @@ public struct ScenarioRun: Sendable {
     /// The servers' `performance.raft_multiplier`. Elections, and the outages that they cause, scale with it.
     public let raftMultiplier: Int
 
-    /// The broken expectations, with the findings; empty if everything held.
+    /// The failed expectations, with the measured values; empty if the run passed.
     public var failures: [String] {
         switch trouble {
         case (.impossible, let reason)?: [reason]
@@ -33,17 +33,17 @@ public struct ScenarioRun: Sendable {
 
     public var outcome: Outcome { trouble?.outcome ?? (broken.isEmpty ? .held : .broken) }
 
-    /// True if everything held.
+    /// True if all expectations and invariants were met, and the cluster converged.
     public var holds: Bool { outcome == .held }
 
-    /// Why the run is impossible or unsettled; nil if it is neither.
+    /// The reason why the run was aborted or did not converge; nil otherwise.
     let trouble: (outcome: Outcome, reason: String)?
-    /// Everything that broke, with the times, in order. `text` also says what was found.
+    /// All failures with their times, in order. `text` includes the measured value.
     let broken: [(what: String, text: String, at: Duration)]
-    /// Broken invariants, and steps that did not happen.
+    /// Violated invariants, and steps that did not run.
     let flaws: [String]
     let checks: [ExpectationCheck]
-    /// The time at which the run began.
+    /// The time at which the run started.
     let began: Instant
     let timeline: Timeline
     let requests: [RequestEvent]
@@ -100,7 +100,7 @@ public struct ScenarioRun: Sendable {
 }
 
 extension Expect {
-    /// The expectation as it stands in a file: `never = "holders of jobs > 1"  after = "loss"`.
+    /// The expectation in file syntax: `never = "holders of jobs > 1"` and its `at` or `after`.
     var text: String {
         guard case .object(let members) = json else { return "" }
 
@@ -115,7 +115,7 @@ extension Expect {
 }
 
 extension JSONValue {
-    /// The members of an object as they stand in a file.
+    /// The members of an object in file syntax.
     var memberText: String {
         guard case .object(let members) = self else { return hcl }
         return members.map { "\($0) = \($1.hcl)" }.joined(separator: "  ")
@@ -126,9 +126,9 @@ extension Scenario {
     /// Runs the scenario in virtual time.
     ///
     /// - Parameters:
-    ///   - seed: all that is random follows from it: the same seed gives the same run.
+    ///   - seed: the seed for all randomness. The same seed gives the same run.
     ///   - file: a file to record the run to, for `fake-consul replay`.
-    /// - Throws: `SettingError` if the scenario makes no sense, or the cluster has no such agents.
+    /// - Throws: `SettingError` if the scenario is invalid, or refers to agents that the cluster does not have.
     public func run(seed: UInt64 = 1, recording file: String? = nil) throws(SettingError) -> ScenarioRun {
         let target = try file.map { (file) throws(SettingError) in try RecordingTarget(path: file) }
         return try run(on: makeTestbed(seed: seed, recording: target, isObserved: target != nil))
@@ -153,8 +153,8 @@ extension Scenario {
     /// Starts a run on a testbed.
     ///
     /// - Parameters:
-    ///   - command: the command that the scenario runs for, which lives as long.
-    ///   - begin: called when the first step's time begins to count, to start the command.
+    ///   - command: the command under test. The run does not end until it exits.
+    ///   - begin: called when the scenario's clock starts, to launch the command.
     ///   - finish: called once with the result.
     package func start(
         on testbed: Testbed,
@@ -179,7 +179,7 @@ extension Scenario {
         )
     }
 
-    /// Checks everything that can be known before a run.
+    /// Validates everything that can be checked without running the scenario.
     package func check() throws(SettingError) {
         _ = try start(on: makeTestbed(seed: 1)) { _ in }
     }
@@ -204,7 +204,7 @@ extension Scenario {
         }
     }
 
-    /// The bytes that a run needs at least.
+    /// The minimum memory that a run needs, in bytes.
     var leastMemory: Int {
         let counts = datacenters.split { ",=+".contains($0) }.compactMap { UInt16($0) }
         let agents = datacenters.isEmpty ? servers &+ clients : counts.reduce(0) { $0 + Int($1) }
@@ -220,7 +220,7 @@ extension Scenario {
         return Memory.least(agents: agents, instancesAndClients: registered.reduce(clients, +))
     }
 
-    /// The settings of the cluster, as in the stanza `simulation`.
+    /// The settings of the cluster, as in the `simulation` stanza.
     package var shape: JSONValue {
         var members: [(name: String, value: JSONValue)] = [
             ("servers", .number(servers)),
@@ -238,13 +238,13 @@ extension Scenario {
     }
 }
 
-/// The picture of a run: the states of each agent, faults, steps and locks.
+/// The timeline of a run: agent states, faults, steps and locks.
 struct Timeline {
     struct State {
         let since: Duration
         let phase: AgentPhase
         let term: UInt64
-        /// The server that a client agent asks.
+        /// The server that a client agent sends its RPCs to.
         let server: Int?
     }
 
@@ -256,7 +256,7 @@ struct Timeline {
         let from: Duration
         var to: Duration?
 
-        /// The kind of a fault, and what it hits if that is no agent: `wire rule: reset, path /v1/kv/*`.
+        /// The kind of fault, plus its target if that is not an agent: `wire rule: reset, path /v1/kv/*`.
         var name: String { agents.isEmpty && !detail.isEmpty ? "\(what): \(detail)" : what }
     }
 
@@ -264,16 +264,16 @@ struct Timeline {
     private(set) var states: [[State]]
     private(set) var faults: [Band] = []
     private(set) var steps: [(step: Int, at: Duration)] = []
-    /// When the clients of each load began; below zero if they did so before the run.
+    /// The start time of each load; negative if its clients started before the run.
     var loads: [Int: Duration] = [:]
     /// The locks, with the client in place of the agents.
     private(set) var locks: [Band] = []
     /// The leader of each datacenter and term.
     private var leaders: [String: [UInt64: Int]] = [:]
     private var electionCounts: [String: Int] = [:]
-    /// Two leaders in one term; nil if there was never such a thing.
+    /// A description of two leaders in the same term; nil if that never happened.
     private(set) var flaw: String?
-    /// With more agents, the picture shows only twice a second which server each one asks.
+    /// With more agents than this, the timeline samples each agent's server only twice a second.
     private static let mostAgentsInDetail = 128
     private var nextFullLook = Duration.zero
 
@@ -315,14 +315,14 @@ struct Timeline {
         }
     }
 
-    /// The number of elections since the run began.
+    /// Returns the number of elections since the run started.
     func elections(in datacenter: String) -> Int {
         electionCounts[datacenter] ?? 0
     }
 
     var elections: Int { electionCounts.values.reduce(0, +) }
 
-    /// Begins to compare terms anew.
+    /// Discards the known leaders, because terms are about to restart.
     mutating func forgetLeaders() {
         leaders = [:]
     }
@@ -331,7 +331,7 @@ struct Timeline {
         steps.append((step, time))
     }
 
-    /// Notes a fault, or something else that a step has broken. Returns its number, for `ended`.
+    /// Records the start of a fault or another disruption. Returns its index, for `recordEnd`.
     mutating func began(_ fault: Band) -> Int {
         faults.append(fault)
         return faults.count - 1

@@ -2,17 +2,17 @@
 
 import FakeConsul
 
-/// A field of a scenario that gets several values, one after the other: `load.orders.rate=2/s,20/s`.
+/// A scenario field that takes several values, one per run: `load.orders.rate=2/s,20/s`.
 package struct Variation: Sendable {
     private let path: [String]
     let values: [String]
 
-    /// The field's full name. Parts of lists have their name there, or their number.
+    /// The field's full path. List elements appear in it by name or by number.
     package var name: String { path.joined(separator: ".") }
 
     /// Finds the field in a scenario.
     ///
-    /// - Parameter text: the field's name and the values. Any parts of the name but the last may be missing.
+    /// - Parameter text: the field's path and the values. Any path component except the last may be omitted.
     package init(_ text: String, in scenario: Scenario) throws(SettingError) {
         guard let (name, values) = text.cut(at: "="), !name.isEmpty, !values.isEmpty else {
             throw SettingError("must be a field and its values, such as load.rate=1/s,10/s, not \(text)")
@@ -27,7 +27,7 @@ package struct Variation: Sendable {
         }
 
         if found.isEmpty {
-            // Fields with their default values are not in the file. The others refuse a field that they don't have.
+            // Fields with default values are not in the file, so try each object and keep those that accept the field.
             let value = self.values[0]
             let accepts = { (path: [String]) in
                 (try? Scenario(file.setting(path, to: value), at: "").check()) != nil
@@ -53,7 +53,7 @@ package struct Variation: Sendable {
 
         if found.isEmpty {
             try scenario.check()
-            // Only the last word can be misspelt among so many others.
+            // There are many paths, so only the last component gets a spelling suggestion.
             let near = NearestWord.to(words.last ?? "", among: fields.compactMap(\.last))
             let names = Self.list(near == nil ? fields : fields.filter { $0.last == near })
             throw SettingError("no field \(name) can be \(self.values[0]); there are \(names); and Consul's settings")
@@ -62,7 +62,7 @@ package struct Variation: Sendable {
         throw SettingError("\(name) can be \(Self.list(found))")
     }
 
-    /// Returns the paths of Consul's settings that the words can mean.
+    /// Returns the paths of the Consul settings that match the components.
     private static func settings(matching words: [String]) -> [[String]] {
         let paths = Testbed.settings(named: words.last ?? "").map { ["config"] + $0 }
         return paths.filter { $0.contains(inOrder: words) }
@@ -93,7 +93,7 @@ extension JSONValue {
         return members
     }
 
-    /// The paths of all single values.
+    /// Returns the paths of all scalar values.
     fileprivate func fields(in path: [String]) -> [[String]] {
         switch self {
         case .object, .array: namedParts.flatMap { $0.value.fields(in: path + [$0.name]) }
@@ -106,13 +106,13 @@ extension JSONValue {
         return own + namedParts.flatMap { $0.value.objects(in: path + [$0.name]) }
     }
 
-    /// The paths that a new field of this name could have.
+    /// Returns the paths that a new field with this name could have.
     fileprivate func places(for words: [String]) -> [[String]] {
         let objects = objects(in: []) + (self["config"] == nil ? [["config"]] : [])
         let places = words.indices.flatMap { start in
             objects.filter { $0.contains(inOrder: words[..<start]) }.map { $0 + words[start...] }
         }
-        // An object that is there already leads to the same place as its parent.
+        // An existing object yields the same path as its parent does.
         return places.prefix(Self.mostPlaces).unique
     }
 
@@ -121,7 +121,7 @@ extension JSONValue {
         changing(path[...]) { path.last == "consul_version" ? .string(text) : $0.reading(text) }
     }
 
-    /// Returns the value that a text stands for in the place of this one.
+    /// Parses a string as a replacement for this value.
     private func reading(_ text: String) -> JSONValue {
         if case .string = self {
             return .string(text)
@@ -137,7 +137,7 @@ extension JSONValue {
         }
     }
 
-    /// Returns the value with another field, which can be new.
+    /// Returns the value with one field changed or added.
     func changing(_ path: ArraySlice<String>, _ change: (JSONValue) -> JSONValue) -> JSONValue {
         guard let name = path.first else { return change(self) }
 

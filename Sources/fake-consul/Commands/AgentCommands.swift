@@ -73,7 +73,7 @@ enum AgentCommand {
     fileprivate static let flags = FlagSet(help.flags)
     fileprivate static let usage = help.usage(of: "fake-consul agent", [("Command Options", help.flags)])
 
-    /// The message for wrong flags, or the help text if the user asked for it.
+    /// Returns the message for invalid flags, or the help text if the user requested it.
     static func explanation(of refusal: FlagSet.Refusal) -> String {
         switch refusal {
         case .help:
@@ -165,7 +165,8 @@ enum RunCommand {
 
     // MARK: Several releases
 
-    /// Returns the exit status of a run against each release in `-sim-consul-version`; nil if it is not a list.
+    /// Runs the command against each release in `-sim-consul-version` and returns the exit status; nil if the flag is
+    /// not a list.
     private static func runEach(_ command: [String], _ options: [String]) -> Int32? {
         var list = ""
         var recording = ""
@@ -231,7 +232,7 @@ enum RunCommand {
         }
 
         Terminal.printError("\n" + Terminal.table(rows).joined(separator: "\n"))
-        // If even the oldest release fails, the upgrade is not the reason. Then the recording stays for a replay.
+        // If even the oldest release fails, the upgrade is not the cause. Keep the recording for a replay.
         if failures.first?.release == releases.first {
             return failures[0].status
         }

@@ -67,7 +67,7 @@ extension Subcommand {
         }
     }
 
-    /// Tells what was assumed about Prometheus and the agents, as alerts may fail only for that.
+    /// Lists the assumptions about Prometheus and the agents, because a wrong assumption can make alerts fail.
     private static func assumptions(of call: CommandCall) -> String {
         var lines: [String] = []
         if call.values["prometheus"] == nil, call.values["job"] == nil {

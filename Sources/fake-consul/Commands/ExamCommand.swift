@@ -132,7 +132,7 @@ private enum ExamRunner {
         Terminal.print("Nothing is worse than in the baseline.")
     }
 
-    /// The flags that concern a program and not a simulated client.
+    /// The flags that apply only to a real program, not to a simulated client.
     private static let ownFlags = ["setup", "state", "config-file", "sim-consul-version", "jobs", "peace"]
 
     private static func read(_ file: String) throws -> String {
@@ -149,7 +149,7 @@ private enum ExamRunner {
         return try (names + call.list("also")).map(ScenarioPlayer.read)
     }
 
-    /// Holds the exam on other threads, while this one handles signals. Else Ctrl-C would leave the programs behind.
+    /// Runs the exam on other threads while this one handles signals. Otherwise Ctrl-C would orphan the programs.
     private static func run(_ exam: Exam) throws -> ExamReport {
         let loop = EventLoop()
         let result = Locked<Result<ExamReport, any Error>?>(nil)

@@ -64,7 +64,7 @@ extension Subcommand {
         }
     }
 
-    /// Goes from event to event until one has the text.
+    /// Steps through the replay until it reaches the time limit, or an event that contains `text`.
     private static func run(
         _ replay: Replay,
         upTo limit: Duration?,

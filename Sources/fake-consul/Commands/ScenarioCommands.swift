@@ -61,7 +61,7 @@ extension Subcommand {
 enum ScenarioPlayer {
     fileprivate static func play(_ call: CommandCall) throws {
         var scenario = try read(try call.only("the name of a scenario, or a file"))
-        // As for agents, the environment counts less than the file.
+        // The file takes precedence over the environment, as it does for agents.
         let environment = scenario.consulVersion == nil ? Environment[ConsulRelease.variable] : nil
         if let text = call.values["sim-consul-version"] ?? environment {
             scenario.consulVersion = try Subcommand.release(text, of: "sim-consul-version")
@@ -141,7 +141,7 @@ enum ScenarioPlayer {
 
     // MARK: Many seeds
 
-    /// Prints a table of what happens with each value of some fields.
+    /// Runs the scenario with each value of the `-vary` fields, and prints a table of the results.
     private static func compare(_ scenario: Scenario, seed: UInt64, _ call: CommandCall) throws {
         for flag in ["shard", "shrink", "sim-record"] where call.values[flag] != nil {
             throw CommandError("-\(flag): cannot be combined with -vary")

@@ -47,14 +47,14 @@ extension Subcommand {
         }
     }
 
-    /// Consul's words about a refused entry, whatever the reason was.
+    /// Returns the hint that Consul appends to the error for any rejected entry.
     private static func advice(on entry: ClientConfigEntry) -> String {
         " — The target config entry is referenced by gateway/router and cannot be modified or deleted until it is "
             + "unreferenced. Check upstream configs (routers/gateways) referencing service '\(entry.name)' with "
             + "`consul config list` and `consul config read`."
     }
 
-    /// Consul's words about settings that let traffic through without TLS.
+    /// Returns Consul's warning about settings that allow traffic without TLS.
     private static func warning(of entry: ClientConfigEntry) -> String? {
         let list = "run `consul config list -kind service-defaults -filter 'MutualTLSMode = \"permissive\"'`."
         let isPermissive = entry.json.text("MutualTLSMode") == "permissive"
@@ -137,7 +137,7 @@ extension Subcommand {
             return try consul.delete(ConsulClient.path(ofEntry: kind, name), condition)
         }
 
-        // Only a conditional deletion says whether it took place.
+        // Only a check-and-set delete reports whether it took effect.
         if index != 0, answer != .bool(true) {
             throw CommandError("Config entry not deleted: \(kind)/\(name)")
         }
@@ -153,7 +153,7 @@ extension CommandCall {
         return (kind, name)
     }
 
-    /// The type and the name of a resource. The flags follow after them.
+    /// Returns the type and the name of a resource. The flags come after them.
     fileprivate func resource() throws -> (type: String, name: String) {
         try explaining("Incorrect argument format") {
             guard arguments.count > 1 else {
@@ -218,8 +218,8 @@ extension ConsulClient {
     }
 }
 
-/// The commands for Consul's experimental v2 API. A simulated agent has none of its types, so it answers 404, as Consul
-/// does without the experiment.
+/// The commands for Consul's experimental v2 API. A simulated agent has none of its types, so it responds with 404, as
+/// Consul does with the experiment disabled.
 extension Subcommand {
     static let resources = consulGroup(
         "resource",

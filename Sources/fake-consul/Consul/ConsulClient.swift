@@ -5,11 +5,11 @@ import FakeConsul
 /// Consul's HTTP API as Consul's own commands use it: with the address, the token and the certificates of the flags and
 /// the environment.
 struct ConsulClient {
-    /// A parameter as it is meant, without escapes.
+    /// A query parameter, not yet percent-encoded.
     typealias Parameter = (name: String, value: String)
     typealias Query = [Parameter]
 
-    /// An answer with another status than the command can use.
+    /// A response with an unexpected status.
     struct Refusal: Error, CustomStringConvertible {
         let status: Int
         let text: String
@@ -28,7 +28,7 @@ struct ConsulClient {
     /// Parameters of every request: the datacenter, the namespace, the partition.
     private let parameters: Query
 
-    /// Asks an agent a question. Returns nil if the answer is 404.
+    /// Sends a GET request. Returns nil if the status is 404.
     func find(_ path: String, _ query: Query = []) throws -> JSONValue? {
         do {
             return try get(path, query)
@@ -37,7 +37,7 @@ struct ConsulClient {
         }
     }
 
-    /// Asks an agent a question. Any status but 200 is an error.
+    /// Sends a GET request. Any status but 200 is an error.
     func get(_ path: String, _ query: Query = []) throws -> JSONValue {
         let answer = try send("GET", path, query)
         return JSONValue.reading(answer.body) ?? .null
@@ -57,9 +57,9 @@ struct ConsulClient {
     /// Sends any request. Any status but 200 is an error.
     ///
     /// - Parameters:
-    ///   - path: the path with its percent escapes.
-    ///   - query: the parameters as they are meant.
-    ///   - piece: gets each piece of the body as it comes, and returns false to hang up.
+    ///   - path: the percent-encoded path.
+    ///   - query: the parameters, not yet percent-encoded.
+    ///   - onChunk: receives each chunk of the body as it arrives, and returns false to close the connection.
     func send(
         _ method: String,
         _ path: String,
@@ -75,7 +75,7 @@ struct ConsulClient {
         throw Refusal(status: answer.status, text: answer.text)
     }
 
-    /// The same with answers of any status.
+    /// Like `send`, but returns the response whatever its status.
     func exchange(
         _ method: String,
         _ path: String,
@@ -94,7 +94,7 @@ struct ConsulClient {
                 return answer
             }
 
-            // The agent knows a path with a double slash by another name. After a 301, Go repeats a write as a read.
+            // The agent redirects paths that contain a double slash. After a 301, Go repeats any request as a GET.
             let (method, body) = answer.status == 307 ? (method, body) : ("GET", [])
             return try client.redirected.send(method, place, body, patience: patience, piece: piece)
         } catch {
@@ -103,7 +103,7 @@ struct ConsulClient {
         }
     }
 
-    /// The path with the parameters behind it, sorted by name as Go writes them.
+    /// Returns the path with its query string, sorted by name as in Go.
     static func target(_ path: String, _ query: Query) -> String {
         let escaped =
             query
@@ -155,7 +155,7 @@ extension ConsulClient {
         ].compactMap { name, value in value.flatMap { $0.isEmpty ? nil : (name, $0) } }
     }
 
-    /// Returns the value of a variable. Consul takes a wrong one for false, and warns.
+    /// Returns a boolean environment variable. Like Consul, it warns about an invalid value and treats it as false.
     private static func isOn(_ variable: String, byDefault standard: Bool) -> Bool {
         guard let text = Environment[variable] else { return standard }
 
@@ -175,7 +175,7 @@ extension ConsulClient {
         return false
     }
 
-    /// A file wins over a token, and flags win over the environment.
+    /// Returns the token. A token file takes precedence over a token, and flags over the environment.
     private static func token(_ call: CommandCall) throws -> String? {
         let file = { (name: String?) throws -> String? in
             guard let name, !name.isEmpty else { return nil }

@@ -9,23 +9,23 @@ extension Subcommand {
         kv + acl + login + catalog + services + config + connect + members + `operator` + snapshots + tls + watching
         + since(.resourceCommands, resources)
 
-    /// The release whose commands we offer. `CommandLineTool.run` has refused unknown ones.
+    /// The Consul release whose commands are offered. `CommandLineTool.run` has already rejected unknown releases.
     static let release = Environment[ConsulRelease.variable].flatMap { ConsulRelease($0) } ?? .standard
 
-    /// The commands or flags that a change brought, if the release has it.
+    /// Returns the commands or flags that a change introduced, or none if the release lacks the change.
     static func since<Element>(_ change: Change, _ elements: [Element]) -> [Element] {
         release.has(change) ? elements : []
     }
 
-    /// The options that one of Consul's own commands takes to reach an agent.
+    /// The set of HTTP API options that one of Consul's own commands accepts.
     enum Reach {
         /// The address, the token and the certificates.
         case agent
-        /// Also the datacenter, and whether any server may answer.
+        /// Also the datacenter and `-stale`.
         case servers
         /// Also the namespace and the partition, which only Consul Enterprise has.
         case namespace
-        /// No agent is asked.
+        /// The command does not contact an agent.
         case none
     }
 
@@ -52,7 +52,7 @@ extension Subcommand {
         return Subcommand(name, reach: options, flags: tenancy(), action: action)
     }
 
-    /// A group of Consul's own commands, followed by the commands. Among them can be groups.
+    /// Returns a group of Consul's own commands, followed by its subcommands, which can be groups themselves.
     static func consulGroup(_ name: String, _ subcommands: [Subcommand]) -> [Subcommand] {
         let depth = name.count { $0 == " " } + 1
         let direct =
@@ -62,8 +62,8 @@ extension Subcommand {
         return [group(name, of: "consul", subcommands: direct)] + subcommands
     }
 
-    /// The same command, which refuses wrong flags as some of Consul's do: with another status, or with the reason once
-    /// more at the end.
+    /// Returns a copy of the command that rejects invalid flags as some of Consul's do: with a different exit status,
+    /// or with the error repeated at the end.
     func refusingFlags(
         with status: Int32 = 1,
         repeatedAs prefix: String? = "Failed to parse args: "
@@ -84,9 +84,9 @@ extension Subcommand {
     }
 }
 
-/// Texts and files in the arguments of Consul's commands.
+/// Loads the data that the arguments of Consul's commands refer to.
 enum Text {
-    /// Reads an argument: `@FILE`, `-` for standard input, or the text itself.
+    /// Reads an argument: `@FILE`, `-` for standard input, or a literal value.
     static func load(_ argument: String) throws(CommandError) -> [UInt8] {
         if argument == "-" {
             return standardInput()
@@ -95,7 +95,7 @@ enum Text {
         return try content(of: String(argument.dropFirst()))
     }
 
-    /// The same for data and tokens. These errors begin with `Error!`.
+    /// Like `load`, for data and tokens. Its errors start with `Error!`.
     static func data(_ argument: String) throws(CommandError) -> [UInt8] {
         do throws(CommandError) {
             return try load(argument)
@@ -139,14 +139,14 @@ enum Text {
 }
 
 extension String {
-    /// The text without white space around it.
+    /// The string without leading and trailing whitespace.
     var trimmed: String {
         let isSpace = { (byte: UInt8) in byte == 0x20 || (0x09...0x0d).contains(byte) }
         let rest = utf8.drop(while: isSpace).reversed().drop(while: isSpace).reversed()
         return String(decoding: Array(rest), as: UTF8.self)
     }
 
-    /// The text with percent escapes, for a path.
+    /// The string percent-encoded for a path.
     var escaped: String { PercentEncoding.encodePath(self) }
 
     /// A time of the HTTP API as Go prints it: `2026-11-24 10:00:00.123 +0000 UTC`.
@@ -188,14 +188,14 @@ extension CommandCall {
     /// The parameter for `-stale`, if it is set. Most of Consul's commands accept the flag, but only a few send it.
     var staleQuery: ConsulClient.Query { isOn("stale") ? [("stale", "")] : [] }
 
-    /// The value of that parameter for `ask`; nil without the flag.
+    /// The value of the `stale` parameter for `fetch`; nil without the flag.
     var staleValue: String? { isOn("stale") ? "" : nil }
 
     func duration(_ flag: String) -> Duration? {
         values[flag].flatMap { Duration(goText: $0) }
     }
 
-    /// The values of a flag that takes `key=value` and may be repeated, sorted by key. The last value of a key counts.
+    /// Returns the values of a repeatable `key=value` flag, sorted by key. The last value for a key wins.
     func pairs(_ flag: String) -> [(name: String, value: JSONValue)] {
         var pairs: [String: String] = [:]
         for (key, value) in list(flag).compactMap({ $0.cut(at: "=") }) {
@@ -211,7 +211,7 @@ extension CommandCall {
         throw CommandError("Too many arguments (expected \(most), got \(arguments.count))")
     }
 
-    /// Refuses all arguments, with the message of `login`, `logout` and `connect proxy`.
+    /// Rejects all positional arguments, with the message of `login`, `logout` and `connect proxy`.
     func takeFlagsOnly() throws(CommandError) {
         if !arguments.isEmpty {
             throw CommandError("Should have no non-flag arguments.")
@@ -220,7 +220,7 @@ extension CommandCall {
 
     /// Connects to the agent that the flags and the environment name. Flags win.
     ///
-    /// - Parameter text: the beginning of the error message. Consul's commands do not all have the same.
+    /// - Parameter text: the prefix of the error message, which differs among Consul's commands.
     func consul(orRefuse text: String = "Error connecting to Consul agent") throws(CommandError) -> ConsulClient {
         do {
             return try ConsulClient(self)
@@ -229,7 +229,7 @@ extension CommandCall {
         }
     }
 
-    /// Does something, and puts a text before the message of its error: `Error! Did not write: ...`.
+    /// Runs the closure, and prefixes the message of any error that it throws: `Error! Did not write: ...`.
     @discardableResult
     func explaining<Result>(_ text: String, _ work: () throws -> Result) throws -> Result {
         do {
@@ -239,9 +239,9 @@ extension CommandCall {
         }
     }
 
-    /// Asks an agent a question. Parameters without a value are left out.
+    /// Sends a GET request to an agent. Parameters without a value are omitted.
     ///
-    /// - Parameter text: what to put before the message of an error.
+    /// - Parameter text: the prefix of the error message.
     func ask(
         _ path: String,
         _ query: KeyValuePairs<String, String?> = [:],
@@ -268,22 +268,22 @@ extension CommandCall {
     }
 }
 
-/// Objects, as Consul's own commands read and make them.
+/// JSON helpers for Consul's own commands.
 extension JSONValue {
     /// The members of an object, sorted by name, as Go prints its maps.
     var sortedMembers: [(name: String, value: JSONValue)] { members.sorted { $0.name < $1.name } }
 
-    /// The members of a member as `key=value`, sorted.
+    /// Returns the entries of the object `name` as sorted `key=value` strings.
     func pairs(_ name: String) -> [String] {
         self[name]?.sortedMembers.map { "\($0.name)=\($0.value.text)" } ?? []
     }
 
-    /// The bytes of a member in base64.
+    /// Decodes a base64 member.
     func bytes(_ name: String) -> [UInt8] {
         (try? Base64.standard.decode(text(name))) ?? []
     }
 
-    /// Returns an object or null as it is, and refuses other values like Go, which cannot make a `type` of them.
+    /// Returns an object or null unchanged. For other values, it throws Go's error for unmarshaling them into `type`.
     func object(as type: String) throws(CommandError) -> JSONValue {
         let kind: String
         switch self {
@@ -297,7 +297,7 @@ extension JSONValue {
         throw CommandError("json: cannot unmarshal \(kind) into Go value of type \(type)")
     }
 
-    /// The object with another value for a member, which may be new.
+    /// Returns the object with one member replaced or added.
     func setting(_ name: String, to value: JSONValue) -> JSONValue {
         .object(members.filter { $0.name != name } + [(name, value)])
     }

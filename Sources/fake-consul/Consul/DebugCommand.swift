@@ -41,7 +41,7 @@ private final class DebugRecording {
         duration = call.duration("duration") ?? .seconds(300)
         interval = call.duration("interval") ?? .seconds(30)
 
-        // Many tools take a colon in a file's name for the end of a host's.
+        // Many tools treat a colon in a file name as the separator after a host name.
         let now = Timestamp.rfc3339(seconds: Int64(time(nil))).split(separator: ":").joined(separator: "-")
         output = call.values["output"] ?? "consul-debug-" + now
         let wanted = call.list("capture").map { $0 == "cluster" ? "members" : $0 }
@@ -158,7 +158,7 @@ private final class DebugRecording {
         files += streams.map { stream in (stream.file, stream.bytes { $0 }) }
     }
 
-    /// Starts to read an answer that does not end.
+    /// Starts reading a streaming response.
     private func collect(_ target: String) -> Locked<[UInt8]> {
         let bytes = Locked<[UInt8]>([])
         // Every request has a connection of its own.
@@ -190,7 +190,7 @@ private final class DebugRecording {
     }
 
     private func writeArchive(_ path: String) throws(IOError) {
-        // The format has room for names of 100 bytes.
+        // The tar format limits names to 100 bytes.
         let folder = output.split(separator: "/").last.flatMap { $0.utf8.count > 80 ? nil : $0 } ?? "consul-debug"
         var tar = TarWriter()
         let now = Int64(time(nil))

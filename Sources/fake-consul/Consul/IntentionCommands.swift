@@ -57,7 +57,7 @@ extension Subcommand {
         }
     }
 
-    /// Reads a file with an intention. Names may be in any case, as in Go.
+    /// Reads an intention from a file. Keys are case-insensitive, as in Go.
     private static func intention(in file: String) throws -> JSONValue {
         let members = try JSONValue(parsing: read(file), isStream: true).object(as: "api.Intention").members
         let names = [
@@ -273,13 +273,13 @@ extension ConsulClient {
         }
     }
 
-    /// Looks up an intention by the same names; nil if there is none.
+    /// Looks up an intention by its ID, or by its source and destination; nil if there is none.
     func intention(_ names: [String]) throws -> JSONValue? {
         let (path, query) = try Self.place(ofIntention: names)
         do {
             return try find(path, query)
         } catch let refusal as Refusal {
-            // Here Consul's client has other words than elsewhere.
+            // Consul's client words this error differently from the others.
             throw CommandError("Unexpected response \(refusal.status): \(refusal.text)")
         }
     }

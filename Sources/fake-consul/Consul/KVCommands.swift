@@ -96,7 +96,7 @@ extension Subcommand {
         }
 
         if call.isOn("base64") {
-            // Consul goes on with what it could decode.
+            // Consul continues with what it could decode.
             do throws(FormatError) {
                 data = try Base64.standard.decode(String(decoding: data, as: UTF8.self))
             } catch {
@@ -208,7 +208,7 @@ extension Subcommand {
         }
 
         for entry in entries.elements {
-            // Go ignores the case of names, so the answers of /v1/kv/ can be imported, too.
+            // Go matches keys case-insensitively, so responses from /v1/kv/ can be imported, too.
             let entry = JSONValue.object(entry.members.map { ($0.name.lowercased(), $0.value) })
             let name = entry.text("key")
             let value: [UInt8]
@@ -239,7 +239,7 @@ extension Subcommand {
 }
 
 extension CommandCall {
-    /// The only argument, as the name of a key. A slash before it is left out.
+    /// Returns the only argument as a key, without a leading slash.
     fileprivate func key() throws -> String {
         try takeArguments(upTo: 1)
         let key = arguments.first ?? ""

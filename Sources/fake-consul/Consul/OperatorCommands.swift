@@ -19,7 +19,7 @@ extension Subcommand {
         )
     }
 
-    /// Consul refuses it before it reads the flags.
+    /// Consul rejects this command before it parses the flags.
     private static let utilization = Subcommand(
         "operator utilization",
         "Generate a Consul utilization bundle for license reporting",
@@ -289,7 +289,7 @@ private struct AutopilotSetting {
         String(name.flatMap { $0.isUppercase ? "-" + $0.lowercased() : String($0) }.dropFirst())
     }
 
-    /// The value in an agent's answer as `get-config` prints it.
+    /// Formats a value from the agent's response as `get-config` prints it.
     func text(_ value: JSONValue?) -> String {
         let text = value?.text ?? ""
         switch kind {

@@ -115,7 +115,7 @@ extension Subcommand {
         let end = text("DeletedAt").isEmpty ? "" : "DeletedAt:    \(text("DeletedAt").prefix(19))Z\n"
         let meta = peering.pairs("Meta").map { "    \($0)\n" }.joined()
 
-        // Consul has all addresses in one line.
+        // Consul prints all addresses on one line.
         let addresses = peering.list("PeerServerAddresses").map { "    " + $0.text }.joined()
         return """
             Name:         \(text("Name"))

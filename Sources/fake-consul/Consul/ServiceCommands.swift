@@ -370,8 +370,8 @@ extension Subcommand {
 extension JSONValue {
     /// The definition of a service or check in a configuration as the HTTP API takes it.
     ///
-    /// Consul's own command loses some settings on the way. So agents refuse script checks: the script is missing
-    /// (https://github.com/hashicorp/consul/issues/6923).
+    /// Consul's own command drops some settings during the conversion. Agents therefore reject script checks, because
+    /// the script is missing (https://github.com/hashicorp/consul/issues/6923).
     fileprivate func registration(isCheck: Bool) -> JSONValue {
         if case .array(let elements) = self {
             return .array(elements.map { $0.registration(isCheck: isCheck) })
@@ -389,7 +389,7 @@ extension JSONValue {
                     }
                     let newName = name == "id" ? (isCheck ? "CheckID" : "ID") : words.joined()
 
-                    // The names in these are the user's.
+                    // These objects have user-defined keys.
                     if ["config", "header", "meta", "tagged_addresses"].contains(name) {
                         return (newName, value)
                     }
@@ -448,7 +448,7 @@ enum ServiceAddress {
         }
     }
 
-    /// Throws an error, which begins with the text, if Consul refuses the address.
+    /// Throws an error prefixed with `text` if Consul would reject the address.
     static func check(_ address: String, takesPort: Bool, or text: String) throws(CommandError) {
         guard Subcommand.release.has(.addressChecks), !address.isEmpty else { return }
 
@@ -468,7 +468,7 @@ enum ServiceAddress {
         }
     }
 
-    /// Tells a wrong IP address from a host name, which can be any other text.
+    /// Distinguishes a malformed IP address from a host name, which can be any other string.
     private static func isMalformedIP(_ host: String) -> Bool {
         let parts = host.split(separator: ".")
         return host.contains("..") || host.contains(":::")
@@ -492,7 +492,7 @@ extension CommandCall {
         return filters
     }
 
-    /// The parameters for `-node-meta`. Arguments are refused.
+    /// Returns the parameters for `-node-meta`, and rejects positional arguments.
     fileprivate func nodeMeta() throws(CommandError) -> ConsulClient.Query {
         try takeArguments(upTo: 0)
         return pairs("node-meta").map { ("node-meta", "\($0.name):\($0.value.text)") }

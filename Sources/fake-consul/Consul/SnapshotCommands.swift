@@ -128,7 +128,7 @@ extension Subcommand {
         }
     }
 
-    /// A number of bytes for people: `1.5KB`.
+    /// Formats a byte count: `1.5KB`.
     static func size(_ count: Int) -> String {
         if count == 0 {
             return "0"
@@ -153,7 +153,7 @@ struct SnapshotContents {
 
     /// How many parts of a key make its prefix; nil to leave prefixes out.
     let keyDepth: Int?
-    /// Keys that do not begin with it are left out.
+    /// Only keys with this prefix are counted.
     let keyPrefix: String
     private(set) var kinds: [String: Share] = [:]
     private(set) var prefixes: [String: Share] = [:]
@@ -176,7 +176,7 @@ struct SnapshotContents {
         var reader = MessagePackReader(state)
         _ = try reader.value()
 
-        // Consul counts the head as a part of the first record.
+        // Consul counts the header as part of the first record.
         var start = 0
         while !reader.isAtEnd {
             let number = Int(try reader.byte())
@@ -207,7 +207,7 @@ struct SnapshotContents {
         share = (share.count + 1, share.size + size)
     }
 
-    /// The largest first.
+    /// Sorts by size, largest first.
     private static func sorted(_ shares: [String: Share]) -> [(name: String, share: Share)] {
         shares.sorted { ($1.value.size, $0.key) < ($0.value.size, $1.key) }.map { ($0.key, $0.value) }
     }
@@ -278,7 +278,7 @@ extension SnapshotContents {
         return .object(request.members.map { ($0.name, record[$0.name]?.json ?? $0.value) })
     }
 
-    /// Returns the last of the values that are nested as bytes. Before it can be its kind.
+    /// Decodes the values that are nested in a byte string and returns the last one. Its kind may precede it.
     private static func unpacked(_ value: MessagePack) -> MessagePack {
         guard case .bytes(let bytes) = value else { return value }
 
@@ -291,6 +291,6 @@ extension SnapshotContents {
         return last
     }
 
-    /// Consul takes these records for the requests that write them. So it prints empty requests, without the data.
+    /// Consul decodes these records as the requests that write them, so it prints empty requests without the data.
     private static let requests = JSONValue.reading(BuiltInFile.named("snapshot-requests.json")?.content ?? []) ?? .null
 }

@@ -23,7 +23,7 @@ extension Subcommand {
         }
     }
 
-    /// The subcommands that move time and restart the simulation.
+    /// The subcommands that control the clock and reset the simulation.
     static let clockCommands: [Subcommand] = [
         sim("clock", action: clock),
         sim("advance", action: advance),
@@ -224,7 +224,7 @@ extension Subcommand {
             + (loss.hasPrefix("0/") ? "" : ", loses \(loss)")
     }
 
-    /// The subcommands that inject and undo faults. Those of the faults follow from their descriptions.
+    /// The subcommands that inject and undo faults. There is one for each kind of fault, derived from its schema.
     static let faultCommands =
         Fault.names.map(inject) + [
             sim("undo") { call in
@@ -244,7 +244,7 @@ extension Subcommand {
     /// The commands that have a shorter name than their kind of fault.
     private static let shortNames = ["transfer_leadership": "transfer", "skew_clock": "skew"]
 
-    /// Makes the subcommand of a kind of fault. The first field is its argument, the others are its flags.
+    /// Creates the subcommand for a kind of fault. The first field is its argument, and the others are its flags.
     private static func inject(_ kind: String) -> Subcommand {
         let forms = Fault.forms.filter { $0.name == kind }
         let members = forms.flatMap(\.members).distinct
@@ -300,7 +300,7 @@ extension Subcommand {
             }
 
             let body = JSONValue.object(members).json
-            // A mistake is told even if no simulation runs.
+            // Validate locally, so that errors are reported even if no simulation is running.
             let injection = try Injection(body: body)
             if kind == "restart", !injection.fault.isMomentary, !call.isJSON {
                 return try awaitRestart(call.ask("POST", "/sim/v1/faults", body), call)
@@ -313,7 +313,8 @@ extension Subcommand {
         }
     }
 
-    /// Waits until restarted agents run again, as `systemctl restart` does. With a paused clock, they never would.
+    /// Waits until restarted agents are running again, as `systemctl restart` does. Returns early if the clock is
+    /// paused.
     private static func awaitRestart(_ response: HTTPAnswer, _ call: CommandCall) throws {
         guard let restart = JSONValue.reading(response.body) else { return }
 
@@ -327,7 +328,7 @@ extension Subcommand {
         }
     }
 
-    /// Prints the advice and the steps of an upgrade until it is over. With a paused clock, it would never be.
+    /// Prints the notes and the progress of an upgrade until it finishes. Returns early if the clock is paused.
     private static func follow(_ answer: HTTPAnswer, _ call: CommandCall) throws {
         guard var upgrade = JSONValue.reading(answer.body) else { return }
 
@@ -374,7 +375,8 @@ extension Subcommand {
         throw CommandError("\(id) was stopped before \(first)\(others) had \(release)")
     }
 
-    /// In scenarios, each step has a `wait` of its own, so that of an upgrade is called `waits`.
+    /// Returns the flag for a field. An upgrade's `-wait` is the field `waits`, because every scenario step already has
+    /// a `wait`.
     private static func flagName(_ field: String) -> String {
         field == "waits" ? "wait" : String(field.map { $0 == "_" ? "-" : $0 })
     }
@@ -439,8 +441,8 @@ extension CommandCall {
         try values["sim-addr"] ?? Environment["CONSUL_SIM_ADDR"] ?? Self.onlySimulation.get()
     }
 
-    /// The address of the only simulation at the standard ports. Fails if there are several, because the command could
-    /// break somebody else's.
+    /// The address of the only simulation on the default ports. Fails if there are several, because the command could
+    /// disrupt another user's simulation.
     private static let onlySimulation = Result { () throws(CommandError) -> String in
         let found = RunningSimulation.addresses()
         if found.count == 1 {
@@ -481,14 +483,14 @@ extension CommandCall {
 
     /// Sends a request to the simulation.
     ///
-    /// - Throws: `CommandError` with the simulation's own message if it refuses the request.
+    /// - Throws: `CommandError` with the simulation's own message if it rejects the request.
     func ask(_ method: String, _ target: String, _ body: [UInt8] = []) throws -> HTTPAnswer {
         let address = try address()
         let token = values["sim-token"] ?? Environment["CONSUL_SIM_TOKEN"] ?? ""
         let answer: HTTPAnswer
         do {
             let headers = token.isEmpty ? [] : [(name: "X-Sim-Token", value: token)]
-            // A browser's address ends in a slash.
+            // An address copied from a browser ends in a slash.
             let place = address.hasSuffix("/") ? String(address.dropLast()) : address
             answer = try AgentClient(address: place, headers: headers).send(method, target, body)
         } catch {
@@ -515,7 +517,7 @@ extension CommandCall {
         throw CommandError("Simulation at \(address): \(answer.text)")
     }
 
-    /// Sends a request and prints the answer: as JSON, or as the lines that the closure makes of it.
+    /// Sends a request and prints the response: as JSON, or as the lines that the closure returns.
     func report(
         _ method: String,
         _ target: String,

@@ -7,7 +7,7 @@ import Testing
 /// Clusters of several agents, as a user's test would use them.
 @Suite(.live)
 struct FakeConsulAgentsTests {
-    @Test func loneAgent_isCalledAsItsNode() async throws {
+    @Test func singleAgent_isNamedAfterItsNode() async throws {
         let consul = try await FakeConsul.start()
         let agent = try require(consul.agents.first)
         expectEqual(consul.agents.count, 1)
@@ -44,7 +44,7 @@ struct FakeConsulAgentsTests {
         await consul.stop()
     }
 
-    @Test func agentWithoutAPort_answersInSwift_andGetsOneWhenAsked() async throws {
+    @Test func agentWithoutAPort_respondsInSwift_andGetsOneWhenAsked() async throws {
         let consul = try await FakeConsul.start(clients: 60)
         expectNotEqual(consul.agent("c50").address, "")
         expect(consul.agent("c51").address.isEmpty)
@@ -128,7 +128,7 @@ struct FakeConsulAgentsTests {
     }
 
     @Test func ports_areAThousandApart() async throws {
-        // Below the ports that the system gives to others, some of which may be taken all the same.
+        // Below the ephemeral range. Some of these ports may still be in use.
         var port = 20_000
         var consul: FakeConsul?
         while consul == nil, port < 20_010 {
@@ -142,7 +142,7 @@ struct FakeConsulAgentsTests {
         await cluster.stop()
     }
 
-    @Test func impossibleClusters_areRefused() async throws {
+    @Test func impossibleClusters_areRejected() async throws {
         func refusal(_ servers: Int?, _ clients: Int?, _ text: String = "") async -> String? {
             do {
                 await (try FakeConsul.start(servers: servers, clients: clients, configuration: text)).stop()
@@ -163,7 +163,7 @@ struct FakeConsulAgentsTests {
         )
     }
 
-    @Test func startedCold_itHasNoLeaderYet_andPaused_itsClockStands() async throws {
+    @Test func coldStart_hasNoLeaderYet_andPausedStart_stopsTheClock() async throws {
         let consul = try await FakeConsul.start(
             clients: 1,
             configuration: "simulation { paused = true }",
@@ -181,7 +181,7 @@ struct FakeConsulAgentsTests {
         await consul.stop()
     }
 
-    @Test func everyAgentOfAPausedCluster_answersRegistrations() async throws {
+    @Test func everyAgentOfAPausedCluster_acceptsRegistrations() async throws {
         try await withFakeConsul(servers: 3, clients: 1, seed: 42, paused: true) { consul in
             let before = consul.clock.now
             for info in consul.agents {

@@ -45,7 +45,7 @@ struct FakeConsulClockTests {
         }
     }
 
-    @Test func jump_ends_whenAClientNeverWaits() async throws {
+    @Test func advance_ends_whenAClientNeverWaits() async throws {
         try await withFakeConsul(seed: 1, paused: true) { consul in
             let clock = consul.clock
             let start = consul.clock.now
@@ -65,7 +65,7 @@ struct FakeConsulClockTests {
         }
     }
 
-    @Test func lockOfAClientThatSleepsInVirtualTime_outlivesAJump() async throws {
+    @Test func lockOfAClientThatSleepsInVirtualTime_outlivesAnAdvance() async throws {
         try await withFakeConsul(servers: 3, seed: 1, paused: true) { consul in
             let session = try await session(in: consul)
             await expect(consul.send("PUT", "/v1/kv/lock?acquire=" + session).text, hasPrefix: "true")
@@ -95,7 +95,7 @@ struct FakeConsulClockTests {
         return try require(JSONValue.reading(answer.body)?["ID"]?.text)
     }
 
-    @Test func sleep_endsAtOnce_whenItsTaskIsCancelled() async throws {
+    @Test func sleep_endsImmediately_whenItsTaskIsCancelled() async throws {
         try await withFakeConsul(paused: true) { consul in
             for waits in [true, false] {
                 let sleeper = Task { try await consul.clock.sleep(for: .seconds(5)) }
@@ -143,7 +143,7 @@ struct FakeConsulClockTests {
         }
     }
 
-    /// No time of the machine's gets into a run that is paused from its first moment.
+    /// Real time never affects a run that starts paused.
     @Test(arguments: [1, 3])
     func sameSeedAndCalls_giveTheSameTrace(servers: Int) async throws {
         func play() async throws -> String {

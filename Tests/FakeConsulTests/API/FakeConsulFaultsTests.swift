@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// The control surface from Swift, and over a socket.
+/// The control API, from Swift and over a socket.
 @Suite(.live)
 struct FakeConsulFaultsTests {
     private struct Stop: Error {}
@@ -29,7 +29,7 @@ struct FakeConsulFaultsTests {
         await consul.stop()
     }
 
-    @Test func withFault_undoesItAlsoWhenTheBodyThrows() async throws {
+    @Test func withFault_undoesItEvenWhenTheBodyThrows() async throws {
         let consul = try await FakeConsul.start(seed: 1)
         await #expect(throws: Stop.self) {
             try await consul.withFault(.pause(.leader)) {
@@ -46,7 +46,7 @@ struct FakeConsulFaultsTests {
         await consul.stop()
     }
 
-    @Test func refusals_areThrown_andNothingChanges() async throws {
+    @Test func errors_areThrown_andNothingChanges() async throws {
         let consul = try await FakeConsul.start(seed: 1)
         await #expect(throws: FaultRefusal.self) { try await consul.inject(.crash("s9")) }
         await #expect(throws: FaultRefusal.self) {
@@ -76,7 +76,7 @@ struct FakeConsulFaultsTests {
 
     // MARK: Over a socket
 
-    @Test func orders_areAnsweredOnceTheyAreDone() async throws {
+    @Test func controlCommands_respondOnceTheyAreDone() async throws {
         let consul = try await FakeConsul.start(seed: 1)
         let client = try AgentClient(address: consul.simAddress)
         try expectEqual(
@@ -98,7 +98,7 @@ struct FakeConsulFaultsTests {
         await consul.stop()
     }
 
-    @Test func reset_isAnswered_andForgetsFaultsAndState() async throws {
+    @Test func reset_getsAResponse_andForgetsFaultsAndState() async throws {
         let consul = try await FakeConsul.start(seed: 1)
         await expect(consul.kv.put("a", "1"))
 
@@ -128,7 +128,7 @@ struct FakeConsulFaultsTests {
         await consul.stop()
     }
 
-    @Test func client_saysWhyItHasNoAnswer() throws {
+    @Test func client_reportsWhyThereIsNoResponse() throws {
         // A port that no other test is given meanwhile.
         let address = "127.0.0.1:1"
         #expect { try AgentClient(address: address).send("GET", "/sim/v1/clock") } throws: {

@@ -10,7 +10,7 @@ import Testing
 import FoundationNetworking
 #endif
 
-/// Clients that live in real time, while the clock jumps.
+/// Clients that run in real time while the clock is advanced.
 @Suite(.live)
 struct FakeConsulHeartbeatsTests {
     /// Creates a session with a TTL of 10 seconds that holds a lock.
@@ -31,7 +31,7 @@ struct FakeConsulHeartbeatsTests {
     }
 
     @Test(arguments: [1, 3])
-    func lockOfAHealthyClient_outlivesAJump_thatOfADeadOneDoesNot(servers: Int) async throws {
+    func lockOfAHealthyClient_outlivesAnAdvance_thatOfADeadOneDoesNot(servers: Int) async throws {
         try await withFakeConsul(servers: servers, seed: 7, paused: true) { consul in
             let healthy = try await lock("healthy", for: "worker-1", at: consul.first)
             let dead = try await lock("dead", for: "worker-2", at: consul.first)
@@ -55,7 +55,7 @@ struct FakeConsulHeartbeatsTests {
         }
     }
 
-    @Test func neverRenewedSession_survivesAJump_onlyWithHeartbeatsAll() async throws {
+    @Test func neverRenewedSession_survivesAnAdvance_onlyWithHeartbeatsAll() async throws {
         let isHeld = [(Heartbeats.lapse, false), (.keep, false), (.all, true), (.all(except: []), true)]
         for (heartbeats, isHeld) in isHeld {
             try await withFakeConsul(seed: 1, paused: true) { consul in
@@ -77,7 +77,7 @@ struct FakeConsulHeartbeatsTests {
                 try await consul.setCheck("service:" + name, .warning)
             }
 
-            // The clock runs, and is moved all the same.
+            // The clock is running, and can still be advanced.
             try await consul.advance(by: .seconds(60), heartbeats: .keep(except: ["service:db"]))
             let checks = JSONValue.reading(await consul.send("GET", "/v1/agent/checks").body)
             expectEqual(checks?["service:web"]?["Status"]?.text, "warning")
@@ -86,7 +86,7 @@ struct FakeConsulHeartbeatsTests {
         }
     }
 
-    @Test func heartbeats_needAnAgentThatAnswers() async throws {
+    @Test func heartbeats_needAResponsiveAgent() async throws {
         try await withFakeConsul(servers: 3, clients: 2, seed: 3, paused: true) { consul in
             let c1 = consul.agent("c1")
             let c2 = consul.agent("c2")
@@ -111,7 +111,7 @@ struct FakeConsulHeartbeatsTests {
 
     /// Sleeps for ten seconds of virtual time.
     ///
-    /// - Returns: the time that the simulation answers.
+    /// - Returns: the time in the simulation's response.
     private func sleep(in consul: FakeConsul) async throws -> String? {
         var request = URLRequest(url: try require(URL(string: "http://\(consul.simAddress)/sim/v1/clock/sleep")))
         request.httpMethod = "POST"
@@ -120,7 +120,7 @@ struct FakeConsulHeartbeatsTests {
         return JSONValue.reading(Array(data))?["now"]?.text
     }
 
-    @Test func sleepingClient_isAnsweredAtItsTime_whileAnotherAdvancesTheClock() async throws {
+    @Test func sleepingClient_getsAResponseAtItsTime_whileAnotherAdvancesTheClock() async throws {
         try await withFakeConsul(paused: true) { consul in
             let start = consul.clock.now
             async let answer = sleep(in: consul)

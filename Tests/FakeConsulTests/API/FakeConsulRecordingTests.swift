@@ -56,7 +56,7 @@ struct FakeConsulRecordingTests {
         expect(!rules.contains("gone"))
     }
 
-    @Test func fileThatCannotBeWritten_isRefusedAtTheStart() async throws {
+    @Test func fileThatCannotBeWritten_isRejectedAtTheStart() async throws {
         let error = await #expect(throws: FakeConsul.StartError.self) {
             try await FakeConsul.start(recording: "/dev/null/run.simrec")
         }

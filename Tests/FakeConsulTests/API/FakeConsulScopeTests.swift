@@ -30,7 +30,7 @@ struct FakeConsulScopeTests {
         await expectEqual(consul.send("GET", "/v1/kv/k").status, 0)
     }
 
-    @Test func scope_stopsTheSimulation_alsoWhenTheBodyThrows() async throws {
+    @Test func scope_stopsTheSimulation_evenWhenTheBodyThrows() async throws {
         var consul: FakeConsul?
         await #expect(throws: Stop.self) {
             try await withFakeConsul {

@@ -94,7 +94,7 @@ struct FakeConsulTests {
         }
     }
 
-    @Test func takenPort_isRefusedInConsulsWords() async throws {
+    @Test func takenPort_isRejectedWithConsulsMessage() async throws {
         let consul = try await FakeConsul.start()
         let port = try require(Int(consul.address.split(separator: ":")[1]))
         await #expect { try await FakeConsul.start(port: port) } throws: {

@@ -65,7 +65,7 @@ struct FakeConsulWaitingTests {
         }
     }
 
-    /// The client needs real time, the clock stands.
+    /// The client needs real time while the clock is paused.
     @Test func healthyInstances_areWaitedForWhileAClientRegistersThem() async throws {
         try await withFakeConsul(paused: true) { consul in
             let client = Task {
@@ -113,7 +113,7 @@ struct FakeConsulWaitingTests {
         }
     }
 
-    /// Without a leader, these requests need time, which nobody else lets pass.
+    /// Without a leader, these requests need virtual time, and nothing else advances the clock.
     @Test func directCalls_andConditions_doNotHangOnAPausedClock() async throws {
         try await withFakeConsul(servers: 3, seed: 7, paused: true) { consul in
             for server in ["s1", "s2"] {

@@ -6,7 +6,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// The recorded runs of Consul's own commands, with the built command and an agent in this process.
+/// Replays the recorded runs of Consul's CLI commands, using the built executable and an agent in this process.
 @Suite(.live)
 struct CommandContractTests {
     @Test(arguments: ContractCase.all(in: ["cli", "operator"]).filter(\.hasCommands))
@@ -60,7 +60,7 @@ struct CommandContractTests {
     }
 }
 
-/// One case on its way, with what its steps have saved.
+/// A running case, with the values that its steps have saved.
 private struct CommandRun {
     let address, release: String
     let folder: URL
@@ -104,7 +104,7 @@ private struct CommandRun {
         }
     }
 
-    /// The members of an object with texts.
+    /// Returns the fields of an object whose values are strings.
     private func texts(of step: ContractStep, _ name: String) -> [(String, String)] {
         (step.json[name]?.members ?? []).map { ($0.name, fill($0.value.text ?? "")) }
     }

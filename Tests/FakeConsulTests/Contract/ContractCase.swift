@@ -5,10 +5,10 @@ import Testing
 
 @testable import FakeConsul
 
-/// One recorded case: an agent configuration and steps with the answers of a real Consul (`fixtures/contract`).
+/// One recorded case: an agent configuration, and steps with the responses of a real Consul (`fixtures/contract`).
 struct ContractCase: Sendable, CustomTestStringConvertible {
     let name: String
-    /// The release that the agent behaves as.
+    /// The release that the agent simulates.
     let release: String
     let area: String
     let config: JSONValue
@@ -18,16 +18,16 @@ struct ContractCase: Sendable, CustomTestStringConvertible {
     /// True if steps run Consul's own commands: see `CommandContractTests`.
     var hasCommands: Bool { steps.contains { $0.kind == "cli" } }
 
-    /// The folder `fixtures` of this checkout.
+    /// The `fixtures` folder of this checkout.
     private static let fixtures = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appendingPathComponent(
         "../../../fixtures"
     ).standardized
 
-    /// The releases of which answers were recorded.
+    /// The releases for which responses were recorded.
     static let releases = ["1.16", "1.22", "2.0"]
 
-    /// Every case of the areas, by name. A newer release has some recordings of its own, and shares the others with
-    /// the release before.
+    /// Returns all cases in these areas, sorted by name. A newer release has some recordings of its own, and shares the
+    /// rest with the previous release.
     static func all(in areas: [String], of releases: [String] = releases) -> [ContractCase] {
         releases.flatMap { release in
             areas.flatMap { area -> [ContractCase] in
@@ -47,7 +47,7 @@ struct ContractCase: Sendable, CustomTestStringConvertible {
         }
     }
 
-    /// The number of recorded answers.
+    /// Returns the number of recorded responses.
     static func answerCount() -> Int {
         ["contract", "recorded"].reduce(0) { sum, folder in
             let path = fixtures.appendingPathComponent(folder).path
@@ -73,7 +73,7 @@ struct ContractCase: Sendable, CustomTestStringConvertible {
         self.release = release
         guard let data = FileManager.default.contents(atPath: path),
             let recorded = try? JSONParser.parse([UInt8](data))["recorded_from"]?.text?.split(separator: " ").last,
-            // An answer that several releases share has the number of the first one.
+            // A response that several releases share contains the version number of the first one.
             let json = try? JSONParser.parse(
                 Array(
                     String(decoding: data, as: UTF8.self).replacingOccurrences(
@@ -93,7 +93,7 @@ struct ContractCase: Sendable, CustomTestStringConvertible {
     }
 }
 
-/// One step of a case; what it means is said in the README beside the recordings.
+/// One step of a case. The README next to the recordings describes the format.
 struct ContractStep: Sendable {
     let json: JSONValue
 
@@ -105,7 +105,7 @@ struct ContractStep: Sendable {
     var comparesPartsOnly: Bool { !(json["only"]?.elements ?? []).isEmpty }
     var ignoredHeaders: [String] { json["ignore_headers"]?.elements.compactMap(\.text) ?? [] }
 
-    /// Where a list is to be sorted before it is compared, and by which members.
+    /// Returns the fields to sort the list at this path by before comparing it, or nil if it isn't sorted.
     func sortKeys(at path: String) -> [String]? {
         guard let key = json["sort"]?[path] else { return nil }
         return key.text.map { [$0] } ?? key.elements.compactMap(\.text)

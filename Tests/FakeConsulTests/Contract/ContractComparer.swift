@@ -4,7 +4,7 @@ import Foundation
 
 @testable import FakeConsul
 
-/// An answer that differs from the recorded one, and where.
+/// A difference between a response and the recorded one, with its location.
 struct Mismatch: Error, CustomStringConvertible {
     let description: String
 
@@ -13,10 +13,10 @@ struct Mismatch: Error, CustomStringConvertible {
     }
 }
 
-/// Holds answers against recorded ones. Over a whole case recorded and actual UUIDs map one to one, and recorded and
-/// actual indexes keep the same order.
+/// Compares responses with recorded ones. Within a case, recorded and actual UUIDs must map one to one, and recorded
+/// and actual indexes must have the same order.
 struct ContractComparer {
-    /// Indexes up to here come from the agent's own start.
+    /// Indexes up to this one were written during the agent's startup.
     let startIndex: UInt64
     var ports: [String: String]
     let temporaryFolder: String
@@ -31,7 +31,7 @@ struct ContractComparer {
         self.temporaryFolder = temporaryFolder
     }
 
-    /// The headers that the recordings hold.
+    /// The headers that the recordings contain.
     static let recordedHeaders = [
         "Content-Type",
         "Content-Encoding",
@@ -95,7 +95,7 @@ struct ContractComparer {
 
     // MARK: Commands
 
-    /// Holds a command's output against the recorded lines.
+    /// Compares a command's output with the recorded lines.
     mutating func compare(
         _ output: String,
         to want: [String],

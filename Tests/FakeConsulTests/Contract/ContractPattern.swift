@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// A recorded text with tokens in place of what differs from run to run, as a regular expression.
+/// A regular expression built from a recorded string, in which tokens replace the values that differ between runs.
 struct ContractPattern {
     /// A token whose actual value must be consistent over a case.
     enum Token {
@@ -58,7 +58,7 @@ struct ContractPattern {
         }
     }
 
-    /// What the consistent tokens stand for in a text that matches, in order; nil where it does not.
+    /// Returns the actual values of the consistent tokens in order, or nil if the string doesn't match.
     func match(_ text: String) -> [String]? {
         guard let regex = try? Regex(expression).matchingSemantics(.unicodeScalar),
             let match = text.wholeMatch(of: regex)

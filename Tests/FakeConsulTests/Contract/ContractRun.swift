@@ -4,8 +4,8 @@ import Foundation
 
 @testable import FakeConsul
 
-/// Plays a case against an agent in this process, in virtual time: `sleep` moves the clock, and checks that probe a
-/// `target` get the answer that the case has set.
+/// Runs a case against an agent in this process, in virtual time. `sleep` advances the clock, and checks that probe a
+/// `target` get the response that the case has set.
 final class ContractRun {
     static let nodeID = "11111111-2222-3333-4444-555555555555"
 
@@ -22,7 +22,7 @@ final class ContractRun {
     private let world: TestWorld
     private var saved: [String: String] = [:]
     private var bodies: [String: [UInt8]] = [:]
-    /// Whether the agent's state can be looked at before the case begins.
+    /// True if the agent's state can be read before the case starts.
     private let isOpen: Bool
     private var flying: [String: (id: RequestID, startedAt: Instant)] = [:]
     private var ports = ContractRun.ports
@@ -53,7 +53,7 @@ final class ContractRun {
         return merge(try JSONParser.parse(Array(base.utf8)), contract.config)
     }
 
-    /// Plays every step; the problems, each with its step.
+    /// Runs every step, and returns the problems, each with its step.
     func play(_ contract: ContractCase) -> [String] {
         var comparer = ContractComparer(
             startIndex: startIndex,
@@ -87,7 +87,7 @@ final class ContractRun {
         return problems
     }
 
-    /// The newest index that the agent's own start left behind; none where there is no token to look with.
+    /// The highest index written during the agent's startup. Unavailable if there is no token to read it with.
     private var startIndex: UInt64 {
         guard isOpen else { return 0 }
         return newestIndex
@@ -249,7 +249,7 @@ final class ContractRun {
 }
 
 extension JSONValue {
-    /// The document as the recorder's language wrote it, with spaces: the length shows in some refusals.
+    /// The document formatted with spaces, as the recorder sent it, because some error messages include its length.
     fileprivate var asRecorded: String {
         switch self {
         case .array(let elements):
@@ -266,7 +266,7 @@ extension JSONValue {
 }
 
 extension [String: String] {
-    /// Replaces `${name}` in a text by the value of that name.
+    /// Replaces each `${name}` in a string with the value of that name.
     func fill(_ text: String) -> String {
         guard text.contains("${") else { return text }
         return reduce(text) { $0.replacingOccurrences(of: "${\($1.key)}", with: $1.value) }

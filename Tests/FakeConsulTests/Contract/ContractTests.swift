@@ -5,9 +5,9 @@ import Testing
 
 @testable import FakeConsul
 
-/// The recordings of a real Consul, played in this process.
+/// Replays the recordings of a real Consul in this process.
 struct ContractTests {
-    /// The areas that hold wholly.
+    /// The areas in which every case passes.
     static let areas = [
         "kv", "txn", "session", "catalog", "health", "agent", "event", "status", "http", "fuzz", "operator", "ui",
         "dns", "coordinate", "query", "acl", "config", "peering", "intention", "connect", "snapshot",
@@ -16,7 +16,7 @@ struct ContractTests {
     static let cases = ContractCase.all(in: areas).filter { !$0.hasCommands }
 
     @Test(arguments: cases)
-    func answersLikeConsul(_ contract: ContractCase) throws {
+    func responses_matchConsul(_ contract: ContractCase) throws {
         let problems = try ContractRun(contract).play(contract)
         expect(problems.isEmpty, "\(contract.name):\n\(problems.joined(separator: "\n"))")
     }

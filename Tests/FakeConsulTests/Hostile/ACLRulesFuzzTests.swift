@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// Broken rules: each is read or refused, and what is read can be asked.
+/// Fuzzes ACL rules: each mutation is parsed or rejected, and parsed rules can be queried.
 struct ACLRulesFuzzTests {
     private static let rounds = Effort.rounds(4_000)
 
@@ -55,7 +55,7 @@ struct ACLRulesFuzzTests {
         expectGreaterThan(refused, Self.rounds / 4, "\(read) were read, \(refused) refused")
     }
 
-    @Test func deepRules_areRefused() {
+    @Test func deepRules_areRejected() {
         let deep = String(repeating: "key { a { ", count: 20_000)
         #expect(throws: FormatError.self) { try ACLRules(parsing: deep) }
         #expect(throws: FormatError.self) {
@@ -63,7 +63,7 @@ struct ACLRulesFuzzTests {
         }
     }
 
-    @Test func manyRules_areQuicklyAsked() throws {
+    @Test func manyRules_areQueriedQuickly() throws {
         let text = (0..<5_000).map { number in
             "key_prefix \"\(String(repeating: "a", count: number % 200))\(number)\" { policy = \"read\" }"
         }

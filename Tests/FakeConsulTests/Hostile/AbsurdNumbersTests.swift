@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// Numbers and times beyond reason, with what Go's `strconv` and `time` say of them.
+/// Extreme numbers and durations, with the errors that Go's `strconv` and `time` report for them.
 struct AbsurdNumbersTests {
     struct Case: Sendable, CustomTestStringConvertible {
         let target: String
@@ -51,7 +51,7 @@ struct AbsurdNumbersTests {
     ]
 
     @Test(arguments: cases)
-    func number_isTakenOrRefused_asConsulDoes(_ item: Case) throws {
+    func number_isAcceptedOrRejected_asInConsul(_ item: Case) throws {
         let world = try TestWorld()
         let headers = item.header.isEmpty ? [] : [("Cache-Control", item.header)]
         let response = world.send("GET", item.target, headers: headers)
@@ -62,9 +62,9 @@ struct AbsurdNumbersTests {
         }
     }
 
-    /// Go multiplies seconds into nanoseconds without a look at what overflows: such an age may be negative, which is
-    /// none (`consul agent/cache`, `MaxAge > 0`).
-    @Test func negativeAge_isNone() throws {
+    /// Go converts seconds to nanoseconds without checking for overflow. The age can become negative, which disables
+    /// the limit (`consul agent/cache`, `MaxAge > 0`).
+    @Test func negativeAge_isIgnored() throws {
         let world = try TestWorld()
         _ = world.send("GET", "/v1/catalog/services?cached")
         let response = world.send(
@@ -75,7 +75,7 @@ struct AbsurdNumbersTests {
         expectEqual(response.headers[HTTPHeader("X-Cache")], "HIT")
     }
 
-    /// The longest wait and the largest index park the query; its time is cut to ten minutes and a sixteenth.
+    /// With the longest wait and the largest index, the query is parked for at most ten minutes plus a sixteenth.
     @Test func longestWait_endsInTime() throws {
         let world = try TestWorld()
         let id = world.submit("GET", "/v1/kv/k?index=18446744073709551615&wait=2562047h47m16.854775807s")
@@ -83,8 +83,8 @@ struct AbsurdNumbersTests {
         expectEqual(world.answer(to: id, within: .seconds(640))?.0.status, .notFound)
     }
 
-    /// A lock-delay of centuries is a minute (`structs.MaxLockDelay`), one below zero none, and nothing overflows. A
-    /// number that no `int64` holds becomes the smallest one in Go.
+    /// A lock-delay of centuries is capped at a minute (`structs.MaxLockDelay`), a negative one means none, and nothing
+    /// overflows. In Go, a number outside the range of `int64` becomes the minimum value.
     @Test(arguments: [
         "\"2562047h47m16.854775807s\"",
         "9000000000000000000",
@@ -111,8 +111,8 @@ struct AbsurdNumbersTests {
         expect(world.text("PUT", "/v1/kv/lock?acquire=\(next)", "x").text, hasPrefix: "true")
     }
 
-    /// Targets of a megabyte do not stay in the agent's cache.
-    @Test func cache_isBounded_whateverIsAsked() throws {
+    /// Megabyte-sized request targets do not stay in the agent's cache.
+    @Test func cache_isBounded_forAnyRequest() throws {
         let world = try TestWorld()
         let long = String(repeating: "x", count: 500_000)
         for number in 0..<18 {

@@ -5,10 +5,10 @@ import Testing
 
 @testable import FakeConsul
 
-/// Aliases that stand for one another.
+/// Alias checks that form a cycle.
 struct AliasRingTests {
-    /// Two opposite changes that start at opposite places of a ring of four aliases would follow each other for ever.
-    @Test func ring_doesNotHoldUpTheAgent_whenTwoChangesGoAround() throws {
+    /// Two opposite changes that start on opposite sides of a cycle of four aliases could propagate forever.
+    @Test func cycle_doesNotBlockTheAgent_whenTwoChangesPropagate() throws {
         let world = try TestWorld()
         let x0 = #"{"Name": "x", "Checks": [{"CheckID": "a", "AliasService": "fixed"}]}"#
         for body in [
@@ -34,7 +34,7 @@ struct AliasRingTests {
         expect(world.text("PUT", "/v1/kv/after", "x").text, hasPrefix: "true")
     }
 
-    @Test func chain_isFollowedAtOnce() throws {
+    @Test func chain_isFollowedImmediately() throws {
         let world = try TestWorld()
         for number in 0..<40 {
             let body =

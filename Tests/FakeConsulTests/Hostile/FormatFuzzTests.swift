@@ -7,17 +7,17 @@ import Testing
 
 @testable import FakeConsul
 
-/// Each format that comes from outside, with good documents broken in seeded ways: they must be read or refused,
-/// without a crash, a hang, or memory out of proportion.
+/// Fuzzes every external input format with seeded mutations of valid documents. Each must be parsed or rejected,
+/// without a crash, a hang or excessive memory use.
 struct FormatFuzzTests {
-    /// The number of broken documents of each format.
+    /// The number of mutated documents per format.
     private static let count = Effort.rounds(1_000)
 
     struct Format: Sendable, CustomTestStringConvertible {
         let name: String
         let documents: [[UInt8]]
         let alphabet: [UInt8]
-        /// Reads a document; false where it is refused.
+        /// Parses a document. Returns false if it is rejected.
         let reads: @Sendable ([UInt8]) -> Bool
 
         var testDescription: String { name }
@@ -26,7 +26,7 @@ struct FormatFuzzTests {
     static let formats = [hcl, scenario, rules, filter, messagePack, tar, gzip, records, recording]
 
     @Test(arguments: formats)
-    func brokenDocuments_areReadOrRefused(_ format: Format) {
+    func brokenDocuments_areReadOrRejected(_ format: Format) {
         for document in format.documents {
             expect(format.reads(document), "a good document of \(format.name)")
         }
@@ -40,7 +40,7 @@ struct FormatFuzzTests {
             }
         }
 
-        // The mutations must do something, and not everything.
+        // The mutations must make some documents invalid, but not all.
         expectGreaterThan(refused, Self.count / 20)
     }
 
@@ -152,7 +152,7 @@ struct FormatFuzzTests {
         reads: { (try? StateSnapshot(records: $0, index: 9, at: Instant(nanoseconds: 0))) != nil }
     )
 
-    /// Its records without their checksums, which would hide almost every change.
+    /// The recording's records without their checksums, which would reject almost every mutation.
     private static let recording = Format(
         name: "recordings",
         documents: (try? RecordedWorld.sample).map { [$0] } ?? [],

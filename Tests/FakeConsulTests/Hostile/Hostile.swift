@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MIT
 
-/// What a client may send that means harm, or knows no better.
+/// Inputs that a malicious or buggy client might send.
 enum Hostile {
     static let methods = [
         "HEAD", "OPTIONS", "DELETE", "POST", "PATCH", "CONNECT", "TRACE", "get", "X", "PRI", "GET", "PUT",
     ]
 
-    /// Values of parameters, as they stand in a target.
+    /// Parameter values, as they appear in a request target.
     static let values: [String] = [
         "",
         "0",
@@ -144,12 +144,12 @@ enum Hostile {
         ("", "x"),
     ]
 
-    /// What is put behind the path and the query.
+    /// Suffixes for the path and the query.
     static let tails = [
         "%00", "%0a", "%", "%f", "/", "//", "/..", "/.", "?", "&", "#", "%2e%2e", "\u{7f}", "é", "%c0%80", "%25", " x",
     ]
 
-    /// Documents to stand where another value stood.
+    /// JSON documents that replace a value in a request body.
     static let documents: [[UInt8]] =
         texts.map { Array($0.utf8) } + [
             [0x22, 0xff, 0xfe, 0x22],

@@ -4,26 +4,27 @@ import LibC
 
 @testable import FakeConsul
 
-/// A world whose clients send whatever they like. It keeps account: each request is answered once, or waits.
+/// A world whose clients send arbitrary input. It checks that each request gets exactly one response or is still
+/// pending.
 final class HostileWorld {
     enum Fate: Equatable {
         case waiting, answered, streaming
     }
 
     private let world: TestWorld
-    /// What was wrong, in words.
+    /// Descriptions of the problems found.
     private(set) var problems: [String] = []
-    /// How many requests the parser made of what was sent, and how many texts it refused.
+    /// The number of requests that the parser produced, and the number of inputs that it rejected.
     private(set) var requestCount = 0
     private(set) var refusalCount = 0
-    /// How many answers had each status.
+    /// The number of responses by status code.
     private(set) var statuses: [Int: Int] = [:]
-    /// Requests that wait, in the order of their coming.
+    /// The pending requests, in order of arrival.
     private(set) var waiting: [RequestID] = []
     private var fates: [RequestID: Fate] = [:]
     private var lastAnswer: Response?
     private var kept: [(key: String, value: String)] = []
-    /// The last request that was sent. Its ID is known from its first effect on.
+    /// The last request that was sent. Its ID is known once it has produced an effect.
     private var newest: UInt64 = 0
 
     init(seed: UInt64, json: String = "{}") throws {
@@ -33,7 +34,7 @@ final class HostileWorld {
 
     // MARK: Sending
 
-    /// Sends all the bytes over one connection, which then ends its output.
+    /// Sends the bytes over one connection, and then half-closes it.
     func send(_ bytes: [UInt8]) {
         var parser = RequestParser(remoteAddress: "127.0.0.1:50000")
         bytes.withUnsafeBytes { parser.feed($0) }
@@ -62,12 +63,12 @@ final class HostileWorld {
 
     private func receive(_ request: Request) {
         requestCount += 1
-        // The shell answers this one itself.
+        // The shell responds to this request itself.
         if request.asteriskFormResponse != nil {
             return
         }
 
-        // What is meant to delete the keys that are to stay is left out.
+        // Skip requests that would delete the canary keys.
         if deletesKept(request) {
             return
         }
@@ -106,7 +107,7 @@ final class HostileWorld {
         waiting.removeAll { fates[$0] == .answered }
     }
 
-    /// The clients of the oldest waiting requests hang up.
+    /// Disconnects the clients of the oldest pending requests.
     func hangUp(_ count: Int) {
         for id in waiting.prefix(count) where fates[id] != .answered {
             let answersAfterHangUp = world.change { $0.clientHungUp(id) }
@@ -126,11 +127,11 @@ final class HostileWorld {
         }
     }
 
-    // MARK: What must hold
+    // MARK: Invariants
 
     private static let keptPrefix = "hostile-kept/"
 
-    /// A plain write, which must be answered `true`.
+    /// Writes a canary key. The response must be `true`.
     func keep() {
         let pair = (key: "\(Self.keptPrefix)\(kept.count)", value: "v\(newest)")
         kept.append(pair)
@@ -140,7 +141,7 @@ final class HostileWorld {
         }
     }
 
-    /// Every plain write is still there.
+    /// Checks that every canary key is still there.
     func checkKept() {
         for (key, value) in kept where answer("GET", "/v1/kv/\(key)?raw", "")?.body != Array(value.utf8) {
             problems.append("\(key) is lost")
@@ -197,7 +198,7 @@ final class HostileWorld {
             problems.append("the text says \(word): \(String(decoding: response.body.prefix(300), as: UTF8.self))")
         }
 
-        // Some handlers write a refusal, and then their answer.
+        // Some handlers write an error, and then their normal response.
         let isJSON = response.headers[.contentType] == "application/json" && response.headers[.contentEncoding] == nil
         guard isJSON, response.status == .ok, response.body.count < 2000 else { return }
 
@@ -210,7 +211,8 @@ final class HostileWorld {
         (200...599).contains(status.code) && status.reason != nil
     }
 
-    /// A word of ours, or of the language's, that no answer of Consul's has.
+    /// Returns a word from our code or the Swift runtime that leaked into the body, and that no Consul response
+    /// contains.
     private static func ownWord(in body: [UInt8]) -> String? {
         let text = String(decoding: body.prefix(2000), as: UTF8.self)
         return [
@@ -224,7 +226,7 @@ final class HostileWorld {
     }
 }
 
-/// The processor time that this thread has used, in seconds.
+/// The CPU time that this thread has used, in seconds.
 func threadSeconds() -> Double {
     var time = timespec()
     clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time)

@@ -5,16 +5,16 @@ import Testing
 
 @testable import FakeConsul
 
-/// Inputs of some hundred kilobytes that are made to be expensive: the time for each grows no faster than its length.
+/// Inputs of a few hundred kilobytes that are designed to be expensive. Each must take at most linear time.
 ///
-/// The limit is far above what they take, and far below what a quadratic one would.
+/// The limit is far above their actual cost, and far below the cost of a quadratic algorithm.
 struct LargeInputTests {
     struct Input: Sendable, CustomTestStringConvertible {
         let name: String
         var method = "PUT"
         let target: String
         var body = ""
-        /// The status that Consul answers.
+        /// The status code that Consul returns.
         let status: Int
 
         var testDescription: String { name }
@@ -193,7 +193,7 @@ struct LargeInputTests {
     }
 
     @Test(arguments: inputs)
-    func input_isAnsweredSoon(_ input: Input) throws {
+    func input_getsAResponseQuickly(_ input: Input) throws {
         let world = try TestWorld(json: #"{"limits": {"kv_max_value_size": 4000000, "txn_max_req_len": 4000000}}"#)
         let start = threadSeconds()
         let response = world.send(input.method, input.target, body: Array(input.body.utf8))
@@ -208,7 +208,7 @@ struct LargeInputTests {
         expect(world.text("PUT", "/v1/kv/after", "x").text, hasPrefix: "true")
     }
 
-    /// What the parser holds of a hundred megabytes is its limit at most.
+    /// The parser buffers no more than its limit of a 100 MB body.
     @Test(arguments: [false, true])
     func largeBody_isNotKeptInMemory(declared: Bool) {
         let limit = 1 << 20

@@ -2,16 +2,16 @@
 
 @testable import FakeConsul
 
-/// A request to make broken ones of.
+/// A valid request to mutate.
 struct SampleRequest: Sendable {
     var method: String
     var target: String
     var headers: [(name: String, value: String)] = []
     var body: [UInt8] = []
-    /// The body, where it is JSON.
+    /// The body, if it is JSON.
     var json: JSONValue?
 
-    /// The bytes of the request; the length is that of the body unless headers say another.
+    /// The serialized request. The length is that of the body, unless the headers specify one.
     var bytes: [UInt8] {
         var head = "\(method) \(target) HTTP/1.1\r\nHost: test\r\n"
         for (name, value) in headers {
@@ -29,7 +29,7 @@ struct SampleRequest: Sendable {
     }
 }
 
-/// The requests of the recorded cases, each once.
+/// The distinct requests of the recorded cases.
 enum RequestCorpus {
     private static let areas = [
         "acl", "agent", "catalog", "config", "connect", "coordinate", "event", "health", "http", "intention", "kv",
@@ -45,13 +45,13 @@ enum RequestCorpus {
                 return nil
             }
 
-            // An agent that has left answers nothing any more.
+            // An agent that has left no longer responds.
             guard sample.target != "/v1/agent/leave" else { return nil }
             return seen.insert(sample.bytes).inserted ? sample : nil
         }
     }()
 
-    /// Those whose body is a JSON document.
+    /// The requests whose body is a JSON document.
     static let withJSON = all.filter { $0.json != nil }
 }
 
@@ -73,7 +73,7 @@ extension SampleRequest {
         }
     }
 
-    /// What a case takes over from earlier answers is an ID, mostly.
+    /// Fills in placeholders. Most values that a case takes from earlier responses are IDs.
     private static func filled(_ text: String) -> String {
         guard text.contains("${") else { return text }
 

@@ -6,19 +6,19 @@ import Testing
 
 @testable import FakeConsul
 
-/// Thousands of broken requests, through the parser and the router into a world: no crash, no hang, no
-/// lost write.
+/// Sends thousands of mutated requests through the parser and the router into a world. None may cause a crash, a hang
+/// or a lost write.
 ///
-/// Where the process dies, the request that killed it is in the temporary folder, in `fake-consul-fuzz-SEED.txt`.
+/// If the process crashes, the request that caused it is in the temporary directory, in `fake-consul-fuzz-SEED.txt`.
 struct RequestFuzzTests {
     private static let rounds = Effort.rounds(3_000)
-    /// A world lives for so many requests, so that its state stays small.
+    /// The number of requests after which the world is replaced, so that its state stays small.
     private static let lifetime = 1_500
-    /// No request may cost more of the processor, in seconds.
+    /// The maximum CPU time for one request, in seconds.
     private static let patience = 5.0
 
     @Test(arguments: Effort.seeds(4))
-    func brokenRequests_areEachAnsweredOnce_andNothingIsLost(seed: UInt64) throws {
+    func mutatedRequests_eachGetOneResponse_andNothingIsLost(seed: UInt64) throws {
         let corpus = RequestCorpus.all
         let documents = RequestCorpus.withJSON
         let diary = Diary(seed: seed)
@@ -53,7 +53,7 @@ struct RequestFuzzTests {
         finish(world, "seed \(seed) at the end")
         diary.remove()
 
-        // Else it is the parser alone, or the refusals, that have been tried.
+        // Otherwise only the parser or the error paths were exercised.
         expectGreaterThan(
             requests,
             Self.rounds * 3 / 4,
@@ -69,7 +69,7 @@ struct RequestFuzzTests {
         }
     }
 
-    /// What goes on beside: time passes, clients hang up, others write.
+    /// Simulates background activity: time passes, clients disconnect, and other clients write.
     private func live(in world: HostileWorld, round: Int, _ mutator: inout RequestMutator) {
         if world.waiting.count > 24 {
             world.hangUp(mutator.below(2) == 0 ? world.waiting.count : 12)
@@ -95,7 +95,7 @@ struct RequestFuzzTests {
     }
 }
 
-/// The request under way, where it outlives the process.
+/// Saves the current request to a file, so that it survives a crash.
 private struct Diary {
     private let path: String
     private let file: FileHandle?

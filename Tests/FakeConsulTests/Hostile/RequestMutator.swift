@@ -2,7 +2,7 @@
 
 @testable import FakeConsul
 
-/// Makes broken requests out of good ones, the same ones for a seed.
+/// Mutates valid requests, deterministically for a seed.
 struct RequestMutator {
     private var random: SplitMix
     private var bytes: Mutator
@@ -19,7 +19,7 @@ struct RequestMutator {
         random.below(bound)
     }
 
-    /// The bytes of one broken request.
+    /// Returns the bytes of one mutated request.
     mutating func next(from corpus: [SampleRequest], _ documents: [SampleRequest]) -> [UInt8] {
         let choice = below(20)
         var sample = choice < 9 ? documents[below(documents.count)] : corpus[below(corpus.count)]
@@ -49,14 +49,14 @@ struct RequestMutator {
         return sample.bytes
     }
 
-    // MARK: The line
+    // MARK: Request line
 
     private mutating func withBrokenLine(_ request: [UInt8]) -> [UInt8] {
         let end = request.firstIndex(of: 0x0d) ?? request.count
         return bytes.mutate(Array(request[..<end])) + request[end...]
     }
 
-    /// A value replaced, or a parameter more.
+    /// Replaces a value or adds a parameter.
     private mutating func withAbsurdQuery(_ target: String) -> String {
         let value = Hostile.values[below(Hostile.values.count)]
         let parts = target.split(separator: "?", maxSplits: 1).map(String.init)
@@ -104,9 +104,9 @@ struct RequestMutator {
         }
     }
 
-    // MARK: The document
+    // MARK: JSON body
 
-    /// The document with one value replaced, doubled under its name, or left out.
+    /// Returns the document with one value replaced, duplicated under the same name, or removed.
     private mutating func brokenDocument(_ json: JSONValue) -> [UInt8] {
         let place = below(json.valueCount)
         let replacement = Hostile.documents[below(Hostile.documents.count)]
@@ -118,7 +118,7 @@ struct RequestMutator {
 }
 
 extension JSONValue {
-    /// How many values the document is made of, itself among them.
+    /// The number of values in the document, including itself.
     var valueCount: Int {
         switch self {
         case .array(let elements): elements.reduce(1) { $0 + $1.valueCount }
@@ -127,7 +127,7 @@ extension JSONValue {
         }
     }
 
-    /// Writes the document with the value of that number, counted in the order of the text, replaced.
+    /// Writes the document with one value replaced. Values are numbered in document order.
     ///
     /// - Parameter doubling: whether a member keeps its old value, too, under the same name.
     func write(

@@ -5,10 +5,10 @@ import Testing
 
 @testable import FakeConsul
 
-/// Snapshots with an object of every kind, broken in seeded ways: the whole file; the state behind sums that are right;
-/// single records, which are what a break most often hits.
+/// Fuzzes snapshots that contain an object of every kind. The seeded mutations target the whole file, the state with
+/// valid checksums, and individual records, where corruption is most likely to land.
 struct SnapshotFuzzTests {
-    /// The number of broken archives.
+    /// The number of mutated archives.
     private static let count = Effort.rounds(100)
 
     private let every: EveryObject
@@ -25,12 +25,12 @@ struct SnapshotFuzzTests {
         WholeSnapshotTests.tables(of: every.store.snapshot)
     }
 
-    /// The names of the tables that are not as they were.
+    /// Returns the names of the tables that have changed.
     private func changes(since before: Tables) -> [String] {
         zip(before, tables()).filter { $0.bytes != $1.bytes }.map(\.0.name)
     }
 
-    /// An archive that is broken anywhere changes nothing: it is refused, or says what it said before.
+    /// A corrupted archive changes nothing: it is either rejected or restores the same state.
     @Test func brokenArchives_changeNothing() throws {
         var before = tables()
         var index = every.store.appliedIndex
@@ -44,8 +44,8 @@ struct SnapshotFuzzTests {
                     return
                 }
             } else {
-                // The time in the head of the file has no sum. The state is put back, and the leader takes up its work
-                // anew: it makes another secret for the servers.
+                // The time in the file header has no checksum. The state is restored, and the leader restarts its
+                // routines, which generates a new server secret.
                 try expectEqual(SnapshotArchive.read(broken), SnapshotArchive.read(file))
                 index = every.store.appliedIndex
                 expectEqual(changes(since: before), ["acl"])
@@ -56,8 +56,8 @@ struct SnapshotFuzzTests {
         expectEqual(changes(since: before), [])
     }
 
-    /// Behind sums that are right it is the records that must be refused, before anything is changed, or taken.
-    @Test func brokenStates_areRefusedOrTaken() throws {
+    /// With valid checksums, the records themselves must be either accepted or rejected before anything changes.
+    @Test func mutatedStates_areRejectedOrAccepted() throws {
         var archive = try SnapshotArchive.read(file)
         let state = archive.state
         var mutator = Mutator(seed: 12, alphabet: Array(0...255))
@@ -80,7 +80,7 @@ struct SnapshotFuzzTests {
         expectGreaterThan(refused, taken)
     }
 
-    @Test func brokenRecords_areRefusedOrTaken() throws {
+    @Test func mutatedRecords_areRejectedOrAccepted() throws {
         let records = try self.records()
         var mutator = Mutator(seed: 13, alphabet: Array(0...255))
         let header = StateRecordWriter(lastIndex: 9).bytes
@@ -91,7 +91,7 @@ struct SnapshotFuzzTests {
             let record = records[round / 2 % records.count]
             var writer = StateRecordWriter(lastIndex: 9)
 
-            // Every second time what is broken is the bytes within the record, where it is bytes.
+            // Every other round mutates the bytes inside the record, if the record consists of bytes.
             if round % 2 == 0, case .bytes(let inner) = record.value {
                 writer.add(record.kind, .bytes(mutator.mutate(inner)))
             } else {
@@ -109,7 +109,7 @@ struct SnapshotFuzzTests {
             }
 
             taken += 1
-            // What was taken can be written, and read again.
+            // An accepted state can be written and read again.
             #expect(throws: Never.self) {
                 try StateSnapshot(records: state.records, index: 9, at: Instant(nanoseconds: 0))
             }

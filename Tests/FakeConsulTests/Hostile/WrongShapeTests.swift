@@ -5,21 +5,21 @@ import Testing
 
 @testable import FakeConsul
 
-/// JSON of the wrong shape at every field of every document that clients send is refused in Consul's words.
+/// JSON of the wrong shape is rejected with Consul's error message, at every field of every request body.
 struct WrongShapeTests {
     struct Document: Sendable, CustomTestStringConvertible {
         let target: String
-        /// What Consul puts before the decoder's own words.
+        /// The prefix that Consul adds to the decoder's message.
         var refusal = "Request decode failed: "
-        /// Fields, by their last names, that take values of these kinds beside their own.
+        /// Fields, by the last component of their path, that also accept values of these kinds.
         var takes: [String: Set<String>] = [:]
         let text: String
 
         var testDescription: String { target }
     }
 
-    /// Times are texts or numbers; what Go reads as `interface{}` takes anything. Structs that Consul decodes by
-    /// `json.Unmarshal` take unknown members.
+    /// Durations are strings or numbers, and an `interface{}` accepts anything. Structs that Consul decodes with
+    /// `json.Unmarshal` accept unknown members.
     private static let time: Set<String> = ["string", "number"]
     private static let anything: Set<String> = ["string", "number", "bool", "array", "object"]
 
@@ -31,7 +31,7 @@ struct WrongShapeTests {
         "FailuresBeforeCritical": 2, "DeregisterCriticalServiceAfter": "1h", "OutputMaxSize": 5
         """
 
-    /// Consul looks whether they are texts or numbers, and leaves anything else alone.
+    /// Consul only checks strings and numbers here, and ignores other types.
     private static let checkTimes = Dictionary(
         uniqueKeysWithValues: [
             "TTL",
@@ -118,7 +118,7 @@ struct WrongShapeTests {
     ]
 
     @Test(arguments: documents)
-    func wrongKind_isRefusedInConsulsWords_atEveryField(_ document: Document) throws {
+    func wrongKind_returnsConsulsError_atEveryField(_ document: Document) throws {
         let world = try TestWorld()
         _ = world.text("PUT", "/v1/agent/check/register", #"{"ID": "t", "Name": "t", "TTL": "10s"}"#)
         let json = try JSONParser.parse(Array(document.text.utf8), .whole)
@@ -152,7 +152,7 @@ struct WrongShapeTests {
         }
     }
 
-    @Test func cutOffDocuments_areRefused_atEveryByte() throws {
+    @Test func truncatedDocuments_areRejected_atEveryByte() throws {
         let world = try TestWorld()
         for document in Self.documents {
             let bytes = Array(document.text.utf8)
@@ -169,9 +169,9 @@ struct WrongShapeTests {
         }
     }
 
-    /// Without ACLs a token's document is not looked at; an event's payload is any bytes.
+    /// Without ACLs, a token's body is not decoded. An event's payload can be any bytes.
     @Test(arguments: ["null", "[]", "{\"Token\":1}", "{", "\u{0}", "x"])
-    func bodiesThatNobodyDecodes_areTakenAsTheyAre(_ body: String) throws {
+    func undecodedBodies_areAcceptedUnchanged(_ body: String) throws {
         let world = try TestWorld()
         expect(world.text("PUT", "/v1/agent/token/default", body) == (401, "ACL support disabled"))
         world.write("/v1/event/fire/e", body)
@@ -185,7 +185,7 @@ extension JSONValue {
         var description: String { "\(name) (\(kind))" }
     }
 
-    /// Every value of the document in the order of the text, with the name that it, or the list around it, has.
+    /// Every value in document order, with its name or the name of its enclosing list.
     fileprivate var places: [Place] { places(named: "") }
 
     private func places(named name: String) -> [Place] {

@@ -2,7 +2,7 @@
 
 @testable import FakeConsul
 
-/// The mesh of a primary datacenter, whose answers the test chooses.
+/// A stub for the mesh of a primary datacenter. The test sets its responses.
 final class TestPrimaryMesh: PrimaryMesh {
     var federationStates: Result<[FederationState], ConsulError> = .failure(.noPathToDatacenter)
     /// The federation states that were written here.

@@ -6,7 +6,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// A checker that never finds anything proves nothing: each is shown a cluster with a bug that it must notice.
+/// Tests the checkers themselves: each is run on a cluster with an injected bug that it must detect.
 struct CanaryTests {
     struct Case: Sendable, CustomTestStringConvertible {
         let sabotage: Sabotage
@@ -36,7 +36,7 @@ struct CanaryTests {
     @Test(arguments: cases)
     func plantedBug_isNoticed(_ canary: Case) {
         for seed in 0..<40 as Range<UInt64> {
-            // Newer servers ask before an election, which hides some of the bugs.
+            // Newer servers use pre-vote, which hides some of the bugs.
             var run = ChaosRun(servers: 3, seed: seed, release: .v1_16, invariants: canary.watch())
             canary.sabotage.install(in: run.lab)
             _ = run.run()

@@ -5,8 +5,9 @@ import Testing
 
 @testable import FakeConsul
 
-/// Random faults over clusters of three and five servers, with clients at work: no law is broken, nothing committed is
-/// lost, what clients were told is linearizable, and after the last fault all agree.
+/// Injects random faults into clusters of three and five servers while clients are active. No invariant may be
+/// violated, no committed entry lost, the clients' history must be linearizable, and the cluster must converge after
+/// the last fault.
 struct ChaosTests {
     @Test(arguments: Effort.seeds(12))
     func randomFaults_breakNoLaw(seed: UInt64) {

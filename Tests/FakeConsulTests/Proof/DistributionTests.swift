@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// The times of simulated clusters against those of real ones.
+/// Compares the timings of simulated clusters with those of real ones.
 ///
 /// `.ci/distributions` runs more seeds of each event and prints the table.
 struct DistributionTests {

@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// Every recorded cell of the endpoint matrix: endpoint, state of the cluster, asked agent.
+/// Checks every recorded cell of the endpoint matrix: endpoint, cluster state and target agent.
 struct EndpointMatrixTests {
     private static let places = [
         "stable/follower", "stable/client", "leaderdead/follower", "leaderdead/client", "noquorum/follower",
@@ -13,12 +13,12 @@ struct EndpointMatrixTests {
     ]
 
     @Test(arguments: places)
-    func answers_areThoseOfARealAgent(_ place: String) {
+    func responses_matchARealAgent(_ place: String) {
         check(place, withACLs: false, atLeast: 15)
     }
 
     @Test(arguments: places)
-    func answers_areThoseOfARealAgent_whereAccessIsControlled(_ place: String) {
+    func responses_matchARealAgent_withACLs(_ place: String) {
         check(place, withACLs: true, atLeast: 5)
     }
 
@@ -28,8 +28,8 @@ struct EndpointMatrixTests {
         let rows = matrix.rows.filter { $0.needsACLs == withACLs && $0.cells[place] != nil }
         expectGreaterThan(rows.count, count)
 
-        // All at once, as they were asked when this was recorded; what changes an agent's own state comes last, as it
-        // makes all that comes after it wait.
+        // Send all requests concurrently, as in the recording. Requests that change an agent's local state go last,
+        // because they block all requests after them.
         var answers: [Int: Answer] = [:]
         let isLate = { (row: EndpointMatrix.Row) in
             row.method == "PUT" && row.target.hasPrefix("/v1/agent/")

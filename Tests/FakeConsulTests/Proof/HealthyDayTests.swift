@@ -5,8 +5,8 @@ import Testing
 
 @testable import FakeConsul
 
-/// Time that passes costs only what happens in it: a day of three servers and a hundred client agents is quickly over.
-/// `Benchmarks day` measures it in a release build, where it is to take about a second.
+/// Idle virtual time costs nothing, so a day with three servers and a hundred client agents is simulated quickly.
+/// `Benchmarks day` measures it in a release build, where it should take about a second.
 struct HealthyDayTests {
     @Test func hourOfAHealthyCluster_isCheap_andLeavesItAsItWas() throws {
         let lab = ClusterLab(clients: 100, seed: 1)
@@ -29,7 +29,7 @@ struct HealthyDayTests {
             print("an hour: \(seconds) s of processor time, \(lab.cluster.trace.recorded - lines) lines of trace")
         }
 
-        // In debug, on any machine; in release it is a twentieth of that.
+        // The limit is for a debug build on any machine. A release build takes a twentieth of that.
         expectLessThan(seconds, 10, "\(seconds) s")
     }
 }

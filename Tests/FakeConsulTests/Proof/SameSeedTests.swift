@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// Same seed, same calls: the same run, to the last event.
+/// The same seed and the same calls give the same run, down to the last event.
 struct SameSeedTests {
     @Test(arguments: [1, 2, 3, 4] as [UInt64])
     func sameSeed_givesTheSameTrace(seed: UInt64) {
@@ -26,7 +26,7 @@ struct SameSeedTests {
         expectEqual(Set(hashes).count, hashes.count)
     }
 
-    /// With sockets, a loop and the machine's clock around it: a cluster that starts paused has none of its time.
+    /// Even with sockets and an event loop, a cluster that starts paused is independent of real time.
     @Test func sameSeed_givesTheSameTrace_throughTheShell() async throws {
         func hash() async throws -> String {
             let consul = try await FakeConsul.start(

@@ -31,7 +31,7 @@ struct TenFactsTests {
         }
     }
 
-    /// With a multiplier of ten gossip is long done when Raft's timer fires, so that all three phases show.
+    /// With a multiplier of ten, gossip has long finished when Raft's timer fires, so all three phases are visible.
     @Test func fact1_deadLeader_isBelievedThenUntrackedThenMissed() throws {
         let lab = settled(multiplier: 10)
         let leader = try require(lab.leader)
@@ -41,7 +41,7 @@ struct TenFactsTests {
         lab.crash(leader)
         lab.run(for: .milliseconds(100))
 
-        // A: Raft believes, TCP refuses.
+        // A: Raft still names the dead leader, and TCP connections to it are refused.
         expectEqual(lab.ask("GET", "/v1/status/leader", at: follower).text, "\"\(address)\"")
         let refused = lab.ask("GET", "/v1/kv/x", at: follower)
         expectEqual(
@@ -52,7 +52,7 @@ struct TenFactsTests {
         expectEqual(refused.status, 500)
         expectLessThan(refused.seconds, 0.05)
 
-        // B: gossip has removed the server; 1.16.4 does not try that again.
+        // B: gossip has removed the server. 1.16.4 does not retry this error.
         lab.wait(.seconds(12)) { lab.isLost(leader, for: follower) }
         expectEqual(lab.ask("GET", "/v1/status/leader", at: follower).text, "\"\(address)\"")
 
@@ -61,7 +61,7 @@ struct TenFactsTests {
         expectEqual(untracked.status, 500, "\(untracked.text)")
         expectLessThan(untracked.seconds, 0.05, "\(untracked.text)")
 
-        // C: Raft knows that there is none. Alone, the follower cannot elect one.
+        // C: Raft knows that there is no leader. The follower cannot elect one alone.
         for server in lab.servers where server != leader && server != follower {
             lab.crash(server)
         }
@@ -74,7 +74,7 @@ struct TenFactsTests {
         expectEqual(held.text, Self.noLeader)
     }
 
-    @Test func fact2_staleReads_areAnsweredByAnyLiveServer_butNotByOneThatNeverHeardOfALeader() throws {
+    @Test func fact2_staleReads_areServedByAnyLiveServer_butNotByOneThatNeverHeardOfALeader() throws {
         let lab = settled()
         let leader = try require(lab.leader)
         _ = lab.ask("PUT", "/v1/kv/x", "1", at: leader)
@@ -118,7 +118,7 @@ struct TenFactsTests {
         expectEqual(checks.text, "[]", "\(checks.text)")
     }
 
-    @Test func fact4_callsToAFrozenLeader_hangUntilTheConnectionDies_orTheLeaderGoesOn() throws {
+    @Test func fact4_callsToAFrozenLeader_hangUntilTheConnectionDies_orTheLeaderResumes() throws {
         let lab = settled()
         let leader = try require(lab.leader)
         let follower = follower(of: lab)
@@ -164,7 +164,7 @@ struct TenFactsTests {
         lab.run(for: .seconds(5))
         expectNil(lab.leader(seenBy: leader))
 
-        // The one that was removed is no voter any more: its return does not help.
+        // The removed server is no longer a voter, so its return does not help.
         lab.restart(first)
         lab.run(for: .seconds(30))
         expectNil(lab.leader(seenBy: leader))
@@ -239,8 +239,8 @@ struct TenFactsTests {
         crashAll(but: survivor, in: lab)
         lab.run(for: .seconds(15))
 
-        // The call synchronises before it answers, and holds the local state's lock while its write is held: 11.0 s
-        // were measured, and more for what comes behind it.
+        // The call syncs before it responds, and holds the local state's lock while its write is held. 11.0 s were
+        // measured, and more for requests queued behind it.
         var first: Answer?
         let start = lab.now
         lab.world.send("PUT", "/v1/agent/service/register", #"{"Name":"web"}"#, at: agent) {
@@ -291,7 +291,7 @@ struct TenFactsTests {
         let fresh = lab.ask("GET", "/v1/operator/autopilot/health", at: follower)
         expectEqual(fresh.status, 429, "\(fresh.status)")
 
-        // 1.10 said `"Servers":null` at first; in 1.16 autopilot of each server looks, whoever leads
+        // 1.10 returned `"Servers":null` at first. In 1.16, autopilot runs on every server, not only on the leader
         // (agent/consul/server.go).
         expect(
             fresh.text,
@@ -305,9 +305,9 @@ struct TenFactsTests {
         expect(unhealthy.text, contains: "\"Servers\":[{", "\(unhealthy.text)")
     }
 
-    /// On 1.10 followers had NaN and an ex-leader kept its 1. Autopilot of each 1.16 server looks, whoever leads, and
-    /// tells what it sees (agent/consul/autopilot.go NotifyState).
-    @Test func fact10_autopilotGauge_isThatOfEachServersOwnLook_andWantsARetentionTime() throws {
+    /// On 1.10, followers reported NaN and an ex-leader kept its 1. On 1.16, autopilot runs on every server and reports
+    /// that server's own view (agent/consul/autopilot.go NotifyState).
+    @Test func fact10_autopilotGauge_reflectsEachServersOwnView_andNeedsARetentionTime() throws {
         let lab = settled(json: #""telemetry": {"prometheus_retention_time": "1h", "disable_hostname": true}"#)
         let leader = try require(lab.leader)
         lab.run(for: .seconds(15))

@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// A shared world goes on from a checkpoint, and its clients notice nothing.
+/// A shared world resumes from a checkpoint without its clients noticing.
 struct CheckpointTests {
     private static let root = "8d1c2ed6-8a70-4d34-9c2c-1b6c2c1a7f01"
     private let recorded = RecordedWorld(WorldPlan(agents: [], seed: 3, meetsProcesses: true))
@@ -81,7 +81,7 @@ struct CheckpointTests {
         world.advance(by: .seconds(600))
     }
 
-    @Test func answers_stayTheSame() throws {
+    @Test func responses_stayTheSame() throws {
         try start()
         fill()
         let targets = [
@@ -108,7 +108,7 @@ struct CheckpointTests {
         expectEqual(stable(), since)
     }
 
-    @Test func blockingQueries_waitOn_andKeepTheirDeadlines() throws {
+    @Test func blockingQueries_keepWaiting_andKeepTheirDeadlines() throws {
         try start()
         fill()
         let index = try require(world.leader?.server?.store.appliedIndex)
@@ -178,7 +178,7 @@ struct CheckpointTests {
         expect(world.wait(.seconds(5)) { status() == .alive })
     }
 
-    @Test func checkpoint_waits_whileTheWorldIsNotCalm() throws {
+    @Test func checkpoint_waits_whileTheWorldIsNotQuiescent() throws {
         try start()
         let isTaken = { try world.change { try $0.takeCheckpoint() } != nil }
         let fault = try world.inject(.pause("c2"))
@@ -231,7 +231,7 @@ struct CheckpointTests {
         }
     }
 
-    @Test func damagedCheckpoint_isRefused() throws {
+    @Test func damagedCheckpoint_isRejected() throws {
         try start()
         var saved = try checkpoint()
         saved.agents.removeLast()

@@ -15,7 +15,7 @@ struct EmbeddedWorldTests {
         )
     }
 
-    /// The status of the answer, or 0 if the connection broke; nil while there is no answer.
+    /// The status of the response, or 0 if the connection broke; nil while there is no response.
     private func status(
         _ method: String,
         _ target: String,
@@ -40,7 +40,7 @@ struct EmbeddedWorldTests {
         expectEqual(world.now - start, .milliseconds(2_500))
     }
 
-    @Test func sleep_isAnswered_whenItsTimeHasPassed() {
+    @Test func sleep_getsAResponse_whenItsTimeHasPassed() {
         let slept = status("POST", "/sim/v1/clock/sleep", #"{"for":"5s"}"#, to: nil)
         world.advance(by: .seconds(4))
         expectNil(slept())
@@ -48,7 +48,7 @@ struct EmbeddedWorldTests {
         expectEqual(slept(), 200)
     }
 
-    @Test func reset_isAnswered_andBreaksTheConnectionsToAgents() {
+    @Test func reset_getsAResponse_andBreaksTheConnectionsToAgents() {
         expectEqual(status("PUT", "/v1/kv/a", "1")(), 200)
         let waiting = status("GET", "/v1/kv/absent?index=99")
         expectNil(waiting())

@@ -33,7 +33,7 @@ struct MixedReleasesTests {
         )["MaxRequestHeadersKB"]?.integer
     }
 
-    @Test func setting_isLostForGood_underAnOldLeader() throws {
+    @Test func setting_isLostPermanently_underAnOldLeader() throws {
         let world = try start(new: "s1")
         expectEqual(world.send("PUT", "/v1/config", Self.defaults, at: "s1")?.text, "true")
         expectEqual(try headerSize(at: "s1", in: world), nil)
@@ -245,7 +245,7 @@ struct MixedReleasesTests {
         expect(time, isIn: .seconds(5) ... .seconds(10), "\(time)")
     }
 
-    @Test func leavingServer_refusesAtOnce_inItsLastSeconds() throws {
+    @Test func leavingServer_rejectsImmediately_inItsLastSeconds() throws {
         let world = try start()
         try world.inject(.leave("s2"))
         var gap = Duration.zero
@@ -290,7 +290,7 @@ struct MixedReleasesTests {
         )
     }
 
-    @Test func upgradeInAHurry_warns_andLosesTheQuorum() throws {
+    @Test func upgradeWithoutWaiting_warns_andLosesTheQuorum() throws {
         let world = try start()
         let id = try world.inject(.upgrade("all", to: .v1_22, waits: false))
         expect(world.wait { world.leader == nil })
@@ -333,7 +333,7 @@ struct MixedReleasesTests {
         expect(world.wait(.seconds(60)) { world.cluster.faults[id] == nil })
     }
 
-    @Test func twoUpgradesAtOnce_waitForEachOther() throws {
+    @Test func concurrentUpgrades_waitForEachOther() throws {
         let world = try start()
         try world.inject(.upgrade("s1", to: .v1_22))
         let id = try world.inject(.upgrade("s3", to: .v1_22))
@@ -366,7 +366,7 @@ struct MixedReleasesTests {
         expectEqual(world.send("GET", "/v1/imported-services", at: "s1")?.status, 500)
     }
 
-    @Test func impossibleUpgrades_areRefused() throws {
+    @Test func impossibleUpgrades_areRejected() throws {
         let json = #"{"raft_prevote_disabled":true,"simulation":{"consul_version":"1.22"}}"#
         let world = try TestWorld(servers: 3, json: json)
         expectEqual(world.refusal(.upgrade("s1", to: .v1_22)), "to: s1 has 1.22.0 already")
@@ -394,14 +394,14 @@ extension TestWorld {
         expectEqual(leader?.name, name)
     }
 
-    /// Makes a client agent ask a server first.
+    /// Makes a client agent prefer a server.
     fileprivate func use(_ server: String, at client: String) {
         while let first = cluster.serverToAsk(of: self[client]), first.name != server {
             self[client].servers.failed(first.number)
         }
     }
 
-    /// Carries out an upgrade to its end. Returns the notes that it began with.
+    /// Runs an upgrade to completion. Returns its initial advisories.
     @discardableResult
     fileprivate func upgrade(
         _ agents: Selector,

@@ -116,7 +116,7 @@ struct PausedClockTests {
     }
 
     @Test(arguments: ["true", "false"])
-    func dnsQuery_isAnswered(allowsStale: String) throws {
+    func dnsQuery_getsAResponse(allowsStale: String) throws {
         let world = try TestWorld(
             servers: 3,
             clients: 1,

@@ -76,7 +76,7 @@ struct RecordedScenarioTests {
     }
 
     /// The servers of the recording have no leader for half a minute.
-    @Test func recordingWithALongOutage_becomesAScenario_thatHolds() throws {
+    @Test func recordingWithALongOutage_becomesAScenario_thatPasses() throws {
         recorded.send("POST", "/sim/v1/faults", #"{"kind":"crash","selector":"majority","for":"30s"}"#)
         recorded.world.advance(by: .seconds(60))
         let scenario = try Scenario(Recording(recorded.bytes))

@@ -43,7 +43,7 @@ struct RecordedWorld {
         }
     }
 
-    /// Sends a request to the first agent, or to the simulation. Returns the answer if it comes within two seconds.
+    /// Sends a request to the first agent, or to the simulation. Returns the response if it comes within two seconds.
     @discardableResult
     func send(_ method: String, _ target: String, _ body: String = "", token: String = "") -> Response? {
         let headers = token.isEmpty ? [] : [(name: "X-Consul-Token", value: token)]

@@ -45,7 +45,7 @@ struct RecordingTests {
     }
 
     /// After `kill -9`, a recording has no end. It replays up to the last whole record.
-    @Test func recordingWithoutAnEnd_replaysUpToItsLastFacts() throws {
+    @Test func recordingWithoutAnEnd_replaysUpToItsLastInputs() throws {
         let recorded = try RecordedWorld("", seed: 2)
         for number in 0..<30 {
             recorded.send("PUT", "/v1/kv/\(number)", "x")
@@ -82,7 +82,7 @@ struct RecordingTests {
         expect(agent.log.entries(from: 0).contains { $0.line.message == "The recording ends here" })
     }
 
-    @Test func reset_beginsTheRecordingAnew() throws {
+    @Test func reset_restartsTheRecording() throws {
         let recorded = try RecordedWorld("", seed: 4)
         recorded.send("PUT", "/v1/kv/old", "x")
         recorded.send("POST", "/sim/v1/reset")
@@ -93,7 +93,7 @@ struct RecordingTests {
         expectEqual(replay.world.cluster.digests, recorded.world.cluster.digests)
     }
 
-    /// The recording has the data from which the agent went on. Tokens in it are replaced as elsewhere.
+    /// The recording contains the data that the agent resumed from. Its tokens are masked like all others.
     @Test func agentWithData_canBeRecorded() throws {
         let root = "8d1c2ed6-8a70-4d34-9c2c-1b6c2c1a7f01"
         let text = #"acl { enabled = true, default_policy = "deny", tokens { initial_management = "\#(root)" } }"#
@@ -166,7 +166,7 @@ struct RecordingTests {
         ("PUT", "/v1/kv/a?token=%zz", "x"),
         ("PUT", "/v1/session/create", #"{"Name":[],"Name":"twice","Token":"b0b5a7a2-2b0e-4e43-8f4e-6f0b9e0a1c02"}"#),
     ])
-    func brokenRequestWithAToken_isRefusedInTheReplay_too(
+    func brokenRequestWithAToken_isRejectedInTheReplay_too(
         method: String,
         target: String,
         body: String
@@ -205,7 +205,7 @@ struct RecordingTests {
 
     /// Whatever its checksums do not notice: no crash, and a clear error.
     @Test(arguments: 1...4 as ClosedRange<UInt64>)
-    func brokenRecords_areRefusedOrReplayed(seed: UInt64) throws {
+    func brokenRecords_areRejectedOrReplayed(seed: UInt64) throws {
         let recorded = try RecordedWorld("", seed: 7)
         for number in 0..<10 {
             recorded.live(10, seed: UInt64(number))

@@ -187,7 +187,7 @@ struct SharedEventTests {
         expectEqual(worlds[0].cluster.agents.map(\.identity.nodeID), [agents[1].identity.nodeID])
     }
 
-    @Test func fact_aboutAnUnknownAgent_isIgnored() throws {
+    @Test func input_aboutAnUnknownAgent_isIgnored() throws {
         let id = RequestID(slot: 0, serial: 1)
         let facts = [
             Fact.request(TestWorld.request("GET", "/v1/kv/a"), id, agent: 7),

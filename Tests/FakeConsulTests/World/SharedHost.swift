@@ -5,14 +5,15 @@ import TestSupport
 
 @testable import FakeConsul
 
-/// The agent of a process in a `SharingNetwork`, with its copy of the world: what `SharingShell` does, without sockets.
+/// The agent of a process in a `ReplicationNetwork`, with its copy of the world. It does what `ReplicationTransport`
+/// does, without sockets.
 final class SharedHost {
     private(set) var world: World
     /// The agent; after its world ended, as it was there.
     private(set) var agent: Agent
-    /// The answers that wait until enough processes have stored the write.
+    /// The responses that wait until enough processes have stored the write.
     private var held: [UInt64: Response] = [:]
-    /// The clients that wait for an answer, by the serial of their request.
+    /// The clients that wait for a response, by the serial of their request.
     private var clients: [UInt64: (Response?) -> Void] = [:]
 
     init(_ plan: AgentPlan, now: Instant) {
@@ -40,7 +41,7 @@ final class SharedHost {
         world.processes[process] == nil ? nil : world.state(of: process, seenBy: agent)
     }
 
-    /// The event that a client's request is.
+    /// Returns the event for a client's request.
     func ask(
         _ serial: UInt64,
         _ method: String,
@@ -90,7 +91,7 @@ final class SharedHost {
         answer(id, held.removeValue(forKey: id.serial))
     }
 
-    /// Answers a client; with nil if the process or its leader has ended.
+    /// Responds to a client; with nil if the process or its leader has exited.
     func answer(_ id: RequestID, _ response: Response?) {
         clients.removeValue(forKey: id.serial)?(response)
     }
@@ -102,7 +103,7 @@ final class SharedHost {
     }
 }
 
-/// Clients of all processes, who write and read two keys, and what they were told.
+/// Clients of all processes, which write and read two keys and record the responses.
 final class SharedClients {
     private let network: SharingNetwork
     private let start: Instant
@@ -113,7 +114,7 @@ final class SharedClients {
     /// The time from the end of a process to the first error that a client of another one got.
     private(set) var firstError: Duration?
     private var lastDeath: Instant?
-    /// The request that waited longest for its answer.
+    /// The request that waited longest for its response.
     private(set) var slowest = (time: Duration.zero, what: "")
 
     init(_ network: SharingNetwork) {
@@ -187,7 +188,7 @@ final class SharedClients {
             }
 
             acknowledged += 1
-            // The leader's last messages may still be under way.
+            // The leader's last messages may still be in flight.
             guard let death = lastDeath,
                 network.now - death > .milliseconds(2),
                 host.leader.map(isDead) ?? true

@@ -179,7 +179,7 @@ struct SharedMembershipTests {
     }
 
     @Test(arguments: Effort.seeds(2))
-    func datacenter_goesOn_whenTheOtherHalfEnds(seed: UInt64) throws {
+    func datacenter_continues_whenTheOtherHalfEnds(seed: UInt64) throws {
         let network = try cluster(servers: 3, seed: seed)
         for number in 1...3 {
             let settings = Self.server(of: 3, in: "dc2")
@@ -199,7 +199,7 @@ struct SharedMembershipTests {
     // MARK: The end of most servers
 
     @Test(arguments: 0..<3)
-    func lastServer_goesOnUndisturbed_whenTwoLeave(last: Int) throws {
+    func lastServer_continuesUndisturbed_whenTwoLeave(last: Int) throws {
         let network = try cluster(servers: 3)
         let world = network.processes[last].core.own.since
         let leaving = (0..<3).filter { $0 != last }

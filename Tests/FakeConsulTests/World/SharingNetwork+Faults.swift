@@ -5,8 +5,8 @@ import TestSupport
 @testable import FakeConsul
 
 extension SharingNetwork {
-    /// Causes a random fault every now and then. With `keepsMajority`, most processes always live, can be reached, and
-    /// have the common order.
+    /// Injects a random fault from time to time. With `keepsMajority`, a majority of the processes always stays alive,
+    /// reachable and in possession of the log.
     func strike() {
         guard hasFaults else { return }
 
@@ -47,7 +47,7 @@ extension SharingNetwork {
         }
     }
 
-    /// The processes that have a place in the common world.
+    /// The processes that are members of the shared world.
     private var healthy: [Int] {
         let members = processes.indices.filter {
             if case .member = processes[$0].core.phase {
@@ -84,7 +84,7 @@ extension SharingNetwork {
         let start = now
         var nextJoin = now
         while violation == nil, !hasConverged {
-            // Groups that know nothing of each other have to be joined by hand. `SharingShell` repeats that, too,
+            // Groups that don't know each other have to be joined manually. `ReplicationTransport` also retries that,
             // because a process closes its connections when it moves to another world.
             if !keepsMajority, now >= nextJoin {
                 for number in processes.indices.dropFirst() {
@@ -117,7 +117,7 @@ extension SharingNetwork {
         processes[other].host?.state(of: processes[number].name)?.isHung == true
     }
 
-    /// Lets a client of each agent write until it succeeds. Returns the agents whose client waits in vain.
+    /// Makes a client of each agent retry a write until it succeeds. Returns the agents whose client never does.
     func deafAgents(within limit: Duration = .seconds(15)) -> [String] {
         var deaf = Set(processes.filter(\.isRunning).map(\.name))
         func write(_ number: Int, _ serial: UInt64) {

@@ -19,9 +19,9 @@ extension SharingNetwork {
         var events: [String] = []
         /// The agents that live in this copy, by process.
         var living: [String: Bool] = [:]
-        /// True if the world's other processes had ended, and none has joined since.
+        /// True if the world's other processes had exited, and none has joined since.
         var isLast = false
-        /// True while the process goes on alone, or repeats events.
+        /// True while the process is partitioned or resyncing.
         var isAlone = false
         /// True if it looks for the others until it finds one.
         var joins = false

@@ -4,7 +4,7 @@ import TestSupport
 
 @testable import FakeConsul
 
-/// Processes that share a world, in virtual time: connections with delays, which break and hang.
+/// Simulates processes that share a world, in virtual time. Their connections have latency, and can break or hang.
 ///
 /// A copy of the world is the list of the events that it has applied. Each write has a number.
 final class SharingNetwork {
@@ -27,27 +27,27 @@ final class SharingNetwork {
     /// The other end of each connection.
     private var ends: [LinkID: (link: LinkID, process: Int)] = [:]
     private var lastLink: LinkID = 0
-    /// The ends of connections that greet as members of the WAN pool.
+    /// The connection ends that send their hello as members of the WAN pool.
     private var wanLinks: Set<LinkID> = []
-    /// The time until which a connection's last message is under way, so that none overtakes another.
+    /// The arrival time of each connection's last message, so that messages stay in order.
     private var busy: [LinkID: Instant] = [:]
     /// The processes that others cannot reach. Their messages wait.
     var isolated: Set<Int> = []
     private var held: [Event] = []
     private var lastWrite: UInt64 = 0
-    /// The marks of the processes whose clients have written.
+    /// The join IDs of the processes whose clients have written.
     private var writers: [UInt64: UInt64] = [:]
     private var nextComparison = Instant(nanoseconds: 0)
-    /// The writes whose clients know of their success.
+    /// The writes that were acknowledged to their clients.
     private(set) var acknowledged: Set<String> = []
-    /// The serials of the writes whose leader's process has ended before it could answer.
+    /// The serials of the writes whose leader's process exited before it could respond.
     private(set) var lost: Set<UInt64> = []
     var violation: String?
     var hasFaults = true
-    /// False if faults may also hit most of the processes at once.
+    /// False if faults may also affect a majority of the processes at the same time.
     var keepsMajority = true
     var writes = true
-    /// The number of times that a process has begun from a snapshot.
+    /// The number of times that a process has loaded a snapshot.
     var loads = 0
 
     init(seed: UInt64) {

@@ -63,7 +63,7 @@ struct SharingNetworkTests {
     }
 
     @Test(arguments: Effort.seeds(20))
-    func processes_findBackTogether_afterTheLossOfMost(seed: UInt64) {
+    func processes_rejoin_afterTheLossOfMost(seed: UInt64) {
         let network = start("abcD", seed: seed)
         network.keepsMajority = false
         network.schedule(.fault, after: .zero)
@@ -73,7 +73,7 @@ struct SharingNetworkTests {
     }
 
     @Test(arguments: Effort.seeds(10))
-    func clientAgents_goOnTogether_whenTheOnlyServerEnds(seed: UInt64) {
+    func clientAgents_continueTogether_whenTheOnlyServerEnds(seed: UInt64) {
         let network = start("aBC", seed: seed)
         network.kill(0)
         network.run(for: .seconds(2))
@@ -99,7 +99,7 @@ struct SharingNetworkTests {
     }
 
     @Test(arguments: Effort.seeds(10))
-    func newLeader_isThereAtOnce(seed: UInt64) throws {
+    func newLeader_isElectedImmediately(seed: UInt64) throws {
         let network = start("abc", seed: seed)
         network.kill(try require(network.processes.firstIndex { $0.core.leads }))
         network.run(for: .milliseconds(700))
@@ -109,9 +109,9 @@ struct SharingNetworkTests {
         )
     }
 
-    /// A process that hangs keeps its connections, so only its silence tells the others.
+    /// A hung process keeps its connections open, so its peers can only detect it by a timeout.
     @Test(arguments: Effort.seeds(20))
-    func others_goOn_whenAProcessHangs(seed: UInt64) {
+    func others_continue_whenAProcessHangs(seed: UInt64) {
         let network = start("abcDE", seed: seed)
         network.isolated = [Int(seed % 5)]
         network.run(for: .seconds(2))
@@ -130,9 +130,9 @@ struct SharingNetworkTests {
         expectEqual(network.violation, nil)
     }
 
-    /// The process that leads next may be one that the last leader took for hung.
+    /// The next leader may be a process that the previous leader marked as hung.
     @Test(arguments: Effort.seeds(6))
-    func agent_goesOn_whenItsProcessLeadsAfterAHang(seed: UInt64) throws {
+    func agent_continues_whenItsProcessLeadsAfterAHang(seed: UInt64) throws {
         let network = try startAgents(seed: seed)
         let leader = try require(network.processes.firstIndex { $0.core.leads })
         let hung = (leader + 1) % 3
@@ -145,9 +145,9 @@ struct SharingNetworkTests {
         expectEqual(network.deafAgents(), [], "seed \(seed): \(network.summary)")
     }
 
-    /// The process that hangs has heard nothing from the others, either, when it goes on.
+    /// When the hung process resumes, it has not heard from its peers either.
     @Test(arguments: Effort.seeds(30))
-    func othersAgents_goOn_whenTheLeaderHangs(seed: UInt64) throws {
+    func othersAgents_continue_whenTheLeaderHangs(seed: UInt64) throws {
         let network = start("abc", seed: seed)
         network.run(for: .milliseconds(Int64(seed * 10)))
         network.hang(try require(network.processes.firstIndex { $0.core.leads }), for: .milliseconds(700))
@@ -156,7 +156,7 @@ struct SharingNetworkTests {
         expectEqual(events.filter { $0.contains("hung") }, [], "seed \(seed)")
     }
 
-    @Test func agent_goesOn_whenItsProcessIsCutOffAfterAHang() throws {
+    @Test func agent_continues_whenItsProcessIsCutOffAfterAHang() throws {
         let network = try startAgents(seed: 1)
         let leader = try require(network.processes.firstIndex { $0.core.leads })
         let hung = (leader + 1) % 3
@@ -173,7 +173,7 @@ struct SharingNetworkTests {
     }
 
     @Test(arguments: Effort.seeds(4))
-    func agents_answer_afterAllFaults(seed: UInt64) throws {
+    func agents_respond_afterAllFaults(seed: UInt64) throws {
         let network = try startAgents(seed: seed)
         network.hasFaults = true
         network.schedule(.fault, after: .zero)
@@ -233,8 +233,8 @@ struct SharingNetworkTests {
         expectGreaterThan(network.processes[0].core.order.raft.log.firstIndex, 100, "seed \(seed)")
     }
 
-    /// The world may be some events behind the order, and so answer for a process that has ended.
-    @Test func lateAnswer_isLost_afterTheEndOfTheLeader() {
+    /// The world may lag a few events behind the log, and so respond on behalf of a process that has exited.
+    @Test func lateResponse_isLost_afterTheEndOfTheLeader() {
         let network = start("abc", seed: 1)
         network.kill(1)
         network.run(for: .seconds(1))

@@ -18,7 +18,7 @@ extension TestWorld {
         return dnsAnswer
     }
 
-    /// Asks a DNS question, which must be answered at once.
+    /// Sends a DNS query, which must be answered immediately.
     func ask(
         _ name: String,
         _ type: DNSType = .a,
@@ -47,7 +47,7 @@ extension TestWorld {
         return reply
     }
 
-    /// Asks any agent a DNS question. Returns the response code and the records, or nil if there is no answer.
+    /// Sends a DNS query to any agent. Returns the response code and the records, or nil if there is no response.
     func askDNS(
         _ name: String,
         _ type: DNSType = .a,
@@ -64,7 +64,7 @@ extension TestWorld {
 }
 
 extension EmbeddedWorld {
-    /// Asks an agent a DNS question, and moves the clock until it is answered. Returns nil if there is no answer.
+    /// Sends a DNS query to an agent, and advances the clock until it is answered. Returns nil if it never is.
     func ask(_ name: String, _ type: DNSType, at agent: Int, within limit: Duration) -> DNSMessage? {
         guard let packet = DNSEncoder.encode(DNSMessage(id: 1, asking: DNSName(name), type), compresses: false) else {
             return nil

@@ -30,7 +30,7 @@ extension TestWorld {
         }
     }
 
-    /// Returns why a fault is refused.
+    /// Returns why a fault is rejected.
     func refusal(_ fault: Fault, for lifetime: Duration? = nil) -> String? {
         do throws(FaultRefusal) {
             _ = try cluster.inject(Injection(fault, lifetime: lifetime))

@@ -4,7 +4,7 @@ import TestSupport
 
 @testable import FakeConsul
 
-/// An answer, or the lack of one.
+/// A response, if any, and how long it took.
 struct Answer {
     /// Nil if there was none.
     let response: Response?
@@ -29,9 +29,9 @@ extension Response {
     var text: String { String(decoding: body, as: UTF8.self) }
 }
 
-/// Requests to the first agent that are answered at once.
+/// Requests to the first agent that complete immediately.
 extension TestWorld {
-    /// Sends a request and takes its answer.
+    /// Sends a request and returns its response.
     func send(
         _ method: String,
         _ target: String,
@@ -50,7 +50,7 @@ extension TestWorld {
         return (response.status.code, response.text)
     }
 
-    /// Returns the JSON document that a GET answers.
+    /// Returns the JSON body of the response to a GET.
     func json(_ target: String) throws -> JSONValue {
         try JSONParser.parse(send("GET", target).body)
     }
@@ -66,7 +66,7 @@ extension TestWorld {
         expectEqual(answer.status, 200, "\(target): \(answer.text)", in: file, at: line)
     }
 
-    /// Returns the index of a GET's answer.
+    /// Returns the index of the response to a GET.
     func index(_ target: String) -> UInt64? {
         send("GET", target).headers[.consulIndex].flatMap(UInt64.init)
     }
@@ -78,12 +78,12 @@ extension TestWorld {
     }
 }
 
-/// Requests to any agent, whose answers may take time.
+/// Requests to any agent, whose responses may take time.
 extension TestWorld {
-    /// Sends a request and moves the clock until it is answered.
+    /// Sends a request and advances the clock until it completes.
     ///
     /// - Parameter name: the agent's name. Requests below `/sim/` go to the simulation.
-    /// - Returns: nil if there is no answer in time, or if the connection broke.
+    /// - Returns: nil if there is no response in time, or if the connection broke.
     func send(
         _ method: String,
         _ target: String,
@@ -98,7 +98,7 @@ extension TestWorld {
         ).map { Answer($0, after: $1 - start) }
     }
 
-    /// Sends a request, which must be successful, and returns the JSON document of its answer.
+    /// Sends a request, which must be successful, and returns the JSON document of its response.
     @discardableResult
     func json(
         _ method: String,
@@ -113,7 +113,7 @@ extension TestWorld {
         return JSONValue.reading(answer.response?.body ?? []) ?? .null
     }
 
-    /// Sends a request to an agent, whatever its path, and returns an answer that comes at once.
+    /// Sends a request to an agent, regardless of its path, and returns the response if it is immediate.
     func ask(agent name: String, _ method: String, _ target: String) -> Response? {
         answer(to: send(Self.request(method, target), to: self[name].number))
     }
@@ -142,7 +142,7 @@ extension TestWorld {
         submit(Self.request(method, target, body), to: self[name].number)
     }
 
-    /// Sends a request to an agent. The closure gets the answer, or nil if the connection broke.
+    /// Sends a request to an agent. The closure gets the response, or nil if the connection broke.
     @discardableResult
     func send(
         _ method: String,
@@ -169,7 +169,7 @@ extension TestWorld {
             },
             answer: { [unowned self] id, response in
                 var response = response
-                // The shell leaves out the body of an answer to HEAD.
+                // The shell leaves out the body of a response to HEAD.
                 if request.method == .head {
                     response?.body = []
                 }
@@ -178,7 +178,7 @@ extension TestWorld {
         )
     }
 
-    /// Sends the first agent a request as text, which its parser may refuse.
+    /// Sends raw HTTP to the first agent, whose parser may reject it.
     func submit(
         _ method: String,
         _ target: String,
@@ -222,9 +222,9 @@ extension TestWorld {
         return response
     }
 
-    // MARK: Answers
+    // MARK: Responses
 
-    /// True if the request is unanswered.
+    /// Returns true if the request is still in flight.
     func isWaiting(_ id: RequestID) -> Bool {
         answers[id] == nil
     }
@@ -233,9 +233,9 @@ extension TestWorld {
         answers[id]?.response
     }
 
-    /// Moves the clock until a request is answered, and takes the answer.
+    /// Advances the clock until a request completes, and takes its response.
     ///
-    /// - Returns: the answer and its time; nil if there is none in time.
+    /// - Returns: the response and its time; nil if there is none in time.
     func answer(to id: RequestID, within limit: Duration) -> (response: Response, at: Instant)? {
         guard embedded.advance(within: limit, until: { answers[id] != nil }),
             case (let response?, let at)? = answers.removeValue(forKey: id)

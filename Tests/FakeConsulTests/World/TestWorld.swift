@@ -4,14 +4,14 @@
 
 /// Simulated agents in virtual time, without sockets, for the tests of everything below `Server/`.
 ///
-/// The surroundings are a script: it says what health checks find, and keeps what agents ask of files, resolvers and
-/// commands.
+/// The environment is scripted: it supplies the results of health checks, and records the agents' requests for files,
+/// resolvers and commands.
 ///
 /// ```swift
 /// let alone = try TestWorld()
-/// expectEqual(alone.text("PUT", "/v1/kv/a", "1").status, 200)          // answered at once
+/// expectEqual(alone.text("PUT", "/v1/kv/a", "1").status, 200)          // answered immediately
 /// let cluster = try TestWorld(servers: 3, clients: 1)
-/// expectEqual(cluster.send("GET", "/v1/kv/a", at: "c1")?.status, 404)  // moves the clock until there is an answer
+/// expectEqual(cluster.send("GET", "/v1/kv/a", at: "c1")?.status, 404)  // moves the clock until there is a response
 /// ```
 final class TestWorld {
     static let startTime = Instant(nanoseconds: 1_764_000_000_000_000_000)
@@ -19,7 +19,7 @@ final class TestWorld {
     let embedded: EmbeddedWorld
     /// Gets every effect first.
     var onEffect: (Effect) -> Void = { _ in }
-    /// The answers that no test has taken. The response is nil if the connection broke.
+    /// The responses that no test has taken. The response is nil if the connection broke.
     var answers: [RequestID: (response: Response?, at: Instant)] = [:]
     /// The pieces of the bodies that came in pieces.
     var pieces: [RequestID: [String]] = [:]
@@ -29,7 +29,7 @@ final class TestWorld {
     private(set) var files: [LocalFile] = []
     /// The questions to external resolvers, in order.
     private(set) var resolverCalls: [ResolverCall] = []
-    /// The orders about commands of `consul exec`.
+    /// The requests to run or stop `consul exec` commands.
     private(set) var commands: [(id: CommandID, order: CommandOrder)] = []
     /// The requests for external servers.
     private(set) var relayed: [(id: RequestID, request: RelayRequest)] = []
@@ -43,9 +43,9 @@ final class TestWorld {
     private(set) var hangUps: [RequestID: HangUp] = [:]
     /// True for each agent whose listeners are closed by a wire rule.
     private(set) var deaf: [Int: Bool] = [:]
-    /// The answer to the last DNS message.
+    /// The response to the last DNS message.
     var dnsAnswer: [UInt8]??
-    /// The number of requests that the parser has refused.
+    /// The number of requests that the parser has rejected.
     var refusals: UInt64 = 0
     /// The status of each HTTP server that health checks may find.
     private var targets: [String: Int] = [:]
@@ -125,7 +125,7 @@ final class TestWorld {
         embedded.advance(within: limit, until: condition)
     }
 
-    // MARK: Surroundings
+    // MARK: Environment
 
     private func carryOut(_ effect: Effect) {
         onEffect(effect)
@@ -161,7 +161,7 @@ final class TestWorld {
         }
     }
 
-    /// Changes the world directly, and carries out the effects.
+    /// Changes the world directly, and performs the effects.
     @discardableResult
     func change<Result>(_ body: (World) throws -> Result) rethrows -> Result {
         defer { embedded.carryOut() }
@@ -172,7 +172,7 @@ final class TestWorld {
         change { $0.report(.command(id, news)) }
     }
 
-    /// Answers the last request for an external server; nil if the server cannot be reached.
+    /// Responds to the last request for an external server; nil if the server is unreachable.
     func answerRelayed(_ answer: Response?) {
         guard let last = relayed.last else { return }
         change { $0.report(.relay(last.id, answer)) }
@@ -187,7 +187,7 @@ final class TestWorld {
         targets[address] = status
     }
 
-    /// A target answers HTTP with its status, and takes connections; nobody listens anywhere else.
+    /// A target accepts connections and responds to HTTP with its status. Nothing listens at other addresses.
     private func result(of request: ProbeRequest) -> ProbeResult {
         switch request.kind {
         case .http(let probe):

@@ -84,7 +84,7 @@ struct UpgradeReportTests {
     }
 
     @Test(arguments: ["", "servers = 3 clients = 1"])
-    func ordinaryProgram_hasNothingToFear(settings: String) throws {
+    func ordinaryProgram_hasNoHarmfulFindings(settings: String) throws {
         let report = try report(recordOrdinaryProgram(settings))
         expect(report.findings.isEmpty, "\(report)")
         expect(!report.isHarmful, "\(report)")

@@ -16,7 +16,7 @@ struct AlertTestTests {
     }
 
     /// The output of promtool 2.42.
-    @Test func complaintsOfPromtool_areResults() throws {
+    @Test func promtoolFailures_areParsedAsResults() throws {
         let output = #"""
             Unit Testing:  test.json
               FAILED:
@@ -106,7 +106,7 @@ struct AlertTestTests {
         )
     }
 
-    /// Alerts of one name are told apart, and their states become spans of time.
+    /// Alerts with the same name are kept separate, and their states become time spans.
     @Test func states_becomeSpans() throws {
         let file = try Self.rules(("A", "x > 1", "0s"), ("A", "y > 1", "0s"))
         expectEqual(
@@ -133,7 +133,7 @@ struct AlertTestTests {
     }
 
     @Test(.enabled(if: hasPromtool, "needs promtool"))
-    func unknownAlert_isRefused() throws {
+    func unknownAlert_isRejected() throws {
         let file = try Self.rules(("NoLeader", "x > 1", "0s"))
         let error = #expect(throws: SettingError.self) {
             try AlertTest(file, alerts: ["NoLeadr"], AlertTest.Options())
@@ -169,7 +169,7 @@ struct AlertTestTests {
         return try AlertTest(file, options).play([Scenario(named: scenario)], seeds: seeds)
     }
 
-    /// The servers elect a new leader within seconds, but the crashed one stays away.
+    /// The servers elect a new leader within seconds, but the crashed one stays down.
     @Test(.enabled(if: hasPromtool, "needs promtool"))
     func crashedLeader_raisesOneAlert() throws {
         let file = try Self.rules(

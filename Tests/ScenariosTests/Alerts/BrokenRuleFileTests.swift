@@ -6,7 +6,7 @@ import Testing
 
 @testable import Scenarios
 
-/// A hundred mistakes in rule files. Each is told with its place.
+/// A hundred errors in rule files. Each is reported with its location.
 struct BrokenRuleFileTests {
     @Test(arguments: mistakes)
     func mistake_isExplained(_ file: String, _ explanation: String) {
@@ -36,8 +36,8 @@ struct BrokenRuleFileTests {
         return (file, parts[1])
     }
 
-    /// The files, and how their explanations begin. `RULE` stands for a file with this rule, and `EXPR` for one with
-    /// this expression.
+    /// The files, and the prefixes of their error messages. `RULE` stands for a file with this rule, and `EXPR` for one
+    /// with this expression.
     private static let table = #"""
         groups ⇒ 1:1: a rule file begins with groups:
         groups: 3 ⇒ 1:1: groups: must be a list, not 3

@@ -6,7 +6,7 @@ import Testing
 
 @testable import Scenarios
 
-/// Wrong labels in rules are found wherever they stand.
+/// Wrong labels are found anywhere in a rule.
 struct RuleLabelsTests {
     private static let scraping = Scraping(hasExporter: true, hidesHostname: true)
 
@@ -49,8 +49,8 @@ struct RuleLabelsTests {
         expectEqual(RuleLint.check(file, Self.scraping).map { "\($0.rule) \($0.text)" }, [])
     }
 
-    /// A gap is reported at the text that has it.
-    @Test func template_hasItsOwnPlace() throws {
+    /// A wrong label in a template is reported at the template's location.
+    @Test func template_hasItsOwnLocation() throws {
         let text = """
             groups:
             - name: a
@@ -120,7 +120,7 @@ struct RuleLabelsTests {
         try expectEqual(findings("rack", Self.scraping).count, 1)
     }
 
-    /// The format of the servers' logs depends on the release with which they began.
+    /// The format of the servers' Raft logs depends on the release that they were first started with.
     @Test(arguments: [
         ("1.16", "consul_raft_boltdb_storeLogs_count", "consul_raft_wal_log_appends"),
         ("1.22", "consul_raft_wal_log_appends", "consul_raft_boltdb_storeLogs_count"),

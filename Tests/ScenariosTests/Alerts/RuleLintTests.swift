@@ -167,7 +167,7 @@ struct RuleLintTests {
         ("consul_db1_server_isLeader == 0", ""),
         ("rate(consul_raft_state_leader[1m]) > 0", ""),
         ("consul_raft_leader != 1", "never fires: consul_raft_leader comes"),
-        // The series of a dead agent end, whatever their values were.
+        // The series of a dead agent go stale, whatever their values were.
         ("absent(consul_server_isLeader)", ""),
         ("count(consul_server_isLeader) < 3", ""),
         ("absent(consul_server_isLeader == 1)", "always fires: consul_server_isLeader is always 0"),

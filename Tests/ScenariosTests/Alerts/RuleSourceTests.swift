@@ -52,7 +52,7 @@ struct RuleSourceTests {
         }
     }
 
-    @Test func rulesOfAllResources_haveTheirPlacesInTheFile() throws {
+    @Test func rulesOfAllResources_haveTheirLocationsInTheFile() throws {
         let file = try RuleFile(parsing: Array(Self.chart.utf8), name: "a.yml")
         expectEqual(
             file.rules.map { "\($0.name) \($0.line):\($0.column)" },
@@ -64,7 +64,7 @@ struct RuleSourceTests {
         )
     }
 
-    @Test func mistakeInAConfigMap_hasItsPlaceInTheFile() {
+    @Test func errorInAConfigMap_hasItsLocationInTheFile() {
         let text = "kind: ConfigMap\ndata:\n  a.yml: |\n    groups:\n    - name: a\n      rules: &a []\n"
         expect(failure(text), hasPrefix: "a.yml:6:14: anchors", failure(text))
     }

@@ -33,7 +33,7 @@ struct CallRuleTests {
         return report.flaws.map { "\($0.rule.name) (\($0.situations.joined(separator: ", ")))" }
     }
 
-    @Test func carefulCaller_hasNoFlaws() throws {
+    @Test func carefulCaller_hasNoFindings() throws {
         for seed in Effort.seeds(2) {
             try expectEqual(flaws(of: nil, seed: seed), [])
         }
@@ -49,14 +49,14 @@ struct CallRuleTests {
             (.keepsAddresses, "fails in deployments (deployment)"),
         ] as [(Caller.Habit, String)]
     )
-    fileprivate func badHabit_isFound_andNothingElse(habit: Caller.Habit, flaw: String) throws {
+    fileprivate func misbehavior_isFound_andNothingElse(habit: Caller.Habit, flaw: String) throws {
         for seed in Effort.seeds(1) {
             try expectEqual(flaws(of: habit, seed: seed), [flaw])
         }
     }
 }
 
-/// A program that follows the service `web`, and calls one of its instances every 200 ms.
+/// A program that watches the service `web`, and calls one of its instances every 200 ms.
 private final class Caller {
     enum Habit {
         case keepsDead, callsOne, neverReturns, waitsForever, givesUp, keepsAddresses

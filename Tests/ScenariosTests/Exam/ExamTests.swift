@@ -7,10 +7,10 @@ import Testing
 @testable import FakeConsul
 @testable import Scenarios
 
-/// Exams of simulated clients, whose flaws are known.
+/// Exams of simulated clients with known misbehaviors.
 struct ExamTests {
     private func flaws(_ clients: Clients, _ habit: Load.Habit? = nil) throws -> [String] {
-        // Simulated clients without a habit never believe an empty list, so they don't notice that a service is gone.
+        // Well-behaved simulated clients never trust an empty list, so they don't notice that a service is gone.
         var situations = Exam.situations.filter { $0.concerns != .state }
         for number in situations.indices {
             situations[number].given = [Given(.put("color", value: "blue"))]
@@ -25,7 +25,7 @@ struct ExamTests {
         return report.flaws.map(\.rule.name)
     }
 
-    @Test func wellBehavedClients_haveNoFlaws() throws {
+    @Test func wellBehavedClients_haveNoFindings() throws {
         try expectEqual(flaws(.watchers(1, service: "web")), [])
         try expectEqual(flaws(.lockers(1, lock: "jobs/lock", holds: .seconds(600))), [])
         try expectEqual(flaws(.registrars(1, service: "web")), [])
@@ -65,7 +65,7 @@ struct ExamTests {
         expectEqual(report.flaws.map(\.rule.name), ["keeps a lost lock"], "\(report)")
     }
 
-    @Test func eachBadHabit_isFound_andNothingElse() throws {
+    @Test func eachMisbehavior_isFound_andNothingElse() throws {
         try expectEqual(flaws(.watchers(1, service: "web"), .noBackOff), ["no back-off"])
         try expectEqual(
             flaws(.keyWatchers(1, key: "color"), .ignoresIndex),
@@ -96,7 +96,7 @@ struct ExamRuleTests {
         (#"rule "no timeouts" {}"#, "1:6: name: no such rule; did you mean no timeout?"),
         (#"rule "no timeout" { weak = "5s" }"#, "1:21: weak: must be a number, not \"5s\""),
     ])
-    func mistake_isReported_withItsPlace(text: String, reason: String) {
+    func error_isReported_withItsLocation(text: String, reason: String) {
         do throws(SettingError) {
             _ = try ExamRule.rules(changedBy: text)
             Issue.record("\(text) is accepted")
@@ -107,8 +107,9 @@ struct ExamRuleTests {
 }
 
 struct ExamPageTests {
-    /// `docs/exam.md` lists all situations and rules. With `UPDATE_DOCUMENTS=1` in the environment, this writes them.
-    @Test func examPage_hasEverySituationAndRule() throws {
+    /// `docs/exam.md` lists all test cases and rules. With `UPDATE_DOCUMENTS=1` in the environment, this test writes
+    /// them.
+    @Test func examDoc_listsEveryTestCaseAndRule() throws {
         let path = #filePath.replacing(
             "/Tests/ScenariosTests/Exam/ExamTests.swift",
             with: "/docs/exam.md"
@@ -161,7 +162,7 @@ struct ExamReportTests {
         #expect(throws: SettingError.self) { try bad.worsened(since: "[]") }
     }
 
-    @Test func junit_hasFailures_andSituationsThatWereLeftOut() throws {
+    @Test func junit_hasFailures_andSkippedTestCases() throws {
         let junit = try report("go-watch").junit
         expect(junit, contains: #"tests="3" failures="1""#, junit)
         expect(junit, contains: #"<skipped message="it holds no locks"/>"#, junit)

@@ -34,7 +34,7 @@ struct LiveExamTests {
         expectEqual(report.situations[0].leftOut, nil, "\(report)")
     }
 
-    @Test func programThatDoesNotStart_failsTheExam_withItsLastWords() async throws {
+    @Test func programThatDoesNotStart_failsTheExam_withItsLastOutput() async throws {
         var exam = Exam(command: ["sh", "-c", "echo no such port; exit 3"])
         exam.situations = [short]
         let report = try await exam.run()

@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 struct KVHistoryTests {
-    @Test func operations_areInTheOrderOfTheirBeginnings_withoutWhatDidNothing() {
+    @Test func operations_areInInvocationOrder_withoutDroppedOnes() {
         var history = KVHistory()
         let first = history.invoke(.put("a"), "k", by: 1, at: .seconds(1))
         let second = history.invoke(.get, "k", by: 2, at: .seconds(2))
@@ -18,7 +18,7 @@ struct KVHistoryTests {
         expectEqual(history.operations[1].completedAt, .seconds(4))
     }
 
-    @Test func outcome_isUnknown_untilTold() {
+    @Test func outcome_isUnknown_untilCompleted() {
         var history = KVHistory()
         _ = history.invoke(.put("a"), "k", by: 1, at: .zero)
         expectEqual(history.operations[0].outcome, .unknown)

@@ -5,7 +5,8 @@ import TestSupport
 import Testing
 
 struct LinearizabilityCheckerTests {
-    /// A history of one key from lines of a small language: `1 put a` begins client 1's write of a, `1 ok` ends it.
+    /// Checks a history of one key, written in a small DSL: `1 put a` starts client 1's write of a, and `1 ok`
+    /// completes it.
     private func verdict(_ lines: String..., limit: Int = 1_000) -> LinearizabilityChecker.Result {
         var history = KVHistory()
         var open: [Int: KVHistory.Ticket] = [:]
@@ -46,7 +47,7 @@ struct LinearizabilityCheckerTests {
         }
     }
 
-    @Test func nothing_isValid() {
+    @Test func emptyHistory_isValid() {
         expectEqual(LinearizabilityChecker.check(KVHistory()), .valid)
     }
 
@@ -61,7 +62,7 @@ struct LinearizabilityCheckerTests {
         expectEqual(verdict("1 put a", "2 get", "2 saw a 5", "1 ok"), .valid)
     }
 
-    /// The second reader began after the first had ended.
+    /// The second read started after the first had completed.
     @Test func valueThatIsSeen_isNotUnseenAgain() {
         expect(isViolated(verdict("1 put a", "2 get", "2 saw a 5", "3 get", "3 nothing", "1 ok")))
         expectEqual(verdict("1 put a", "2 get", "3 get", "2 saw a 5", "3 nothing", "1 ok"), .valid)
@@ -74,12 +75,12 @@ struct LinearizabilityCheckerTests {
         expectEqual(verdict("1 delete", "1 lost", "2 put a", "2 ok", "3 get", "3 nothing"), .valid)
     }
 
-    @Test func refusedWrite_changesNothing() {
+    @Test func rejectedWrite_changesNothing() {
         expect(isViolated(verdict("1 put a", "1 no", "2 get", "2 saw a 5")))
         expectEqual(verdict("1 put a", "1 no", "2 get", "2 nothing"), .valid)
     }
 
-    @Test func checkAndSet_goesByTheIndex() {
+    @Test func checkAndSet_dependsOnTheIndex() {
         expectEqual(verdict("1 cas a 0", "1 ok", "2 cas b 0", "2 no", "2 get", "2 saw a 5"), .valid)
         expect(isViolated(verdict("1 cas a 0", "1 ok", "2 cas b 0", "2 ok")))
         expectEqual(
@@ -89,7 +90,7 @@ struct LinearizabilityCheckerTests {
         expect(isViolated(verdict("1 put a", "1 ok", "2 get", "2 saw a 5", "2 cas b 5", "2 no")))
         expect(isViolated(verdict("1 put a", "1 ok", "2 cas b 5", "2 no", "2 get", "2 saw a 5")))
 
-        // Two that both won against the same index: a lost update.
+        // Two writes succeeded against the same index: a lost update.
         expect(
             isViolated(
                 verdict(
@@ -139,7 +140,7 @@ struct LinearizabilityCheckerTests {
             )
         )
 
-        // Setting a key to what it is keeps its index.
+        // Setting a key to its current value keeps its index.
         expectEqual(
             verdict("1 put a", "1 ok", "1 get", "1 saw a 5", "1 put a", "1 ok", "1 get", "1 saw a 5"),
             .valid
@@ -167,7 +168,7 @@ struct LinearizabilityCheckerTests {
         )
     }
 
-    @Test func keys_areJudgedEachByItself() {
+    @Test func keys_areCheckedIndependently() {
         var history = KVHistory()
         for key in ["a", "b", "\u{e9}", "e\u{301}"] {
             let put = history.invoke(.put(key), key, by: 1, at: .zero)
@@ -185,7 +186,7 @@ struct LinearizabilityCheckerTests {
         expect(isViolated(LinearizabilityChecker.check(history)))
     }
 
-    /// Ten writers at once, and a reader who saw what none wrote: every order would have to be tried.
+    /// Ten concurrent writers, and a read of a value that none of them wrote: the search would have to try every order.
     @Test func search_isUnknown_atItsLimit() {
         var history = KVHistory()
         let tickets = (0..<10).map { history.invoke(.put("v\($0)"), "k", by: $0, at: .zero) }
@@ -199,8 +200,8 @@ struct LinearizabilityCheckerTests {
         expect(isViolated(LinearizabilityChecker.check(history, limit: 100_000)))
     }
 
-    /// A thousand operations of one key by ten clients, as a real store would answer them.
-    @Test func longHistory_isJudgedWithoutLimit() {
+    /// A thousand operations on one key by ten clients, with the responses of a correct store.
+    @Test func longHistory_isCheckedWithinTheLimit() {
         var store = SimulatedRegister(seed: 1)
         expectEqual(LinearizabilityChecker.check(store.history(operations: 1_000, clients: 10)), .valid)
     }

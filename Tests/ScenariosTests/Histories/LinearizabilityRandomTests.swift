@@ -5,9 +5,9 @@ import Testing
 
 @testable import Scenarios
 
-/// The checker against one that tries every order.
+/// Compares the checker with a brute-force one that tries every order.
 struct LinearizabilityRandomTests {
-    @Test func verdict_isThatOfEveryOrder() {
+    @Test func verdict_matchesBruteForce() {
         var counts: [Bool: Int] = [:]
         for seed in 1...4_000 as ClosedRange<UInt64> {
             var store = SimulatedRegister(seed: seed)
@@ -29,7 +29,7 @@ struct LinearizabilityRandomTests {
         expectGreaterThan(counts[false, default: 0], 500, "\(counts)")
     }
 
-    @Test func longHistories_ofARightStore_areValid_andSpoiledOnesAreMostlyNot() {
+    @Test func longHistories_ofACorrectStore_areValid_andCorruptedOnesAreMostlyNot() {
         var violated = 0
         for seed in 1...40 as ClosedRange<UInt64> {
             var store = SimulatedRegister(seed: seed)
@@ -49,7 +49,7 @@ extension KVHistory {
 }
 
 extension SimulatedRegister {
-    /// The history with one answer changed.
+    /// Returns the history with one response changed.
     mutating func spoiled(_ history: KVHistory) -> KVHistory {
         let operations = history.operations
         let target = draw(below: operations.count)
@@ -93,8 +93,8 @@ extension SimulatedRegister {
     }
 }
 
-/// Tries every order of the operations, with every choice of lost ones, against a store written down differently: as
-/// the list of its versions, and what each answer says of their indexes.
+/// Tries every order of the operations, with every subset of the lost ones, against an independent model of the store:
+/// the list of its versions, and the constraints that each response puts on their indexes.
 enum EveryOrder {
     static func explains(_ history: KVHistory) -> Bool {
         search(history.operations, taken: [])
@@ -175,7 +175,7 @@ enum EveryOrder {
         return haveIndexes(versions)
     }
 
-    /// Whether indexes can be found for the versions: each one number, greater than the one before.
+    /// Returns true if each version can be assigned one index that is greater than the previous one.
     private static func haveIndexes(_ versions: [Version]) -> Bool {
         var least: UInt64 = 0
         for version in versions.dropFirst() {

@@ -2,15 +2,15 @@
 
 import Scenarios
 
-/// One key of a store that is right, asked by clients at random: every operation is done at one instant between its
-/// beginning and its answer, and some answers are lost.
+/// One key of a correct store, accessed by random clients. Every operation takes effect at one instant between its
+/// request and its response, and some responses are lost.
 struct SimulatedRegister {
     private var random: UInt64
     private var value: String?
     private var index: UInt64 = 10
     private var modifyIndex: UInt64 = 0
     private var written = 0
-    /// How many different values there are; few make histories in which one write can be taken for another.
+    /// The number of distinct values. With few values, writes are harder to distinguish.
     var values = Int.max
 
     init(seed: UInt64) {

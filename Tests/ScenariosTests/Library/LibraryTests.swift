@@ -4,11 +4,11 @@ import Scenarios
 import TestSupport
 import Testing
 
-/// The built-in scenarios hold, and notice when the behaviour that they guard is broken.
+/// The built-in scenarios pass, and fail when the behavior that they guard is broken.
 struct LibraryTests {
-    /// `.ci/run` plays them with 100 seeds.
+    /// `.ci/run` runs them with 100 seeds.
     @Test(arguments: Scenario.names)
-    func scenario_holds(_ name: String) throws {
+    func scenario_passes(_ name: String) throws {
         let run = try Scenario(named: name).run(seed: 1)
         expect(run.holds, "\(run)")
     }

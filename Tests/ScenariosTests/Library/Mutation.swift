@@ -34,7 +34,7 @@ struct Mutation: Sendable {
     }
 
     static let all: [Mutation] = [
-        // Without `leave_on_terminate`, an agent ends without a word.
+        // Without `leave_on_terminate`, an agent exits without leaving the cluster.
         .replacing(#"leave = "c1""#, in: "agent-restart", with: #"crash = "c1""#),
         .adding(#"step { at = "25s"  restart = "clients"  wipe_data = true }"#, to: "anti-entropy"),
         .replacing(

@@ -5,7 +5,7 @@ import Scenarios
 import TestSupport
 import Testing
 
-/// Mistakes in scenario files. Each is told with its place and with what was expected there.
+/// Errors in scenario files. Each is reported with its location and with what was expected there.
 struct BrokenScenarioTests {
     @Test(arguments: mistakes)
     func mistake_isExplained(_ file: String, _ explanation: String) {
@@ -51,7 +51,7 @@ struct BrokenScenarioTests {
         return (parts[0], parts[1])
     }
 
-    /// The files, and how their explanations begin.
+    /// The files, and the prefixes of their error messages.
     private static let table = #"""
         server = 3 ⇒ 1:1: server: unknown field; did you mean servers?
         servers = 0 ⇒ 1:1: servers: must be a whole number from 1 to 9, not 0

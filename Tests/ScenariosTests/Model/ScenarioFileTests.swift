@@ -70,13 +70,13 @@ struct ScenarioFileTests {
         try expectEqual(Scenario(parsing: json).text, Scenario(parsing: hcl).text)
     }
 
-    @Test func unknownBuiltInScenario_isRefusedWithTheNearestName() {
+    @Test func unknownBuiltInScenario_isRejectedWithTheNearestName() {
         #expect(throws: SettingError(#"there is no scenario "leader-lost"; did you mean leader-loss?"#)) {
             try Scenario(named: "leader-lost")
         }
     }
 
-    @Test func hugeFile_isRefused() {
+    @Test func hugeFile_isRejected() {
         let error = #expect(throws: SettingError.self) {
             try Scenario(parsing: String(repeating: "step { heal = \"everything\" }\n", count: 200_000))
         }

@@ -18,7 +18,7 @@ struct CallerTests {
         )
     }
 
-    /// Only callers that never ask again go on to call a dead instance.
+    /// Only callers that never refresh their instances keep calling a dead one.
     @Test func calls_failAsLongAsTheCallerKnowsTheDeadInstance() throws {
         let scenario = try Self.scenario(#"finds = "dns""#)
         let variation = try Variation("finds=dns,blocking query,haproxy,dns once", in: scenario)
@@ -28,7 +28,7 @@ struct CallerTests {
         expectGreaterThan(shares[3], 8, "\(table)")
     }
 
-    @Test func report_showsTheInstances_andWhoCallsTheDead() throws {
+    @Test func report_showsTheInstances_andCallsToDeadOnes() throws {
         let run = try Self.scenario(#"finds = "dns once""#).run()
         let report = try require(JSONValue.reading(Array(run.json.utf8)))
         let instances = report["instances"]?.elements ?? []

@@ -86,7 +86,7 @@ struct ScenarioComparisonTests {
         expect(run.junit, contains: #"<property name="raft_multiplier" value="5"/>"#)
     }
 
-    @Test func watchers_askLessOften_withALowerRate() throws {
+    @Test func watchers_queryLessOften_withALowerRate() throws {
         let scenario = try Scenario(named: "flapping-service")
         let variation = try Variation("rate=10/s,4/m", in: scenario)
         let table = try ScenarioComparison(scenario, [variation], seeds: 1...1) { _ in }.table
@@ -127,7 +127,7 @@ struct ScenarioComparisonTests {
         expectEqual(variation.name, "config.limits.http_max_conns_per_client")
     }
 
-    @Test func unclearField_isRefusedWithTheCandidates() throws {
+    @Test func ambiguousField_isRejectedWithTheCandidates() throws {
         let scenario = try Self.scenario()
         for (text, reason) in [
             ("keys=a/", "keys can be load.orders.keys, load.audit.keys"),
@@ -141,7 +141,7 @@ struct ScenarioComparisonTests {
         }
     }
 
-    @Test func impossibleValues_andTooManyRuns_areRefused() throws {
+    @Test func invalidValues_andTooManyRuns_areRejected() throws {
         #expect(
             throws: SettingError(
                 "must be a duration such as \"30s\", not \"soon\"",

@@ -18,7 +18,7 @@ struct ScenarioRunTests {
         }
     }
 
-    /// The timers that are left at the end kept 2 MB of each run of a hunt.
+    /// Leftover timers used to leak 2 MB for each run of a seed search.
     @Test func testbed_isFreed_afterARun() throws {
         weak var testbed: Testbed?
         do {
@@ -46,14 +46,14 @@ struct ScenarioRunTests {
         expectNotEqual(runs[0].trace, runs[2].trace)
     }
 
-    @Test func scenario_isRefused_whenItNeedsMoreMemoryThanThereIs() throws {
+    @Test func scenario_isRejected_whenItNeedsTooMuchMemory() throws {
         let steps = #"step { register = "web"  instances = 100000  times = 10000  every = "1s" }"#
         let scenario = try Scenario(parsing: steps)
         let error = #expect(throws: SettingError.self) { try scenario.run() }
         expectEqual(error?.reason.contains("MB. Simulate fewer agents, clients or instances, or "), true)
     }
 
-    @Test func brokenExpectation_isReported_withTheShortestScenario() throws {
+    @Test func failedExpectation_isReported_withTheMinimizedScenario() throws {
         let scenario = Self.loss(errors: "1")
         let run = try scenario.run(seed: 1)
         expectEqual(run.outcome, .broken)
@@ -69,7 +69,7 @@ struct ScenarioRunTests {
         expectEqual(short.expectations.count, 1)
     }
 
-    @Test func shortestScenario_breaksTheSameExpectation() throws {
+    @Test func minimizedScenario_failsTheSameExpectation() throws {
         let scenario = Scenario(
             "The holder is stopped, and works on afterwards.",
             servers: 3,
@@ -109,8 +109,8 @@ struct ScenarioRunTests {
         expectEqual(replay.ending, "the scenario is over")
     }
 
-    @Test func manySeeds_endWithTheFirstThatBreaks() throws {
-        // With three servers, the seed draws who leads first.
+    @Test func manySeeds_stopAtTheFirstFailure() throws {
+        // With three servers, the seed determines the first leader.
         let scenario = Scenario("s2 never leads.", servers: 3) {
             Step(at: .seconds(1), .fault(.transferLeadership()))
             Step(.request("GET /v1/status/leader"))
@@ -120,14 +120,14 @@ struct ScenarioRunTests {
         try expectEqual(Self.loss(errors: "50%").run(seeds: 1...3).seed, 3)
     }
 
-    @Test func run_isUnsettled_whenTheClusterDoesNotConverge() throws {
+    @Test func run_fails_whenTheClusterDoesNotConverge() throws {
         let run = try Scenario("Nobody writes the key.", settles: .seconds(20)) {
             Expect("value of color = green", within: .seconds(120))
         }.run()
         expectEqual(run.outcome, .unsettled, "\(run)")
     }
 
-    @Test func loads_beginWhenTheyShould() throws {
+    @Test func loads_startAtTheirTriggers() throws {
         let run = try Scenario("A deployment during an outage.", servers: 3, clients: 2) {
             Step(named: "loss", at: .seconds(5), .fault(.crash(.leader)), for: .seconds(5))
             Load("early", .writers(1, keys: "a/"))
@@ -145,7 +145,7 @@ struct ScenarioRunTests {
         expectEqual(steps.first { $0.text("what") == "late begins" }?.text("at"), "10")
     }
 
-    @Test func scenario_fails_whenALoadNeverBegins() throws {
+    @Test func scenario_fails_whenALoadNeverStarts() throws {
         let run = try Scenario("Nobody registers web.") {
             Load("shop", .writers(1, keys: "a/"), after: "instances of web >= 1")
         }.run()
@@ -252,7 +252,7 @@ struct ScenarioRunTests {
     }
 
     @Test func lostWrite_isFound() throws {
-        // Answers that say that it was written, and it was not.
+        // The responses acknowledge writes that never happened.
         let lie = WireRule(
             "lie",
             RequestMatch(method: "PUT", path: "/v1/kv/*"),

@@ -3,8 +3,8 @@
 /// A failure of agents, or of the network between them.
 ///
 /// A fault lasts until its lifetime ends or until it is undone. If faults overlap, their common effect lasts until all
-/// of them have ended. `resume` and `transferLeadership` are over at once and cannot be undone. A `restart` is over
-/// when its agents run again.
+/// of them have ended. `resume` and `transferLeadership` are instantaneous and cannot be undone. A `restart` ends when
+/// its agents are running again.
 public enum Fault: Hashable, Sendable {
     /// Kills agents: their ports close and open connections are reset. Undoing the fault starts them again with their
     /// data.
@@ -22,56 +22,56 @@ public enum Fault: Hashable, Sendable {
         graceful: Bool = false,
         down: Duration? = nil
     )
-    /// Freezes agents, like `SIGSTOP`: their ports accept connections, but requests get no answer.
+    /// Freezes agents, like `SIGSTOP`: their ports accept connections, but requests get no response.
     case pause(Selector)
     /// Resumes paused agents.
     case resume(Selector)
-    /// Makes agents leave their cluster gracefully and exit. Undoing the fault makes them start and join again. An
-    /// agent that is still leaving then exits first, and starts a second later.
+    /// Makes agents leave their cluster gracefully and exit. Undoing the fault makes them start and rejoin. An agent
+    /// that is still leaving at that point exits first, and starts a second later.
     case leave(Selector)
-    /// Cuts the network between groups of agents. Agents that are in no group form one more.
+    /// Partitions the network between groups of agents. Agents that are not listed form an additional group.
     case partition([[Selector]])
     /// Drops all messages from the agents of `from` to those of `to`, but none in the other direction.
     case oneWay(from: [Selector], to: [Selector])
     /// Adds latency between the selected agents and all others, or only those of `to`, in both directions.
     case slow(Selector, to: Selector? = nil, latency: Duration, jitter: Duration = .zero)
-    /// Drops a share of the messages between the selected agents and all others, or only those of `to`.
+    /// Drops a fraction of the messages between the selected agents and all others, or only those of `to`.
     case lose(Selector, to: Selector? = nil, Ratio)
-    /// Makes servers apply committed entries late, so that they answer stale reads with old data.
+    /// Makes servers apply committed entries late, so that stale reads return old data.
     case lag(Selector, by: Lag)
     /// Transfers leadership to a server, by default the one with the most complete log.
     case transferLeadership(to: Selector? = nil)
-    /// Recovers a datacenter that has lost its quorum for good, as Consul's outage runbook does: stops the remaining
-    /// servers, gives each a `peers.json` that lists them all, and starts them again. This cannot be undone.
+    /// Recovers a datacenter that has permanently lost its quorum, as in Consul's outage runbook: stops the remaining
+    /// servers, gives each a `peers.json` that lists them all, and restarts them. This cannot be undone.
     case recover(Selector)
     /// Sets the clocks of agents ahead by an offset, or back if it is negative, and changes their speed.
     case skewClock(Selector, offset: Duration = .zero, rate: Double = 1)
     /// Fills the disks of servers, so that they cannot store log entries.
     case fillDisk(Selector)
-    /// Makes each write to the disks of servers take longer, such as those of log entries and votes.
+    /// Adds latency to every disk write of servers, such as log entries and votes.
     case slowDisk(Selector, latency: Duration)
-    /// Makes agents accept requests, but fail or stall them. They still take part in Raft and gossip.
+    /// A gray failure: agents accept requests, but fail or stall them. They still take part in Raft and gossip.
     case gray(Selector, Gray)
     /// Makes the DNS servers of agents fail.
     case dns(Selector, DNSTrouble)
-    /// Starts or removes instances of a service until there are this many. A new service gets its first ones.
+    /// Starts or removes instances of a service until there are this many. Creates the service if it is new.
     case scale(String, to: Int)
     /// Replaces instances of services, as an orchestrator does. Undoing the deployment stops it.
     case deploy(Selector, Deployment = Deployment())
-    /// Ends agents one after the other, and starts them with another release and their data: followers, then the
-    /// leader, then client agents. Undoing the upgrade stops it. See `docs/upgrades.md`.
+    /// Performs a rolling upgrade: restarts agents one by one with another release, keeping their data. Followers go
+    /// first, then the leader, then client agents. Undoing the upgrade stops it. See `docs/upgrades.md`.
     ///
-    /// - `waits`: false to go on as soon as an agent runs again, without waiting until it is a healthy voter.
-    /// - `down`: how long each agent is away. Nil for 20 s if several servers are upgraded, otherwise 1 s.
+    /// - `waits`: false to continue as soon as an agent is running again, without waiting until it is a healthy voter.
+    /// - `down`: how long each agent is down. Nil for 20 s if several servers are upgraded, otherwise 1 s.
     case upgrade(Selector, to: ConsulRelease, waits: Bool = true, down: Duration? = nil)
 
     /// How instances are replaced.
     public struct Deployment: Hashable, Sendable {
-        /// False if the old instances end without a word, so that Consul still lists them.
+        /// False if the old instances exit without deregistering, so that Consul still lists them.
         public var deregisters: Bool
-        /// How long a deregistered instance still answers.
+        /// How long a deregistered instance keeps serving requests.
         public var drain: Duration
-        /// The time from the start of a new instance until it answers; nil for the configured one.
+        /// How long a new instance takes to start serving requests; nil for the configured time.
         public var startup: Duration?
         /// The number of instances that are replaced at the same time.
         public var parallel: Int
@@ -93,17 +93,17 @@ public enum Fault: Hashable, Sendable {
         }
     }
 
-    /// The answer of a failing DNS server to every query.
+    /// How a failing DNS server responds to every query.
     public enum DNSTrouble: String, Hashable, Sendable, CaseIterable {
         /// The error `SERVFAIL`.
         case serverFailure = "servfail"
-        /// The answer `NXDOMAIN`: there is no such name.
+        /// The response code `NXDOMAIN`: the name does not exist.
         case nameError = "nxdomain"
-        /// An answer without an error and without records.
+        /// A successful response without records.
         case empty
-        /// An empty answer that is marked as truncated. A retry over TCP gets an empty answer, too.
+        /// An empty response that is marked as truncated. A retry over TCP also gets an empty response.
         case truncated
-        /// No answer.
+        /// No response.
         case silence
     }
 
@@ -115,9 +115,9 @@ public enum Fault: Hashable, Sendable {
         case entries(Int)
     }
 
-    /// The way in which a gray agent fails.
+    /// How an agent behaves during a gray failure.
     public enum Gray: Hashable, Sendable {
-        /// Answers every request with this error.
+        /// Fails every request with this error.
         case error(String)
         /// Delays every request by a duration, or forever if it is nil.
         case stall(Duration?)
@@ -152,7 +152,7 @@ public enum Fault: Hashable, Sendable {
         }
     }
 
-    /// False if service instances have nothing that the fault could break.
+    /// False if the fault only makes sense for agents.
     private var canHitInstances: Bool {
         switch self {
         case .skewClock, .dns, .lag, .fillDisk, .slowDisk, .transferLeadership, .upgrade, .recover: false
@@ -204,7 +204,7 @@ public enum Fault: Hashable, Sendable {
         }
     }
 
-    /// True if the fault is over at once, so that it cannot be undone.
+    /// True if the fault is instantaneous, so that it cannot be undone.
     package var isMomentary: Bool {
         if case .momentary = effect {
             true
@@ -216,7 +216,7 @@ public enum Fault: Hashable, Sendable {
     /// True if the fault can be undone after a given time.
     package var takesLifetime: Bool { !Self.momentaryKinds.contains(kind) }
 
-    /// The kinds that take no lifetime: they are over at once or, like a graceful restart, end by themselves.
+    /// The kinds that take no lifetime: they are instantaneous or, like a graceful restart, end on their own.
     package static let momentaryKinds = ["restart", "resume", "transfer_leadership", "scale", "recover"]
 }
 
@@ -226,7 +226,7 @@ enum FaultEffect {
     case onLinks(@Sendable (inout LinkQuality) -> Void)
     /// Cuts the links.
     case partition
-    /// The fault is over at once. `Control/Cluster+Faults` carries it out.
+    /// The fault is instantaneous. `Control/Cluster+Faults` performs it.
     case momentary
 }
 
@@ -256,7 +256,7 @@ extension AgentFaults {
     }
 }
 
-/// Every kind of fault, described once: its JSON, its schema and its command follow from its form.
+/// The definition of every kind of fault. Its JSON coding, its schema and its command are derived from its `Codec`.
 extension Fault: Formed {
     package static let forms = processForms + networkForms + serverForms + instanceForms
 

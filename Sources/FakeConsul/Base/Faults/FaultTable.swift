@@ -20,7 +20,7 @@ extension Injection: JSONWritable {
 
     package var json: JSONValue { JSONWriter.document(write) }
 
-    /// Writes the fields without braces, for an object that has others, too.
+    /// Writes the fields without braces, so that they can be embedded in a larger object.
     func writeMembers(to json: inout JSONWriter) {
         json.member("kind", fault.kind)
         fault.writeFields(to: &json)
@@ -29,7 +29,7 @@ extension Injection: JSONWritable {
         }
     }
 
-    /// Reads the JSON form, and refuses values that make no sense. Selectors are checked later, against the `Roster`.
+    /// Parses the JSON form, and rejects invalid values. Selectors are checked later, against the `AgentDirectory`.
     package init(body: [UInt8]) throws(FaultRefusal) {
         do throws(SettingError) {
             var object = try StrictObject(body)
@@ -75,7 +75,7 @@ extension Injection: JSONWritable {
 struct FaultTable: Sendable {
     private(set) var active: [ActiveFault] = []
     var lastNumber = 0
-    /// The agents and service instances that are about to start again, by number.
+    /// The pending restarts of agents and service instances, by number.
     var restarts: [Int: PendingRestart] = [:]
 
     /// The maximum number of active faults. Each one costs time in every lookup.
@@ -151,7 +151,7 @@ struct FaultTable: Sendable {
     }
 }
 
-/// The start of a process that is still stopping, or is down for a given time.
+/// A scheduled start of a process that is still stopping, or is down for a given time.
 struct PendingRestart: Sendable {
     /// The downtime of a process that is started again right after its exit.
     static let defaultDowntime = Duration.seconds(1)
@@ -161,7 +161,7 @@ struct PendingRestart: Sendable {
     var downtime = defaultDowntime
     var wipesData = false
     var hasNewAddress = false
-    /// The event of the start; nil until the old process has exited.
+    /// The timer for the start; nil until the old process has exited.
     var timer: EventID?
 }
 

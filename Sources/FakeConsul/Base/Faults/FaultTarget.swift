@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: MIT
 
-/// The agents and links that a fault hits, after its selectors are looked up.
+/// The agents and links that a fault affects, after its selectors are resolved.
 struct FaultTarget: Sendable {
     var agents: [Int] = []
     var links: LinkSet?
 }
 
 extension Roster {
-    /// Returns the ends of the links that matter to some agents or service instances: all agents, and for instances the
-    /// programs outside that call them.
+    /// Returns the machines that these agents or service instances communicate with: all agents, and for instances also
+    /// their external callers.
     fileprivate func network(of numbers: [Int]) -> [Int] {
         let hasPrograms = numbers.contains { !members.indices.contains($0) }
         return Array(members.indices) + (hasPrograms ? [MachineID.outside.number] : [])
@@ -31,7 +31,7 @@ extension Fault {
         )
     }
 
-    /// Returns the present instances of a service. There are none yet if the service is new.
+    /// Returns the current instances of a service. A new service has none.
     func scaled(_ service: String, _ aim: inout Aim) throws(FaultRefusal) -> FaultTarget {
         let roster = aim.roster
         let names = Set(roster.programs.map(\.service)).sorted()
@@ -151,7 +151,7 @@ extension Fault {
         return named
     }
 
-    /// Returns the servers that could lead, whoever does so now: one per datacenter.
+    /// Returns the selected candidates for leadership, at most one per datacenter, regardless of the current leader.
     static func candidates(_ selector: Selector, _ aim: inout Aim) throws(FaultRefusal) -> [Int] {
         let named = try aim.agents(selector)
         for agent in named {

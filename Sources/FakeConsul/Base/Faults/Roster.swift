@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// The agents that selectors are looked up in, at one moment.
+/// A snapshot of the agents and service instances, against which selectors are resolved.
 struct Roster: Sendable {
     struct Member: Sendable {
         /// The agent's name in the simulation: `s1`, `c2`, `s1.dc2`. Node names would not work, because two datacenters
@@ -13,7 +13,7 @@ struct Roster: Sendable {
         var isRunning: Bool
     }
 
-    /// A simulated program of a service.
+    /// A simulated service instance.
     struct Program: Sendable {
         let number: Int
         let name, service: String
@@ -47,15 +47,15 @@ struct Roster: Sendable {
     }
 }
 
-/// Looks up the selectors of one fault.
+/// Resolves the selectors of one fault.
 ///
 /// Random choices are made once per fault: `follower` and `client` name the same agent each time, and `minority` and
 /// `majority` never overlap.
 struct Aim {
     let roster: Roster
-    /// True if the fault can also hit service instances.
+    /// True if the fault can also affect service instances.
     var includesPrograms = false
-    /// The servers of each datacenter in the order of the draw.
+    /// The servers of each datacenter, in shuffled order.
     private var orders: [String: [Int]] = [:]
     private var drawn: [Selector: Int] = [:]
     private var random: SeededRandom
@@ -70,7 +70,7 @@ struct Aim {
 
     /// Returns the agents' numbers in order, without duplicates.
     ///
-    /// - Throws: `FaultRefusal` if no agent matches.
+    /// - Throws: `FaultError` if no agent matches.
     mutating func agents(_ selector: Selector) throws(FaultRefusal) -> [Int] {
         if case .several(let selectors) = selector.role {
             return try agents(selectors)

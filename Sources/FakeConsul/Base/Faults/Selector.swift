@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// Chooses the agents that a fault hits, by name or by their role when the fault is injected.
+/// Selects the agents that a fault affects, by name or by their role at the time of injection.
 ///
 /// Without a datacenter, a role means every datacenter: `.leader` selects the leader of each one.
 ///
@@ -32,7 +32,7 @@ public struct Selector: Hashable, Sendable {
         /// The agent with this name (`s1`, `c1`, `s1.dc2`), or the service instance (`web-2`), or all instances of a
         /// service (`web`).
         case named(String)
-        /// The agent with this name, and the service instances beside it: `machine:c1`.
+        /// The agent with this name, and the service instances on its machine: `machine:c1`.
         case machine(String)
         /// All agents of several selectors.
         case several([Selector])
@@ -94,7 +94,7 @@ extension Selector: CustomStringConvertible, ExpressibleByStringLiteral, Express
 
     /// Parses the text form: a role or an agent's name, optionally with `@` and a datacenter. Commas separate several.
     ///
-    /// - Throws: `FaultRefusal` if a name or a datacenter is empty.
+    /// - Throws: `FaultError` if a name or a datacenter is empty.
     public init(_ text: String) throws(FaultRefusal) {
         guard text.utf8.count <= Self.longest else {
             throw FaultRefusal("a selector must be at most \(Self.longest) bytes long")
@@ -152,9 +152,9 @@ extension Selector: CustomStringConvertible, ExpressibleByStringLiteral, Express
     }
 }
 
-/// The error for an impossible request to the simulation, such as a fault for an unknown agent.
+/// The error for an invalid request to the simulation, such as a fault for an unknown agent.
 ///
-/// A refused request changes nothing.
+/// A rejected request changes nothing.
 public struct FaultRefusal: Error, Hashable, Sendable, CustomStringConvertible {
     /// The reason, in a form that can be shown to users.
     public let description: String
@@ -236,7 +236,7 @@ extension Field<Duration?> {
 }
 
 extension Selector {
-    /// The maximum number of selectors in one field. Looking one up takes a pass over all agents.
+    /// The maximum number of selectors in one field. Resolving each takes a pass over all agents.
     fileprivate static let maxSelectors = 1_000
 }
 

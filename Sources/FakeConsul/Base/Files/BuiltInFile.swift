@@ -2,10 +2,10 @@
 
 import CFiles
 
-/// A file that is a part of the binary: of the web pages, the built-in scenarios, or the command line.
+/// A file embedded in the binary, for the web UI, the built-in scenarios or the command line.
 package struct BuiltInFile: @unchecked Sendable {
     let name: String
-    /// Its place in the binary, which is constant.
+    /// The file's bytes in the binary's read-only data.
     private let bytes: UnsafeBufferPointer<UInt8>
 
     package var content: [UInt8] { Array(bytes) }
@@ -29,14 +29,14 @@ package struct BuiltInFile: @unchecked Sendable {
 
     private static let byName = Dictionary(all.map { ($0.name, $0) }) { $1 }
 
-    /// Returns the file with this name, or nil. Files of scenarios have their folder before it: `Library/gone.hcl`.
+    /// Returns the file with this name, or nil. Scenario files are prefixed with their directory: `Library/gone.hcl`.
     package static func named(_ name: String) -> BuiltInFile? {
         byName[name]
     }
 
-    /// Returns the lines of a table, without the word that each begins with.
+    /// Returns the lines of a table, each split into its first word and the rest.
     static func lines(of name: String) -> [(name: String, text: String)] {
-        // In bytes, because characters took a quarter of an agent's start.
+        // Works on bytes, because splitting by `Character` took a quarter of an agent's startup time.
         Array(named(name)?.content ?? []).split(separator: UInt8(ascii: "\n")).map { line in
             let name = line.prefix { $0 != UInt8(ascii: " ") }
             return (
@@ -46,7 +46,7 @@ package struct BuiltInFile: @unchecked Sendable {
         }
     }
 
-    /// The names of the files in a folder, without folder and ending, in the order of `CFiles.c`.
+    /// Returns the names of the files in a directory, without directory and extension, in the order of `CFiles.c`.
     package static func names(in folder: String) -> [String] {
         all.map(\.name)
             .filter { $0.hasPrefix(folder + "/") }

@@ -36,17 +36,17 @@ extension UInt8 {
         self < 0x80 && (self < 64 ? Self.lowTokens >> UInt64(self) : Self.highTokens >> UInt64(self &- 64)) & 1 == 1
     }
 
-    /// True if the byte may be part of a header's value: printable, blank, or above ASCII.
+    /// True if the byte is allowed in a header value: printable, space, tab or non-ASCII.
     var isHeaderValueByte: Bool { (self >= 0x20 && self != 0x7f) || self == 0x09 }
 
     /// Token bytes below 64: `!#$%&'*+-.` and the digits.
     private static let lowTokens: UInt64 = 0x03ff_6cfa_0000_0000
-    /// Token bytes from 64 on: the letters and ``^_`|~``.
+    /// Token bytes from 64 up: the letters and ``^_`|~``.
     private static let highTokens: UInt64 = 0x57ff_ffff_c7ff_fffe
 }
 
 extension UnsafeBufferPointer<UInt8> {
-    /// Compares these bytes with a text, ignoring the case of A to Z.
+    /// Compares these bytes with a string, ignoring ASCII case.
     func equalsIgnoringASCIICase(_ text: StaticString) -> Bool {
         guard count == text.utf8CodeUnitCount else { return false }
         let other = UnsafeBufferPointer(start: text.utf8Start, count: count)
@@ -84,10 +84,10 @@ extension StringProtocol {
     }
 }
 
-/// Searches for a text within others in linear time (Knuth, Morris and Pratt).
+/// A linear-time substring search (Knuth–Morris–Pratt).
 struct ByteSearch: Sendable {
     let needle: [UInt8]
-    /// For each prefix of the needle, the length of the longest shorter prefix that it ends with.
+    /// For each prefix of the needle, the length of its longest proper prefix that is also a suffix.
     private let fallback: [Int]
 
     init(_ needle: String) {

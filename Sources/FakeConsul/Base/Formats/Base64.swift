@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MIT
 
-/// Base64 (RFC 4648) as in Go's `encoding/base64`. Line ends and the unused bits of the last character are ignored.
+/// Base64 (RFC 4648) as in Go's `encoding/base64`. Line breaks and the unused bits of the last character are ignored.
 package struct Base64: Sendable {
     private let alphabet: StaticString
     private let isPadded: Bool
-    /// The two letters for each 12-bit number, in memory order.
+    /// The two output characters for each 12-bit value, in memory order.
     private let pairs: [UInt16]
 
     private init(alphabet: StaticString, isPadded: Bool) {
@@ -23,7 +23,7 @@ package struct Base64: Sendable {
         isPadded: true
     )
 
-    /// Without padding, as in JSON web tokens.
+    /// The URL-safe alphabet without padding, as used by JSON Web Tokens.
     static let rawURL = Base64(
         alphabet: "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_",
         isPadded: false
@@ -37,8 +37,8 @@ package struct Base64: Sendable {
         return String(decoding: text, as: UTF8.self)
     }
 
-    /// Appends the encoded bytes to a buffer. It doesn't call `reserveCapacity`, which allocates the exact size: a
-    /// buffer with many values would be copied for each.
+    /// Appends the encoded bytes to a buffer. This avoids `reserveCapacity`, which allocates the exact size and would
+    /// make every append copy the buffer.
     func append(_ bytes: UnsafeBufferPointer<UInt8>, to text: inout [UInt8]) {
         let letters = alphabet.utf8Start
         let index = bytes.count / 3 * 3
@@ -61,7 +61,7 @@ package struct Base64: Sendable {
         }
     }
 
-    /// Encodes groups of three bytes. The simple loop is fast in debug builds, too.
+    /// Encodes groups of three bytes. The pointer loop keeps this fast in debug builds.
     private func wholeGroups(_ bytes: UnsafeBufferPointer<UInt8>, count: Int) -> [UInt8] {
         [UInt8](unsafeUninitializedCapacity: 4 * count) { buffer, initializedCount in
             guard var source = bytes.baseAddress, let target = buffer.baseAddress else { return }
@@ -86,7 +86,7 @@ package struct Base64: Sendable {
         }
     }
 
-    /// Decodes a text. Throws Go's `illegal base64 data at input byte N`.
+    /// Decodes a string. Throws Go's `illegal base64 data at input byte N`.
     package func decode(_ text: String) throws(FormatError) -> [UInt8] {
         try decode(Array(text.utf8))
     }
@@ -122,7 +122,7 @@ package struct Base64: Sendable {
         byte == 0x0a || byte == 0x0d
     }
 
-    /// Returns the offset in the text that Go reports as illegal, or nil if the text is valid.
+    /// Returns the offset that Go reports as illegal, or nil if the input is valid.
     private func fault(in text: [UInt8], _ letters: [UInt8], digitCount count: Int) -> Int? {
         let offset = { (index: Int) in text.indices.filter { !Self.isLineEnd(text[$0]) }[index] }
         let group = count % 4

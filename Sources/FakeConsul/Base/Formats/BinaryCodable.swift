@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MIT
 
-/// A value with a compact binary form, for persisted state and the write-ahead log.
+/// A value with a compact binary encoding, for persisted state and the write-ahead log.
 protocol BinaryCodable {
     func write(to writer: inout BinaryWriter)
 
     /// Throws if the input is truncated or was not produced by `write`; never traps.
     init(from reader: inout BinaryReader) throws(FormatError)
 
-    /// Writes a list. Lists of bytes have their own version, which copies all bytes at once.
+    /// Writes an array. `UInt8` overrides this to copy all bytes in one operation.
     static func write(_ list: [Self], to writer: inout BinaryWriter)
     static func readList(from reader: inout BinaryReader) throws(FormatError) -> [Self]
 }
@@ -36,7 +36,7 @@ extension BinaryCodable {
 
 /// A type that lists its fields once. If their order or types change, older data directories no longer load.
 protocol BinaryRecord: BinaryCodable {
-    /// A value whose fields the reader replaces.
+    /// Creates an empty value for the reader to fill in.
     init()
 
     mutating func fields(_ io: inout some BinaryFields)
@@ -58,7 +58,7 @@ extension BinaryRecord {
 }
 
 protocol BinaryFields: FieldVisitor {
-    /// Writes the field, or replaces it.
+    /// Writes the field when encoding, and overwrites it when decoding.
     mutating func callAsFunction(_ field: inout some BinaryCodable)
 }
 
@@ -85,7 +85,8 @@ extension BinaryWriter: BinaryFields {
 }
 
 extension BinaryReader: BinaryFields {
-    /// After the first error, the other fields keep their values. The record's `init` throws the error.
+    /// Reads a field. After the first error, the remaining fields are skipped, and the record's `init` throws that
+    /// error.
     mutating func callAsFunction<Field: BinaryCodable>(_ field: inout Field) {
         guard failure == nil else { return }
         do throws(FormatError) {
@@ -136,7 +137,7 @@ extension UInt64: BinaryCodable {
     }
 }
 
-/// Numbers near zero take few bytes.
+/// Uses zigzag encoding, so numbers near zero take few bytes.
 extension Int64: BinaryCodable {
     func write(to writer: inout BinaryWriter) {
         writer.uint(UInt64(bitPattern: self << 1 ^ self >> 63))
@@ -251,7 +252,7 @@ extension Array: BinaryCodable where Element: BinaryCodable {
 }
 
 extension Dictionary: BinaryCodable where Key: BinaryCodable, Value: BinaryCodable {
-    /// Equal dictionaries have equal forms.
+    /// Writes the entries in sorted order, so equal dictionaries have equal encodings.
     func write(to writer: inout BinaryWriter) {
         let pairs = map { ($0.binaryForm, $0, $1) }.sorted { $0.0.lexicographicallyPrecedes($1.0) }
         writer.array(pairs) { $0.values($1.1, $1.2) }

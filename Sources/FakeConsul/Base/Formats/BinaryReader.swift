@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MIT
 
-/// Reads the output of a `BinaryWriter`. Hostile input makes it throw, but never trap or allocate much memory.
+/// Reads the output of a `BinaryWriter`. On malicious input it throws, and never traps or allocates excessively.
 struct BinaryReader {
     private let input: [UInt8]
     private(set) var position = 0
-    /// The first error in the fields of a record.
+    /// The first error that occurred while reading a record's fields.
     var failure: FormatError?
 
     init(_ bytes: [UInt8]) {
@@ -70,7 +70,7 @@ struct BinaryReader {
         let count = try count()
         var values: [Value] = []
 
-        // A hostile count allocates no more memory than the input has bytes.
+        // Cap the reservation, so a malicious count can't allocate more than the size of the input.
         values.reserveCapacity(min(count, remaining / max(1, MemoryLayout<Value>.stride)))
         for _ in 0..<count {
             values.append(try read(&self))
@@ -87,9 +87,9 @@ struct BinaryReader {
     }
 }
 
-/// Writes values as bytes, without names or types: the reader must ask for the same types in the same order.
+/// Writes values as bytes, without names or types. The reader must read the same types in the same order.
 ///
-/// Integers use seven bits of each byte, so small ones take one. Strings and lists begin with their length.
+/// Integers are varints, so small ones take one byte. Strings and arrays are prefixed with their length.
 struct BinaryWriter {
     private(set) var bytes: [UInt8] = []
 
@@ -111,7 +111,7 @@ struct BinaryWriter {
         bytes.append(UInt8(truncatingIfNeeded: rest))
     }
 
-    /// Writes a number in eight bytes, the lowest first. This suits hashes and other numbers that are rarely small.
+    /// Writes a number as eight little-endian bytes. This suits hashes and other numbers that are rarely small.
     mutating func fixed(_ value: UInt64) {
         for shift in stride(from: UInt64(0), to: 64, by: 8) {
             bytes.append(UInt8(truncatingIfNeeded: value >> shift))
@@ -131,7 +131,7 @@ struct BinaryWriter {
         repeat (each part).write(to: &self)
     }
 
-    /// Writes a case of an enum: its number, then its associated values.
+    /// Writes an enum case: its tag, then its associated values.
     mutating func choice<each Part: BinaryCodable>(_ number: UInt8, _ part: repeat each Part) {
         byte(number)
         repeat (each part).write(to: &self)

@@ -32,7 +32,7 @@ enum BLAKE2b {
         state[0] ^= 0x0101_0000 ^ 32
         var start = 0
 
-        // The last block is marked. There is one even for an empty input.
+        // The last block is flagged as final. Even an empty input has one.
         while bytes.count - start > 128 {
             compress(&state, bytes[start..<start + 128], count: start + 128, isLast: false)
             start += 128
@@ -109,7 +109,7 @@ struct StructureHash: Equatable, Sendable {
         narrow(number, bytes: 8)
     }
 
-    /// Hashes a number of a narrower type, which has this many bytes.
+    /// Hashes an integer type that is `bytes` bytes wide.
     static func narrow(_ number: UInt64, bytes: Int) -> StructureHash {
         StructureHash(value: withUnsafeBytes(of: number.littleEndian) { mix($0.prefix(bytes)) })
     }

@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: MIT
 
-/// A field of a `Form`: its name, type and limits, with its reader and writer.
+/// A field of a `Codec`: its name, type and limits, with its reader and writer.
 package struct Field<Value: Sendable>: Sendable {
     /// The JSON members that the field reads. An inlined field has several.
     let members: [Schema.Member]
     let read: @Sendable (inout StrictObject) throws -> Value
-    /// Omits the default value.
+    /// Writes the field, unless it has the default value.
     let write: @Sendable (Value, inout JSONWriter) -> Void
 }
 
 extension Field where Value: Equatable {
     /// - Parameters:
-    ///   - standard: the value of a missing field; nil if the field is required.
+    ///   - defaultValue: the value of a missing field; nil if the field is required.
     ///   - take: reads the field, or returns nil if it is missing.
     init(
         _ name: String,
@@ -51,7 +51,7 @@ extension Field {
         }
     }
 
-    /// The same field as another type. Fields of types that are only read need no way back.
+    /// Maps the field to another type. `back` may be omitted for types that are never encoded.
     package func converted<Other>(
         _ read: @escaping @Sendable (Value) throws -> Other,
         back write: (@Sendable (Other) -> Value)? = nil
@@ -72,7 +72,7 @@ extension Field {
 }
 
 extension Field where Value: Formed {
-    /// A value whose fields are mixed with the other fields of the object. It must be the last field of its form.
+    /// A value whose fields are inlined into the enclosing object. It must be the last field of its codec.
     package static var inlined: Field {
         let members = Value.forms.flatMap(\.members).distinct.map {
             Schema.Member($0.name, $0.schema, optional: true, $0.summary)
@@ -86,7 +86,7 @@ extension Field where Value: Formed {
 }
 
 extension Field {
-    /// A list of objects. A single object stands for a list of one.
+    /// A list of objects. A single object is accepted as a list of one.
     package static func list<Element: Formed>(_ name: String, upTo limit: Int, _ summary: String) -> Field
     where Value == [Element] {
         let schema = Schema.object(Element.forms.flatMap(\.members).distinct)
@@ -124,7 +124,7 @@ extension Field<String> {
 }
 
 extension Field<[String]> {
-    /// A list of texts, empty by default.
+    /// A list of strings, empty by default.
     package static func texts(_ name: String, upTo limit: Int, _ summary: String) -> Self {
         Self(
             name,
@@ -143,7 +143,7 @@ extension Field<[String]> {
 }
 
 extension Field<Bool> {
-    /// A flag, false by default.
+    /// A Boolean, false by default.
     package static func flag(_ name: String, else standard: Bool = false, _ summary: String) -> Self {
         Self(name, .flag, summary, else: standard, write: { $1.bool($0) }) { try $0.bool(name) }
     }
@@ -167,7 +167,7 @@ extension Field<Double> {
         else standard: Double,
         _ summary: String
     ) -> Self {
-        // JSON has no infinity, so this writes a text, which the reader rejects.
+        // JSON can't represent infinity or NaN, so write a string, which the reader rejects.
         let write = { @Sendable (value: Double, json: inout JSONWriter) in
             if value.isFinite {
                 json.double(value)
@@ -200,7 +200,7 @@ extension Field<JSONValue> {
 
 extension Field<Duration> {
     package static let longest = Duration.seconds(315_360_000)
-    /// Any duration above zero.
+    /// Any positive duration.
     package static let aboveZero = Duration.nanoseconds(1)...longest
     /// Any offset, negative ones included.
     package static let offsets = Duration.zero - longest...longest
@@ -218,9 +218,9 @@ extension Field<Duration> {
 }
 
 extension Field where Value: Equatable & LosslessStringConvertible {
-    /// A value with a text form of its own.
+    /// A value that is encoded as its string representation.
     ///
-    /// - Parameter form: the form for error messages: `a rate such as "2/s"`.
+    /// - Parameter format: the expected format, for error messages: `a rate such as "2/s"`.
     package static func spelled(
         _ name: String,
         as form: String,
@@ -238,7 +238,7 @@ extension Field where Value: Equatable & LosslessStringConvertible {
 }
 
 extension Field where Value: RawRepresentable<String> & CaseIterable & Equatable {
-    /// One of the values of an enumeration.
+    /// An enum case, by its raw value.
     package static func choice(_ name: String, else standard: Value? = nil, _ summary: String) -> Self {
         let names = Value.allCases.map(\.rawValue)
         return Self(name, .text(names), summary, else: standard, write: { $1.string($0.rawValue) }) {

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MIT
 
-/// One kind of a value, such as the fault `slow`: its name, what it does, and its fields.
+/// Encodes and decodes one kind of a value, such as the fault `slow`. It declares the kind's name, summary and fields.
 ///
-/// Each kind is described once. Its JSON, the checks of its values, its schema in the OpenAPI document and its flags on
-/// the command line follow from that.
+/// Each kind is declared once. Its JSON encoding, its validation, its schema in the OpenAPI document and its
+/// command-line flags are all derived from that declaration.
 ///
-///     Form("slow", "Adds latency", .text("link", "The link."), .duration("latency", "The latency.")) {
+///     Codec("slow", "Adds latency", .text("link", "The link."), .duration("latency", "The latency.")) {
 ///         .slow($0, by: $1)
 ///     } parts: {
 ///         if case .slow(let link, let latency) = $0 { (link, latency) } else { nil }
@@ -20,8 +20,9 @@ package struct Form<Value: Sendable>: Sendable {
 
 extension Form {
     /// - Parameters:
-    ///   - make: makes a value from its fields. May throw a `SettingError` for an invalid combination.
-    ///   - parts: takes a value of this kind apart; returns nil for other kinds. Types that are only read have none.
+    ///   - make: builds a value from its fields. May throw a `SettingError` for an invalid combination.
+    ///   - parts: returns the fields of a value of this kind, or nil for other kinds. Omit it for types that are never
+    ///     encoded.
     package init<each Part: Sendable>(
         _ name: String,
         _ summary: String,
@@ -51,13 +52,13 @@ extension Form {
     }
 }
 
-/// A type whose values have forms. A kind may have several, with different fields.
+/// A type that is encoded and decoded by a list of codecs. One kind may have several codecs with different fields.
 package protocol Formed: Sendable {
     static var forms: [Form<Self>] { get }
 }
 
 extension Formed {
-    /// The names of all kinds, in the order of their forms.
+    /// The names of all kinds, in the order of their codecs.
     package static var names: [String] {
         forms.indices
             .filter { index in !forms[..<index].contains { $0.name == forms[index].name } }
@@ -78,7 +79,7 @@ extension Formed {
         form.write(self, &json)
     }
 
-    /// Reads the fields of a kind. The caller rejects any fields that are left.
+    /// Reads the fields of a kind. The caller rejects any remaining fields.
     ///
     /// - Returns: nil if no kind has this name.
     init?(_ name: String, reading object: inout StrictObject) throws(SettingError) {
@@ -125,7 +126,8 @@ extension Formed {
             .joined(separator: names.allSatisfy { $0.count == 1 } ? " or " : ", or ")
     }
 
-    /// Reads a value among other fields. The field named after a kind selects that kind: `crash = "leader"`.
+    /// Reads a value from an object that may have other fields. The field named after a kind selects that kind: `crash
+    /// = "leader"`.
     package init(choosing object: inout StrictObject) throws(SettingError) {
         // `deregister` is a kind, and also a field of `deploy`.
         let given = Self.names.filter { object.has($0) }
@@ -152,20 +154,20 @@ extension Formed {
         self = value
     }
 
-    /// Reads a whole object. If the type has only one form, no field has to select it.
+    /// Reads a whole object. If the type has only one codec, no field has to select it.
     package init(_ json: JSONValue, at path: String) throws(SettingError) {
         var object = try StrictObject(json, at: path)
         self = try Self.forms.count == 1 ? Self.read(Self.forms[0], from: &object) : Self(choosing: &object)
         try object.finish()
     }
 
-    /// The value as an object.
+    /// The value as a JSON object.
     package var json: JSONValue { JSONWriter.document { $0.object { writeFields(to: &$0) } } }
 }
 
 extension Form {
-    /// The same kind as a part of another type. There, its first field is named after the kind: `crash = "leader"`. If
-    /// that field is optional, `true` stands for its default.
+    /// Adapts the codec to a type that wraps the value. In the result, the first field is named after the kind: `crash
+    /// = "leader"`. If that field is optional, `true` selects its default.
     package func within<Other>(
         _ wrap: @escaping @Sendable (Value) -> Other,
         _ unwrap: @escaping @Sendable (Other) -> Value?
@@ -205,7 +207,7 @@ extension Form {
         )
     }
 
-    /// The fields that the other forms of this kind don't have.
+    /// Returns the names of the fields that no other codec of this kind has.
     fileprivate func own(among forms: [Form]) -> [String] {
         members.map(\.name).filter { name in
             forms.count { $0.members.contains { $0.name == name } } == 1

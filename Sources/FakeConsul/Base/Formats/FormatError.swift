@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// The error for an invalid input, with the text that Consul's decoder (Go's standard library) would give.
+/// An error for invalid input, with the message that Consul's decoder (Go's standard library) would produce.
 package struct FormatError: Error, Equatable, Sendable, CustomStringConvertible {
     package let message: String
     package var description: String { message }
@@ -10,13 +10,13 @@ package struct FormatError: Error, Equatable, Sendable, CustomStringConvertible 
     }
 }
 
-/// The name that the JSON parser and decoder use.
+/// An error from the JSON parser or decoder.
 typealias JSONError = FormatError
 
-/// The name for a key, certificate or token that was rejected.
+/// An error for an invalid key, certificate or token.
 package typealias CryptoError = FormatError
 
-/// Combines several errors into one text, like hashicorp/go-multierror.
+/// Combines several errors into one message, like hashicorp/go-multierror.
 enum GoMultiError {
     /// Returns `1 error occurred:`, a line with a bullet for each error, and an empty line.
     static func text(_ messages: [String]) -> String {

@@ -82,8 +82,8 @@ package enum GoDuration {
         }
     }
 
-    /// Reads the digits at the front. Returns their value and 10 to the power of their number. Digits that would make
-    /// the value exceed 2^63 are dropped, and then it is incomplete.
+    /// Reads leading digits. Returns their value, and 10 to the power of their count. If the value would exceed 2^63,
+    /// the remaining digits are dropped and `isComplete` is false.
     private static func leadingDigits(
         _ rest: inout ArraySlice<UInt8>
     ) -> (value: UInt64, scale: Double, isComplete: Bool) {
@@ -103,7 +103,7 @@ package enum GoDuration {
         return (value, scale, true)
     }
 
-    /// Quotes a text like Go's package time: control characters and bytes beyond ASCII become `\xNN`.
+    /// Quotes a string like Go's `time` package: control characters and non-ASCII bytes become `\xNN`.
     static func quoted(_ text: some Sequence<UInt8>) -> String {
         var result = "\""
         for byte in text {

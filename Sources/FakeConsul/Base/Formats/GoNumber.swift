@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// Numbers as Go's `strconv` reads them, with its error texts.
+/// Parses numbers like Go's `strconv`, with the same error messages.
 package enum GoNumber {
     /// Parses a number like `strconv.ParseInt(text, 0, bits)`: accepts a sign, and a prefix for the base.
     static func int(_ text: String, bits: Int = 64) throws(FormatError) -> Int64 {
@@ -78,7 +78,7 @@ package enum GoNumber {
         return text.contains(where: \.isASCIIDigit) && text.allSatisfy { $0.isASCIIDigit || "+-._ep".utf8.contains($0) }
     }
 
-    /// Returns nil if the text is not a number, and a nil value if the number exceeds 64 bits.
+    /// Returns nil if the string is not a number, and a nil `value` if the number exceeds 64 bits.
     private static func magnitude(_ text: Substring) -> (value: UInt64?, Void)? {
         var digits = Array(text.utf8)
         guard hasUnderscoresInPlace(digits) else { return nil }
@@ -104,7 +104,7 @@ package enum GoNumber {
         }
     }
 
-    /// Returns true if underscores are only between digits and after a prefix for the base.
+    /// Returns true if underscores appear only between digits or after a base prefix.
     private static func hasUnderscoresInPlace(_ text: [UInt8]) -> Bool {
         let radix = text.count >= 2 && text[0] == UInt8(ascii: "0") ? radixOfPrefix(text[1]) : nil
         let isDigit = { (index: Int) in
@@ -116,7 +116,7 @@ package enum GoNumber {
     }
 }
 
-/// The errors of `strconv`. They name its function.
+/// The errors of `strconv`, which include the name of the failing function.
 extension FormatError {
     static func syntax(_ function: String, _ text: String) -> FormatError {
         FormatError("strconv.\(function): parsing \(GoQuote.quote(text)): invalid syntax")
@@ -127,14 +127,14 @@ extension FormatError {
     }
 }
 
-/// Floating-point numbers as Go writes them: the fewest digits that read back as the same number.
+/// Formats floating-point numbers like Go, with the fewest digits that round-trip.
 enum GoFloat {
-    /// Formats a finite `float64` like Go's `encoding/json`: with an exponent only below 1e-6 and from 1e21 on.
+    /// Formats a finite `float64` like Go's `encoding/json`: with an exponent only below 1e-6 or from 1e21 up.
     static func json(_ value: Double) -> String {
         text(value, withoutExponent: -6..<21, exponentDigits: 1)
     }
 
-    /// Formats a number like Go's `%v`: with an exponent below 1e-4 and from 1e6 on.
+    /// Formats a number like Go's `%v`: with an exponent below 1e-4 or from 1e6 up.
     static func format(_ value: Double) -> String {
         text(value, withoutExponent: -4..<6)
     }
@@ -144,7 +144,7 @@ enum GoFloat {
         text(value, withoutExponent: -400..<400)
     }
 
-    /// - Parameter range: the powers of ten of the first digit for which the text has no exponent.
+    /// - Parameter range: the decimal exponents that are formatted without scientific notation.
     private static func text(
         _ value: Double,
         withoutExponent range: Range<Int>,

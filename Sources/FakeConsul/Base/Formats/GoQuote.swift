@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
-/// Quotes text like Go's `strconv`.
+/// Quotes and unquotes strings like Go's `strconv`.
 package enum GoQuote {
-    /// Quotes a text like `strconv.Quote`: in double quotes, with escapes for unprintable characters.
+    /// Quotes a string like `strconv.Quote`: in double quotes, with escapes for unprintable characters.
     package static func quote(_ text: String) -> String {
         var result = "\""
         for scalar in text.unicodeScalars {
@@ -58,7 +58,7 @@ package enum GoQuote {
         return String(decoding: bytes, as: UTF8.self).unicodeScalars.allSatisfy { $0 == " " || isPrintable($0) }
     }
 
-    /// Returns the literal at the start of a text, including its quotes. Returns nil if it doesn't end.
+    /// Returns the literal at the start of the input, including its quotes, or nil if it is unterminated.
     package static func literal<Text: Collection<UInt8>>(startOf text: Text) -> Text.SubSequence? {
         guard let quote = text.first else { return nil }
 
@@ -76,7 +76,7 @@ package enum GoQuote {
         return nil
     }
 
-    /// Returns the text of a literal in double quotes, backticks or, as in PromQL, single quotes; nil if malformed.
+    /// Returns the value of a literal in double quotes, backticks or, as in PromQL, single quotes; nil if malformed.
     package static func text(of literal: String) -> String? {
         let bytes = Array(literal.utf8)
         let quote = UInt8(ascii: "'")

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
-/// Makes strings from bytes that may not be valid UTF-8, as Go does.
+/// Creates strings from bytes that may not be valid UTF-8, as Go does.
 enum GoText {
-    /// Returns the string of the bytes. As in Go, every byte that is not part of valid UTF-8 becomes one U+FFFD.
+    /// Decodes bytes as UTF-8. As in Go, every invalid byte becomes one U+FFFD.
     ///
     /// `String(decoding:)` replaces a whole invalid sequence with one U+FFFD, so it is only used for valid bytes.
     static func string(_ utf8: UnsafeBufferPointer<UInt8>) -> String {
@@ -96,7 +96,7 @@ enum GoText {
     }
 }
 
-/// A Unicode scalar read from bytes, like Go's `utf8.DecodeRune` does it.
+/// A Unicode scalar decoded from bytes, as by Go's `utf8.DecodeRune`.
 struct DecodedScalar: Equatable {
     /// U+FFFD for invalid UTF-8 and at the end.
     let value: UInt32
@@ -110,7 +110,8 @@ struct DecodedScalar: Equatable {
     var isInvalid: Bool { width == 1 && value == 0xfffd }
 }
 
-/// A position in a text. Line and column count from 1, the offset from 0. Columns are scalars, offsets are bytes.
+/// A position in source text. Line and column are 1-based, the offset is 0-based. Columns count scalars, offsets count
+/// bytes.
 struct TextPosition: Sendable, CustomStringConvertible {
     var line = 0
     var column = 0
@@ -121,7 +122,7 @@ struct TextPosition: Sendable, CustomStringConvertible {
 }
 
 extension [UInt8] {
-    /// Returns the scalar that begins at `offset`. Returns `.end` if no byte is there.
+    /// Returns the scalar that starts at `offset`, or `.end` at the end of the input.
     func decodeScalar(at offset: Int) -> DecodedScalar {
         guard offset < count else { return .end }
 
@@ -133,7 +134,7 @@ extension [UInt8] {
         let width = withUnsafeBufferPointer { GoText.sequenceLength($0, at: offset) }
         guard width > 0 else { return .invalid }
 
-        // The first byte begins with as many ones as the sequence has bytes.
+        // The number of leading one bits in the first byte is the length of the sequence.
         let value = self[offset + 1..<offset + width].reduce(UInt32(first & 0x7f >> UInt8(width))) {
             $0 << 6 | UInt32($1 & 0x3f)
         }
@@ -147,7 +148,7 @@ extension [UInt8] {
 }
 
 extension String {
-    /// Compares bytes. `==` would treat canonically equivalent texts as equal, which Consul doesn't.
+    /// Compares bytes. `==` would treat canonically equivalent strings as equal, which Consul doesn't.
     func hasSameBytes(as other: String) -> Bool {
         utf8.elementsEqual(other.utf8)
     }

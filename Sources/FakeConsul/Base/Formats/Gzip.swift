@@ -5,7 +5,7 @@ package enum Gzip {
     /// The header that Go writes: no name, no time, system unknown.
     private static let header: [UInt8] = [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 0xff]
 
-    /// Returns a gzip file that contains the bytes uncompressed. That is the fastest, and all clients can read it.
+    /// Returns a gzip file that stores the bytes uncompressed. This is fastest, and all clients can read it.
     package static func store(_ bytes: [UInt8]) -> [UInt8] {
         var file = header
         var rest = bytes[...]
@@ -22,7 +22,8 @@ package enum Gzip {
         return file
     }
 
-    /// Decompresses all members and joins them. Throws Go's errors, and an error if the output would exceed the limit.
+    /// Decompresses and concatenates all members. Throws Go's errors, and an error if the output would exceed the
+    /// limit.
     ///
     /// - Parameter watch: can stop the decompression early, or throw to reject the file.
     static func decompress(
@@ -35,14 +36,14 @@ package enum Gzip {
         return output
     }
 
-    /// Decompresses what it can of a file that may be incomplete or damaged, up to the limit.
+    /// Decompresses as much as possible of a file that may be truncated or corrupt, up to the limit.
     static func decompressPart(of file: [UInt8], limit: Int) -> [UInt8] {
         var output: [UInt8] = []
         try? decompress(file, limit: limit, watch: { _ in .max }, into: &output)
         return output
     }
 
-    /// Appends to the output. If it throws, the output is what was decompressed before.
+    /// Appends to the output. If this throws, the output contains everything decompressed so far.
     private static func decompress(
         _ file: [UInt8],
         limit: Int,
@@ -148,7 +149,7 @@ struct CRC32: Sendable {
     /// The checksum of all bytes so far.
     var value: UInt32 { ~register }
 
-    /// The remainder of each byte. It takes 1 KiB and is created on first use.
+    /// The lookup table, with one remainder per byte value. It takes 1 KiB and is created on first use.
     private static let table: [UInt32] = (0..<256).map { index in
         (0..<8).reduce(UInt32(index)) { remainder, _ in
             remainder & 1 == 1 ? 0xedb8_8320 ^ remainder >> 1 : remainder >> 1
@@ -161,7 +162,7 @@ struct CRC32: Sendable {
         }
     }
 
-    /// The simple loop is fast in debug builds, too.
+    /// Updates the checksum. The pointer loop keeps this fast in debug builds.
     private mutating func add(_ bytes: UnsafeBufferPointer<UInt8>) {
         guard var next = bytes.baseAddress else { return }
 

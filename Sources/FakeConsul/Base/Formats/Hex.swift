@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// Lower-case hexadecimal text, as Go's `encoding/hex`.
+/// Lowercase hexadecimal encoding, like Go's `encoding/hex`.
 enum Hex {
     static func encode(_ bytes: some Sequence<UInt8>) -> String {
         var text: [UInt8] = []
@@ -11,7 +11,7 @@ enum Hex {
         return String(decoding: text, as: UTF8.self)
     }
 
-    /// Decodes a text in upper or lower case. Throws Go's errors.
+    /// Decodes a string in upper or lower case. Throws Go's errors.
     static func decode(_ text: String) throws(FormatError) -> [UInt8] {
         let digits = Array(text.utf8)
         var bytes: [UInt8] = []
@@ -46,9 +46,9 @@ enum Hex {
     }
 }
 
-/// UUIDs as text: `8-4-4-4-12` hexadecimal digits, by the rules of hashicorp/go-uuid.
+/// UUID strings: `8-4-4-4-12` hexadecimal digits, following the rules of hashicorp/go-uuid.
 enum UUIDText {
-    /// Returns true if Consul accepts the text as a UUID. Upper case is allowed; version and variant don't matter.
+    /// Returns true if Consul accepts the string as a UUID. Upper case is allowed; version and variant don't matter.
     static func isValid(_ text: String) -> Bool {
         (try? parse(text)) != nil
     }
@@ -68,8 +68,7 @@ enum UUIDText {
         return try Hex.decode(GoText.string(digits))
     }
 
-    /// Returns the bytes of a UUID or of the beginning of one. Throws Consul's errors
-    /// (`variableLengthUUIDStringToBytes`).
+    /// Returns the bytes of a UUID or UUID prefix. Throws Consul's errors (`variableLengthUUIDStringToBytes`).
     static func prefix(_ text: String) throws(FormatError) -> [UInt8] {
         let length = text.utf8.count
         guard length <= 36 else {
@@ -78,7 +77,7 @@ enum UUIDText {
         return try bytes(text, "UUID", "invalid")
     }
 
-    /// Returns the key of a complete UUID in tables, like hashicorp/go-memdb. Throws its errors.
+    /// Returns the index key of a complete UUID, like hashicorp/go-memdb. Throws go-memdb's errors.
     static func tableKey(_ text: String) throws(FormatError) -> [UInt8] {
         guard text.utf8.count == 36 else { throw FormatError("UUID must be 36 characters") }
         return try bytes(text, "Input", "Invalid")

@@ -66,7 +66,7 @@ extension IPAddress: CustomStringConvertible {
         groups.map { String($0, radix: 16) }.joined(separator: ":")
     }
 
-    /// Returns the longest run of at least two zeros. Of several, the first wins.
+    /// Returns the longest run of at least two zero groups. In a tie, the first run wins.
     private static func longestRunOfZeros(_ groups: [UInt16]) -> Range<Int>? {
         var best = 0..<1
         var start = 0

@@ -2,7 +2,7 @@
 
 /// Decompresses DEFLATE (RFC 1951), with the errors of Go's `compress/flate`.
 struct Inflater {
-    /// Inspects the growing output. Returns the size at which it wants to be called again, or nil to stop.
+    /// Inspects the output so far. Returns the output size at which to be called again, or nil to stop.
     typealias Watcher = (_ output: [UInt8]) throws(FormatError) -> Int?
 
     private var input: BitReader
@@ -15,7 +15,7 @@ struct Inflater {
     /// True if the watcher stopped the decompression before the end.
     private(set) var isStopped = false
 
-    /// Reads the input from `offset` on, and appends to `output`, which can't exceed `limit`.
+    /// Creates an inflater that reads the input starting at `offset` and appends to `output`, up to `limit` bytes.
     init(
         input: UnsafeBufferPointer<UInt8>,
         from offset: Int,
@@ -179,8 +179,8 @@ struct Inflater {
         }
     }
 
-    /// Reads the length that a code from 257 to 285 stands for. Except for the smallest, a code has the highest bits of
-    /// the length, and the extra bits after it are the rest (§3.2.5).
+    /// Reads the match length for a code from 257 to 285. Except for the smallest lengths, the code gives the high bits
+    /// and the extra bits after it give the rest (§3.2.5).
     private mutating func readLength(ofCode symbol: Int) throws(FormatError) -> Int {
         if symbol == 285 {
             return 258
@@ -190,11 +190,11 @@ struct Inflater {
         return 3 + (code - 4 * extra) << extra + (try input.read(extra))
     }
 
-    /// The order in which a block's header lists the lengths of the code for code lengths (§3.2.7).
+    /// The order in which a block header lists the code lengths of the code length alphabet (§3.2.7).
     private static let lengthOrder = [16, 17, 18, 0, 8, 7, 9, 6, 10, 5, 11, 4, 12, 3, 13, 2, 14, 1, 15]
 }
 
-/// A canonical prefix code (RFC 1951 §3.2.2), for reading.
+/// A canonical Huffman code (RFC 1951 §3.2.2), for decoding.
 struct HuffmanCode {
     /// The number of codes of each length, and the symbols in the order of their codes.
     let counts, symbols: [Int]

@@ -116,7 +116,7 @@ extension JSONObjectReader {
     }
 
     /// Reads a duration that Consul converts itself: `"10s"`, or a number of nanoseconds. Returns nil if it is absent,
-    /// null or of another type. An invalid text is reported after everything else is decoded.
+    /// null or of another type. An invalid string is reported after everything else is decoded.
     mutating func duration(_ name: String, or alias: String? = nil) -> Duration? {
         let value = interface(name)
         let second = alias.flatMap { interface($0) }
@@ -136,7 +136,7 @@ extension JSONObjectReader {
         return nil
     }
 
-    /// Reads an `api.ReadableDuration`. The format is the same, but an invalid value ends the decoding.
+    /// Reads an `api.ReadableDuration`. The format is the same as for `duration`, but an invalid value aborts decoding.
     mutating func readableDuration(_ name: String) -> Duration? {
         each(name, "") { object, value, _, position in
             let message: String

@@ -10,9 +10,9 @@
 ///         return request
 ///     }
 ///
-/// Names are case-insensitive, the last of several members wins, and null leaves the zero value. Reading a field never
-/// throws. At the end, the reader throws the error that Go would report: the first in the document, not the first that
-/// was found. A member that no line reads is an unknown field.
+/// Names are case-insensitive, the last duplicate wins, and null leaves the zero value. Reading a field never throws.
+/// At the end, the reader throws the error that Go would report: the first in document order, regardless of the order
+/// of the reads. A member that is never read is an unknown field.
 struct JSONObjectReader {
     let members: [(name: String, value: JSONValue)]
     let shape: JSONStruct
@@ -22,7 +22,7 @@ struct JSONObjectReader {
     private var isKnown: [Bool]
     /// The fields of a `GoStruct` that keep their values.
     var skipped: [String] = []
-    /// True if a `GoStruct` is read under its second name, which only fills in what the first one lacks.
+    /// True while a `GoStruct` is read under its alias, which only sets fields that are still empty.
     var fillsGaps = false
     var refusals = JSONRefusals()
 
@@ -51,7 +51,7 @@ struct JSONObjectReader {
         try read(JSONParser.parse(body), shape, refusesUnknown: true, release: release, fields)
     }
 
-    /// Decodes a document. `shape.unknownFields` overrides `refusesUnknown`, unless it is `.inherited`.
+    /// Decodes a document. `shape.unknownFields` overrides `rejectsUnknown`, unless it is `.inherited`.
     static func read<Value>(
         _ document: JSONValue,
         _ shape: JSONStruct,
@@ -94,7 +94,7 @@ struct JSONObjectReader {
         return values
     }
 
-    /// Decodes one value into a struct. Errors are added to `refusals`, at position 0.
+    /// Decodes one value into a struct. Errors are added to `errors`, at position 0.
     static func decode<Value>(
         _ value: JSONValue,
         _ shape: JSONStruct,
@@ -170,7 +170,7 @@ struct JSONObjectReader {
         return found
     }
 
-    /// Accepts members that Consul reads but doesn't use, whatever their values.
+    /// Accepts members that Consul decodes but doesn't use, regardless of their values.
     mutating func ignore(_ names: String...) {
         for name in names {
             _ = take(name)
@@ -193,8 +193,8 @@ struct JSONObjectReader {
 }
 
 extension String {
-    /// Returns true if Go's decoder matches this name to the field, which ignores case. Besides A to Z, this concerns
-    /// the long s and the Kelvin sign, which fold to `s` and `k`.
+    /// Returns true if Go's case-insensitive decoder matches this name to the field. Besides A to Z, Go folds the long
+    /// s and the Kelvin sign to `s` and `k`.
     func matchesGoField(_ field: String) -> Bool {
         if utf8.count == field.utf8.count {
             return equalsIgnoringASCIICase(field)
@@ -307,7 +307,7 @@ extension JSONObjectReader {
 
     // MARK: Elements
 
-    /// Reads a list. `read` gets each element and the position of the whole member.
+    /// Reads a list. `read` receives each element and the position of the whole member.
     mutating func elements<Value>(
         _ name: String,
         _ type: String,
@@ -330,7 +330,7 @@ extension JSONObjectReader {
         }
     }
 
-    /// Reads all members that Go would store into the field. Null removes what the ones before it gave.
+    /// Reads all members that Go would store into the field. A null discards the earlier values.
     ///
     /// - Parameter read: returns nil for a value of the wrong type.
     mutating func each<Value>(

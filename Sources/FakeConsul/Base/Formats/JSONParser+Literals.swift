@@ -6,8 +6,8 @@ extension JSONParser {
         JSONError("invalid character '\(GoQuote.escaped(Unicode.Scalar(byte), quote: "'"))' \(context)")
     }
 
-    /// Returns the error for an input that ends too early. Within a token (`context`), Go's `Unmarshal` complains about
-    /// a blank, because it feeds its scanner one in place of the end.
+    /// Returns the error for truncated input. Within a token (`context`), Go's `Unmarshal` reports an invalid space,
+    /// because it feeds its scanner a space at the end of the input.
     func endOfInput(_ context: String? = nil) -> JSONError {
         switch framing {
         case .stream:

@@ -1,20 +1,21 @@
 // SPDX-License-Identifier: MIT
 
-/// Parses JSON like Go's `encoding/json`, with its error texts.
+/// Parses JSON like Go's `encoding/json`, with the same error messages.
 ///
-/// Parsing takes linear time and doesn't recurse, so a hostile document can't exhaust the CPU or the stack.
+/// Parsing takes linear time and doesn't recurse, so a malicious document can't exhaust the CPU or the stack.
 struct JSONParser {
     /// The input that is allowed after the first value.
     enum Framing {
         /// Any input, as with `json.Decoder`. Consul reads request bodies like this.
         case stream
-        /// Only white space, as with `json.Unmarshal`.
+        /// Only whitespace, as with `json.Unmarshal`.
         case whole
     }
 
     /// Go's limit on nesting.
     static let maxDepth = 10_000
-    /// Values that nest deeper are checked, but read as null. Freeing a deeper tree would recurse just as deep.
+    /// Values nested deeper than this are validated but read as null, because deallocating a tree recurses to its
+    /// depth.
     static let keptDepth = 500
 
     /// Parses a document. Throws Go's errors: `EOF` for an empty stream, `unexpected EOF` for a truncated one.
@@ -35,7 +36,7 @@ struct JSONParser {
 
     private struct Container {
         let isObject: Bool
-        /// The number of values, and of names, that belong to the containers around this one.
+        /// The number of values, and of names, that belong to the enclosing containers.
         let firstValue: Int
         let firstName: Int
     }

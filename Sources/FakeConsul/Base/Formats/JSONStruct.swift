@@ -2,23 +2,23 @@
 
 /// Describes the Go struct that a JSON object is decoded into. Error messages depend on it.
 struct JSONStruct: Sendable {
-    /// The treatment of members that the struct doesn't have.
+    /// How to handle members that the struct doesn't have.
     enum UnknownFields: Sendable {
         /// Fails with `json: unknown field "X"`.
         case refused
         case ignored
-        /// Treats them like the struct around this one, as Go does if the struct has no `UnmarshalJSON` of its own.
+        /// Uses the enclosing struct's setting, as Go does if the struct has no custom `UnmarshalJSON`.
         case inherited
     }
 
     /// The type as Go prints it: `structs.RegisterRequest`.
     let type: String
-    /// The type that errors name for a value that isn't an object.
+    /// The type name in the error for a value that isn't an object.
     private let decodedType: @Sendable (ConsulRelease) -> String
     /// The struct's name in `Go struct field NAME.Field`. Empty for Consul's auxiliary structs, which are anonymous.
     let name: String
-    /// True if the type has an `UnmarshalJSON` of its own. Its errors end the whole decoding at once. Errors of a plain
-    /// struct are reported after the whole document is read.
+    /// True if the type has a custom `UnmarshalJSON`, whose errors abort decoding immediately. Errors of a plain struct
+    /// are reported after the whole document is read.
     let hasUnmarshaler: Bool
     let unknownFields: UnknownFields
 
@@ -41,8 +41,8 @@ struct JSONStruct: Sendable {
 
     /// Describes a struct that Consul decodes through an anonymous one. `lib.UnmarshalJSON` rejects unknown fields.
     ///
-    /// - Parameter fields: the anonymous struct's own fields, each as `Name type` or `Name type=nameInJSON`. The
-    ///   change that brought a field follows as ` @meshPorts`.
+    /// - Parameter fields: the anonymous struct's own fields, each as `Name type` or `Name type=nameInJSON`. If a later
+    ///   release added the field, append the change, as in ` @meshPorts`.
     static func aliased(
         _ type: String,
         adding fields: [String] = [],
@@ -69,11 +69,11 @@ struct JSONStruct: Sendable {
     }
 }
 
-/// The reason why a value doesn't fit its Go type. The place of the value is added later.
+/// The reason why a value can't be decoded as its Go type. The field path is added later.
 enum JSONRefusal: Error {
-    /// Go's `UnmarshalTypeError`. The path goes from the struct, which is nil until it is known, to the field.
+    /// Go's `UnmarshalTypeError`. `path` leads from the struct to the field. `structName` is nil until it is known.
     case mismatch(found: String, type: String, structName: String? = nil, path: [String] = [])
-    /// An error whose text doesn't depend on the place.
+    /// An error whose message doesn't depend on the field path.
     case message(String)
 
     var message: String {
@@ -88,10 +88,10 @@ enum JSONRefusal: Error {
         }
     }
 
-    /// Returns the error as seen from the struct that has the field.
+    /// Returns the error with the containing struct and field added to its path.
     ///
-    /// A path without a struct comes from an `UnmarshalJSON`. Older releases drop it. Newer ones keep it, and name the
-    /// embedded struct that has the field: all but the spellings in snake case are in `Alias`.
+    /// A path without a struct comes from an `UnmarshalJSON`. Older releases drop it. Newer ones keep it, and also name
+    /// the embedded struct that has the field: all fields except the snake-case aliases are in `Alias`.
     func within(_ shape: JSONStruct, _ field: String, _ release: ConsulRelease) -> JSONRefusal {
         guard case .mismatch(let found, let type, let name, var path) = self else { return self }
 
@@ -108,7 +108,7 @@ enum JSONRefusal: Error {
         return .mismatch(found: found, type: type, structName: name ?? shape.name, path: path)
     }
 
-    /// The error of an `UnmarshalJSON` as the decoder around it takes it: that names a struct of its own.
+    /// The error without its struct name. The decoder that called the `UnmarshalJSON` substitutes its own.
     var withoutStruct: JSONRefusal {
         guard case .mismatch(let found, let type, _, let path) = self else { return self }
         return .mismatch(found: found, type: type, structName: nil, path: path)
@@ -123,9 +123,10 @@ enum JSONRefusal: Error {
 struct JSONRefusals: Sendable {
     /// The kinds of errors, in order of precedence.
     enum Rank: Comparable, Sendable {
-        /// An `UnmarshalJSON` failed, which ends the decoding.
+        /// An `UnmarshalJSON` failed, which aborts decoding.
         case final
-        /// A value didn't fit, or a field is unknown. The decoding continues, and then returns the first such error.
+        /// A value had the wrong type, or a field is unknown. Decoding continues, and then returns the first such
+        /// error.
         case saved
         /// Found after everything was decoded.
         case late

@@ -4,7 +4,7 @@
 package enum JSONValue: Sendable {
     case null
     case bool(Bool)
-    /// The number as written. The reader checks whether it fits.
+    /// The number as written. Readers check its range.
     case number(String)
     case string(String)
     case array([JSONValue])
@@ -84,7 +84,7 @@ extension JSONValue: Equatable {
         }
     }
 
-    /// Returns a member as text; empty if there is none.
+    /// Returns a member as a string; empty if there is none.
     package func text(_ name: String) -> String {
         self[name]?.text ?? ""
     }
@@ -103,7 +103,7 @@ extension JSONValue: Equatable {
         }
     }
 
-    /// The text of a string, number or Boolean; empty for other values.
+    /// A string, number or Boolean as a string; empty for other values.
     package var text: String {
         switch self {
         case .string(let text), .number(let text): text
@@ -190,7 +190,7 @@ extension JSONValue {
 }
 
 extension ConsulRelease {
-    /// Returns the members if the release has the change, or else none.
+    /// Returns the members if the release has the change, and no members otherwise.
     func with(_ change: Change, _ members: JSONMembers) -> JSONMembers {
         has(change) ? members : [:]
     }
@@ -215,7 +215,7 @@ extension JSONWriter {
     }
 }
 
-/// Settings that Consul passes on without interpreting them.
+/// Opaque configuration that Consul passes through without interpreting it.
 ///
 /// HCL turns a block into a list with one map. Consul therefore replaces every list of one element within these
 /// settings by its element (lib/decode HookWeakDecodeFromSlice).

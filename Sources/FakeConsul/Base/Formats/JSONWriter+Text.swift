@@ -30,7 +30,7 @@ extension JSONWriter {
         bytes.append(UInt8(ascii: "\""))
     }
 
-    /// Returns the first position from `start` on whose byte may need an escape or is beyond ASCII.
+    /// Returns the first position at or after `start` whose byte is non-ASCII or may need escaping.
     private static func endOfPlain(_ utf8: UnsafeBufferPointer<UInt8>, from start: Int) -> Int {
         var position = start
         while position + 8 <= utf8.count {
@@ -56,8 +56,9 @@ extension JSONWriter {
         }
     }
 
-    /// Returns true if all eight bytes are plain, testing them at once. In each sum, a byte that is not plain sets its
-    /// top bit. A borrow can change the bits of the bytes after it, but only such a byte starts one, so none is missed.
+    /// Returns true if none of the eight bytes needs escaping, testing them in parallel (SWAR). In each term, a byte
+    /// that needs escaping sets its top bit. A borrow can corrupt the following bytes, but only such a byte causes one,
+    /// so none is missed.
     @inline(__always) private static func needsNoEscape(_ word: UInt64) -> Bool {
         let ones: UInt64 = 0x0101_0101_0101_0101
         let tops: UInt64 = 0x8080_8080_8080_8080

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 /// Writes JSON like Go's `encoding/json`. `<`, `>`, `&`, U+2028 and U+2029 are escaped, and invalid UTF-8 is replaced.
-/// Members keep the order in which they are written. With `pretty`, each has a line of its own.
+/// Members keep the order in which they are written. With `pretty`, each is on its own line.
 package struct JSONWriter {
     var bytes: [UInt8] = []
     let pretty: Bool
@@ -13,7 +13,8 @@ package struct JSONWriter {
     var showsNil = false
     let release: ConsulRelease
 
-    /// Consul indents its answers by four spaces, and the output of some commands by a tab or two spaces.
+    /// Creates a writer. Consul indents its responses by four spaces, and the output of some commands by a tab or two
+    /// spaces.
     init(
         pretty: Bool = false,
         indentation: StaticString = "    ",
@@ -28,7 +29,7 @@ package struct JSONWriter {
         }
     }
 
-    /// Returns what `write` writes, as a value.
+    /// Returns the output of `write` as a `JSONValue`.
     static func document(_ write: (inout JSONWriter) -> Void) -> JSONValue {
         var json = JSONWriter()
         write(&json)
@@ -47,7 +48,7 @@ package struct JSONWriter {
         close(UInt8(ascii: "]"))
     }
 
-    /// Begins a member. The next value written belongs to it. The name must not need escapes.
+    /// Starts a member; the next value written is its value. The name must not need escaping.
     mutating func key(_ name: StaticString) {
         separate()
         bytes.append(UInt8(ascii: "\""))
@@ -56,7 +57,7 @@ package struct JSONWriter {
         endKey()
     }
 
-    /// Begins a member whose name may need escapes.
+    /// Starts a member whose name may need escaping.
     mutating func key(_ name: String) {
         separate()
         appendQuoted(name)
@@ -76,7 +77,7 @@ package struct JSONWriter {
         appendQuoted(value)
     }
 
-    /// Writes text that may not be valid UTF-8. Invalid bytes become `\ufffd`.
+    /// Writes a string that may not be valid UTF-8. Invalid bytes become `\ufffd`.
     mutating func string(utf8 value: [UInt8]) {
         beginValue()
         value.withUnsafeBufferPointer { appendQuoted($0) }
@@ -98,7 +99,7 @@ package struct JSONWriter {
         append(contentsOf: GoFloat.json(value))
     }
 
-    /// Writes bytes like Go writes a `[]byte`: in base64, or null if there is no slice.
+    /// Writes bytes like Go writes a `[]byte`: in base64, or null for a nil slice.
     mutating func base64(_ value: [UInt8]?) {
         guard let value else { return null() }
         beginValue()

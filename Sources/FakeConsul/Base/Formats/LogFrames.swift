@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MIT
 
-/// The format of the write-ahead log. Each record comes after a marker, its length and a checksum of both.
+/// The framing of the write-ahead log. Each record is preceded by a marker, its length, and a checksum of length and
+/// record.
 ///
-/// The log is only appended to, so a crash of the process or the machine can only damage its end. An invalid record
-/// with no valid one after it is such damage, and is cut off. If valid records follow, data in the middle is lost,
-/// which is an error.
+/// The log is append-only, so a process or machine crash can only corrupt its tail. An invalid record with no valid one
+/// after it is a torn write, and is truncated. If valid records follow, data in the middle was lost, which is an error.
 enum LogFrames {
     /// The marker before every record. It helps to find the next record after an invalid one.
     private static let mark: [UInt8] = [0xfa, 0x6b, 0xc5, 0x0d]
@@ -18,9 +18,9 @@ enum LogFrames {
         bytes += record
     }
 
-    /// Passes the records of a file to `take`, from an offset on.
+    /// Passes each record of a file to `take`, starting at an offset.
     ///
-    /// - Returns: the end of the last record. The caller cuts off what follows.
+    /// - Returns: the end offset of the last valid record. The caller truncates the file there.
     static func read(
         _ file: [UInt8],
         from start: Int,
@@ -49,7 +49,7 @@ enum LogFrames {
         return file[(position + 8)..<(position + headLength)].elementsEqual(sum) ? record : nil
     }
 
-    /// Returns the range of the record whose header is at the position. Returns nil if the file ends before it does.
+    /// Returns the range of the record whose header is at the position, or nil if the record is truncated.
     private static func span(of file: [UInt8], at position: Int) -> Range<Int>? {
         let start = position + headLength
         guard start <= file.count else { return nil }

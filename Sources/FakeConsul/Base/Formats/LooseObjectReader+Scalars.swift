@@ -132,7 +132,7 @@ extension LooseObjectReader {
         )
     }
 
-    /// Converts a flag or a text to a number if the reader is weak.
+    /// Converts a Boolean or a string to a number, if weak typing is enabled.
     private mutating func number<Number: Numeric>(
         _ place: Place,
         _ type: String,

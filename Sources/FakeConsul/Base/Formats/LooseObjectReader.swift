@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MIT
 
-/// Decodes an object like Consul does with mapstructure: configuration entries and configuration files. It is used like
-/// `JSONObjectReader`, with one line per field, but it is less strict (`weak`: `"80"` is a number, and a single value
-/// is a list of one). Errors are collected and reported together.
+/// Decodes an object like mapstructure, which Consul uses for configuration entries and configuration files. It is used
+/// like `JSONObjectReader`, with one line per field, but is weakly typed: `"80"` is a number, and a single value is a
+/// list of one. Errors are collected and reported together.
 ///
-/// HCL reads repeated blocks into lists. So if a field is not a list, a list of one value stands for that value. A
-/// field can have aliases, which come from its `alias` tag.
+/// HCL decodes repeated blocks as lists, so a single-element list is unwrapped if the field is not a list. A field can
+/// have aliases, which come from its `alias` tag.
 struct LooseObjectReader {
     struct Options: Sendable {
         /// mapstructure's `WeaklyTypedInput`.
@@ -17,11 +17,11 @@ struct LooseObjectReader {
 
     let members: [(name: String, value: JSONValue)]
     let options: Options
-    /// The path of this object in errors, such as `Listeners[0].Services`; empty at the top.
+    /// The path of this object in errors, such as `Listeners[0].Services`; empty for the root.
     let path: String
     private var isKnown: [Bool]
     private(set) var errors: [String] = []
-    /// The paths of the members that no line reads, in the document's order.
+    /// The paths of the members that were never read, in document order.
     private(set) var unused: [String] = []
 
     init(members: [(name: String, value: JSONValue)], path: String, options: Options) {
@@ -55,7 +55,7 @@ struct LooseObjectReader {
         return (value, reader.unused)
     }
 
-    /// Returns mapstructure's text for a list of errors.
+    /// Returns mapstructure's combined error for a list of errors.
     static func failure(_ errors: [String], _ release: ConsulRelease) -> FormatError {
         if release.has(.validationTexts) {
             return FormatError("decoding failed due to the following error(s):\n\n" + errors.joined(separator: "\n"))
@@ -93,7 +93,7 @@ struct LooseObjectReader {
         members.lastIndex { $0.name == name } ?? members.lastIndex { $0.name.equalsIgnoringASCIICase(name) }
     }
 
-    /// Marks all members with the same spelling, because they are one key to Go.
+    /// Marks all members with the same name as known, because Go treats them as one key.
     private mutating func markKnown(_ position: Int) {
         for index in members.indices where members[index].name == members[position].name {
             isKnown[index] = true
@@ -106,7 +106,8 @@ struct LooseObjectReader {
         }
     }
 
-    /// Adds an error. Since 1.21.5, Consul's decoder begins each with the path, and leaves out the value.
+    /// Records an error. Since 1.21.5, Consul's decoder prefixes each error with the path and omits the value;
+    /// `newFormat` is the message for those releases.
     mutating func refuse(_ place: Place, _ message: String, later: String) {
         errors.append(options.release.has(.validationTexts) ? "'\(place.path)' \(later)" : message)
     }
@@ -116,7 +117,7 @@ struct LooseObjectReader {
         let path: String
     }
 
-    /// Reads a field that is not a list. A list of one value stands for that value.
+    /// Reads a field that is not a list. A single-element list is unwrapped.
     mutating func single(_ name: String, _ aliases: [String] = []) -> Place? {
         guard let value = take(name, aliases) else { return nil }
         return Self.unwrapped(Place(value: value, path: join(name)))
@@ -127,7 +128,7 @@ struct LooseObjectReader {
         return elements[0].isNull ? nil : Place(value: elements[0], path: place.path)
     }
 
-    /// Reads a list. If the input may be weak, any other value is a list of one, and an empty map an empty list.
+    /// Reads a list. With weak typing, any other value is a list of one, and an empty map is an empty list.
     mutating func elements(_ name: String, _ aliases: [String] = []) -> [Place]? {
         take(name, aliases).flatMap { elements(Place(value: $0, path: join(name))) }
     }
@@ -153,8 +154,8 @@ struct LooseObjectReader {
         return [Place(value: value, path: "\(path)[0]")]
     }
 
-    /// Reads a field that is a map. If the input may be weak, or the field may be repeated, a list of maps is joined
-    /// into one.
+    /// Reads a field that is a map. With weak typing, or if the field may be repeated, a list of maps is merged into
+    /// one.
     mutating func entries(
         _ name: String,
         _ aliases: [String] = [],
@@ -242,7 +243,7 @@ extension LooseObjectReader {
         single(name).flatMap { double($0, type) } ?? 0
     }
 
-    /// Reads a `time.Duration`: a text, or a number of nanoseconds.
+    /// Reads a `time.Duration`: a string, or a number of nanoseconds.
     mutating func duration(_ name: String, or aliases: String...) -> Duration? {
         single(name, aliases).flatMap { duration($0) }
     }

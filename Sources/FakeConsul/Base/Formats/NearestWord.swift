@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
-/// Finds the word that a misspelled one probably stands for.
+/// Suggests corrections for misspelled words.
 package enum NearestWord {
-    /// Returns the candidate that takes the fewest edits, or nil if none is close.
+    /// Returns the candidate with the smallest edit distance, or nil if none is close.
     package static func to(_ word: String, among candidates: [String]) -> String? {
         let letters = Array(word.utf8.prefix(64))
         var best: (distance: Int, word: String)?
@@ -16,12 +16,12 @@ package enum NearestWord {
         return best?.word
     }
 
-    /// Returns the end of an error message: `; did you mean web?` Nil if no candidate is close.
+    /// Returns a suffix for an error message, such as `; did you mean web?`, or nil if no candidate is close.
     package static func hint(for word: String, among candidates: [String]) -> String? {
         (whole(word, among: candidates) ?? to(word, among: candidates)).map { "; did you mean \($0)?" }
     }
 
-    /// Returns the only candidate that has the word at its beginning or end: `transfer_leadership` for `transfer`.
+    /// Returns the only candidate whose first or last component is the word: `transfer_leadership` for `transfer`.
     private static func whole(_ word: String, among candidates: [String]) -> String? {
         let word = word.drop { $0 == "-" }
         guard word.utf8.count > 2 else { return nil }
@@ -34,7 +34,7 @@ package enum NearestWord {
         return Set(found).count == 1 ? found[0] : nil
     }
 
-    /// The number of letters to insert, remove, replace or swap with their neighbours.
+    /// Returns the edit distance: the number of insertions, deletions, substitutions and adjacent transpositions.
     private static func distance(_ a: [UInt8], _ b: [UInt8]) -> Int {
         var rows = [Array(0...b.count)]
         for i in a.indices {

@@ -36,7 +36,7 @@ extension ProtobufRecord {
 protocol ProtobufFields {
     mutating func callAsFunction(_ number: UInt64, _ value: inout some ProtobufValue)
 
-    /// Passes on the fields of a nested message. It is omitted if they are all empty.
+    /// Visits the fields of a nested message. The message is omitted if they are all empty.
     mutating func nested(_ number: UInt64, _ fields: (inout Self) -> Void)
 }
 
@@ -60,7 +60,7 @@ extension ProtobufWriter: ProtobufFields {
 }
 
 extension ProtobufMessage: ProtobufFields {
-    /// After the first error, the other fields keep their values.
+    /// Reads a field. After the first error, the remaining fields are skipped.
     mutating func callAsFunction<Value: ProtobufValue>(_ number: UInt64, _ value: inout Value) {
         guard failure == nil else { return }
         do throws(FormatError) {
@@ -151,7 +151,7 @@ extension Instant: ProtobufValue {
     }
 }
 
-/// A Protocol Buffers message, split into its fields. A field of another type counts as absent.
+/// A Protocol Buffers message, split into its fields. A field with an unexpected wire type is treated as absent.
 struct ProtobufMessage {
     private enum Value {
         case number(UInt64)
@@ -159,7 +159,7 @@ struct ProtobufMessage {
     }
 
     private var fields: [(number: UInt64, value: Value)] = []
-    /// The first error of a field.
+    /// The first error that occurred while reading a field.
     var failure: FormatError?
 
     /// - Throws: Go's error for an invalid message.
@@ -242,8 +242,8 @@ struct ProtobufMessage {
     }
 }
 
-/// Writes a Protocol Buffers message. Zero and empty values are omitted, as in version 3 of the language. Write the
-/// fields in the order of their numbers, as Go does.
+/// Writes a Protocol Buffers message. Zero and empty values are omitted, as in proto3. Write the fields in the order of
+/// their numbers, as Go does.
 struct ProtobufWriter {
     private var writer = BinaryWriter()
 

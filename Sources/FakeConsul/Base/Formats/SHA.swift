@@ -2,7 +2,7 @@
 
 /// The constants of SHA-2 and BLAKE2b.
 enum SHA2 {
-    /// Pads a message (FIPS 180-4, 5.1) and passes on its blocks. `size` is that of a block in bytes.
+    /// Pads a message (FIPS 180-4, 5.1) and calls `process` with each block. `size` is the block size in bytes.
     static func forEachBlock(of bytes: [UInt8], size: Int, _ process: (ArraySlice<UInt8>) -> Void) {
         let whole = bytes[..<(bytes.count - bytes.count % size)]
         var rest = bytes[whole.endIndex...] + [0x80]
@@ -108,7 +108,7 @@ enum SHA256 {
     private static let constants = SHA2.cubeRoots.prefix(64).map { UInt32($0 >> 32) }
 }
 
-/// SHA-512 and SHA-384 (FIPS 180-4). SHA-384 has another initial state and a shorter result.
+/// SHA-512 and SHA-384 (FIPS 180-4). SHA-384 has a different initial state and a shorter result.
 enum SHA512 {
     static func hash(_ bytes: [UInt8]) -> [UInt8] {
         hash(bytes, from: SHA2.squareRoots)

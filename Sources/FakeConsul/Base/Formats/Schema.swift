@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MIT
 
-/// The shape of a JSON value, with as much of JSON Schema as our own interfaces need.
+/// The shape of a JSON value: the subset of JSON Schema that our own APIs need.
 package indirect enum Schema: Equatable, Sendable {
     case any
-    /// A text. If values are listed, it must be one of them.
+    /// A string. If values are listed, it must be one of them.
     case text([String] = [])
     case integer, number, flag
     case list(Schema)
@@ -11,7 +11,7 @@ package indirect enum Schema: Equatable, Sendable {
     case object([Member])
     case oneOf([Schema])
     case nullable(Schema)
-    /// A schema with a name of its own, see `SimSchemas`.
+    /// A reference to a named schema; see `SimSchemas`.
     case named(String)
 
     package struct Member: Equatable, Sendable {
@@ -69,7 +69,7 @@ package indirect enum Schema: Equatable, Sendable {
 }
 
 extension [Schema.Member] {
-    /// One member of each name. If they have different schemas, any of these will do.
+    /// The members, deduplicated by name. Duplicates with different schemas are merged into a `oneOf`.
     package var distinct: [Schema.Member] {
         var found: [Schema.Member] = []
         for member in self {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// Reads a JSON object of our own interfaces, one line per field.
+/// Reads a JSON object in one of our own formats, with one line per field.
 ///
 /// Names match exactly. Unknown fields and duplicates are rejected, and every error names its field.
 ///
@@ -8,7 +8,7 @@
 ///     let count = try object.integer("count", in: 1...1_000_000)
 ///     try object.finish()
 package struct StrictObject {
-    /// The object's place in its document; empty for the document itself.
+    /// The object's path in its document; empty for the root.
     let path: String
     private var members: [(name: String, value: JSONValue)]
     /// The names of the fields that were read, or could have been.
@@ -68,7 +68,7 @@ package struct StrictObject {
         SettingError(reason, field: field(name))
     }
 
-    /// The error for a value of the wrong type, or out of range: `count: must be a whole number, not "x"`.
+    /// Returns the error for a value of the wrong type or out of range: `count: must be a whole number, not "x"`.
     func mismatch(_ name: String, _ expected: String, _ value: JSONValue) -> SettingError {
         error(name, "must be \(expected), not \(value.shownInErrors)")
     }
@@ -77,7 +77,7 @@ package struct StrictObject {
         if let value {
             return value
         }
-        // A misspelt name is worth more than the missing one.
+        // Reporting a misspelled name is more helpful than reporting the missing one.
         let typo = members.first { NearestWord.hint(for: $0.name, among: [name]) != nil }
         throw typo.map { unknown($0.name, among: [name]) } ?? error(name, "is required")
     }
@@ -94,14 +94,14 @@ package struct StrictObject {
         return error(name, "unknown field" + (NearestWord.hint(for: name, among: names) ?? all))
     }
 
-    /// Gives a field the name by which its reader knows it. Errors go on to use the old one.
+    /// Renames a field to the name that its reader expects. Errors still use the original name.
     mutating func rename(_ name: String, to newName: String) {
         guard name != newName, let index = members.firstIndex(where: { $0.name == name }) else { return }
         members[index].name = newName
         renamed[newName] = name
     }
 
-    /// Lists fields that could have been given, for the error about an unknown one.
+    /// Registers valid field names, which the error for an unknown field lists.
     mutating func mention(_ names: [String]) {
         known += names.map { renamed[$0] ?? $0 }
     }
@@ -164,7 +164,7 @@ package struct StrictObject {
         throw mismatch(name, Ratio.form, value)
     }
 
-    /// One of the values of an enumeration, by name.
+    /// Reads an enum case by its raw value.
     mutating func choice<Value: RawRepresentable<String> & CaseIterable>(
         _ name: String
     ) throws(SettingError) -> Value? {
@@ -181,7 +181,7 @@ package struct StrictObject {
         )
     }
 
-    /// A duration in Go's format: `1.5s`.
+    /// Reads a duration in Go's format: `1.5s`.
     mutating func duration(
         _ name: String,
         in range: ClosedRange<Duration> = .zero ... .seconds(315_360_000)
@@ -201,7 +201,7 @@ package struct StrictObject {
         return duration
     }
 
-    /// An RFC 3339 time, in nanoseconds since the Unix epoch.
+    /// Reads an RFC 3339 time. Returns nanoseconds since the Unix epoch.
     mutating func time(_ name: String) throws(SettingError) -> Int64? {
         guard let value = take(name) else { return nil }
         guard case .string(let text) = value,
@@ -219,7 +219,7 @@ package struct StrictObject {
         return try StrictObject(value, at: field(name))
     }
 
-    /// The elements of a list, each with its place in the document.
+    /// Reads a list. Returns each element with its path in the document.
     mutating func list(
         _ name: String,
         upTo limit: Int
@@ -250,7 +250,7 @@ package struct StrictObject {
 }
 
 extension JSONValue {
-    /// The value for an error message: itself if it is short, else its type.
+    /// The value as shown in an error message: the value itself if it is short, otherwise its type.
     var shownInErrors: String {
         switch self {
         case .null:
@@ -271,7 +271,7 @@ extension JSONValue {
 
 /// The error for an invalid setting, such as a wire rule with a wrong value.
 public struct SettingError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// The invalid field, such as `actions[0].delay.fixed`; empty if the error concerns no single field.
+    /// The invalid field, such as `actions[0].delay.fixed`; empty if the error isn't about a specific field.
     public let field: String
     /// The reason, such as `must be at least 1`.
     public let reason: String

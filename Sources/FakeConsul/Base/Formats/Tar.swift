@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-/// Reads the files of a tar archive one after the other, like Go's `archive/tar`: USTAR, the PAX records `path` and
-/// `size`, and GNU's long names. Hostile input can't make it allocate more than the input's size.
+/// Reads the files of a tar archive sequentially, like Go's `archive/tar`. It supports USTAR, the PAX records `path`
+/// and `size`, and GNU long names. Malicious input can't make it allocate more than the input's size.
 struct TarReader {
     private let input: [UInt8]
     private var position = 0
@@ -13,7 +13,7 @@ struct TarReader {
     private static let invalidHeader = FormatError("archive/tar: invalid tar header")
     private static let unexpectedEnd = FormatError("unexpected EOF")
 
-    /// Returns the next file, or nil at the end of the archive. Folders and links are returned without content.
+    /// Returns the next file, or nil at the end of the archive. Directories and links are returned without content.
     mutating func next() throws(FormatError) -> TarFile? {
         var name: String?
         var size: Int?
@@ -37,7 +37,8 @@ struct TarReader {
     /// The number of unread bytes. At the end of the archive, these are the bytes after it.
     var unreadCount: Int { input.count - position }
 
-    /// The offset of the header after the one at `offset`; nil if the archive ends there or the header is broken.
+    /// Returns the offset of the header after the one at `offset`, or nil if the archive ends there or the header is
+    /// invalid.
     static func nextHeader(after offset: Int, in bytes: [UInt8]) -> Int? {
         let header = Array(bytes[offset..<offset + TarFile.blockSize])
         guard header.contains(where: { $0 != 0 }),

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// Points in time as text in UTC: RFC 3339, Go's `Time.String` and HTTP dates. Times are Unix nanoseconds.
+/// Formats and parses UTC timestamps: RFC 3339, Go's `Time.String` and HTTP dates. Times are Unix nanoseconds.
 package enum Timestamp {
     static let zero = "0001-01-01T00:00:00Z"
 
@@ -92,7 +92,7 @@ struct CivilTime {
         setDate(daysSinceEpoch: days)
     }
 
-    /// The well-known "civil from days" algorithm. Its years begin in March, so they end with the leap day.
+    /// Sets the date with the "civil from days" algorithm. Its years start in March, so the leap day comes last.
     private mutating func setDate(daysSinceEpoch days: Int) {
         let shifted = days + 719_468
         let era = (shifted >= 0 ? shifted : shifted - 146_096) / 146_097

@@ -3,7 +3,7 @@
 /// Decodes a body with `Transfer-Encoding: chunked` (RFC 9112 §7.1), as strictly as Go's `net/http/internal` and
 /// `transfer.go`. It ignores extensions and trailers, and rejects long lines.
 struct ChunkedDecoder {
-    /// The raw values are the texts of Go's errors.
+    /// The raw values are Go's error messages.
     enum Failure: String, Error, CaseIterable {
         case lineTooLong = "header line too long"
         case invalidLength = "invalid byte in chunk length"
@@ -27,7 +27,7 @@ struct ChunkedDecoder {
 
     private static let longestLine = 4096
     private var state = State.size
-    /// The number of bytes that are not data, beyond each chunk's allowance (CVE-2023-39326).
+    /// The number of framing bytes in excess of each chunk's allowance (CVE-2023-39326).
     private var overhead = 0
 
     /// Decodes `input` from `position` as far as possible, and appends the data to `body`.

@@ -126,7 +126,7 @@ struct ClientURL: Sendable {
         return with(path: cleaned, query: reference.query)
     }
 
-    /// Returns Go's error for a GET request to a host where nothing listens.
+    /// Returns Go's error for a GET request to an address where no server is listening.
     static func refusedConnection(to text: String) -> String {
         let reason: String
         do throws(FormatError) {
@@ -143,7 +143,7 @@ struct ClientURL: Sendable {
         return "Get \(GoQuote.quote(text)): \(reason)"
     }
 
-    /// Returns the reason why Go's `url.ParseRequestURI` rejects the text, or nil if it is valid.
+    /// Returns the error with which Go's `url.ParseRequestURI` rejects the string, or nil if it is valid.
     static func refusal(ofRequestURI text: String) -> String? {
         let isAbsolute = text == "*" || text.hasPrefix("/")
         do {
@@ -206,7 +206,7 @@ struct ClientURL: Sendable {
         return "invalid character in host name"
     }
 
-    /// Returns the path as it is if it can be sent. Otherwise, escapes it again.
+    /// Returns the path unchanged if it is validly escaped. Otherwise re-encodes it.
     private static func escapedPath(_ path: ArraySlice<UInt8>) throws(FormatError) -> String {
         guard let decoded = PercentEncoding.decodePath(path) else {
             throw FormatError("invalid URL escape \"\(brokenEscape(in: path))\"")

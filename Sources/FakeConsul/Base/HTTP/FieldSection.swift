@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// The header fields of a message. One pass also collects what determines the framing and the life of the connection.
+/// The header fields of a message. The same parsing pass collects the fields that control framing and keep-alive.
 struct FieldSection {
     enum Expectation {
         case none, `continue`, other
@@ -109,7 +109,7 @@ struct FieldSection {
         note(section.part(line.lowerBound..<colon), section.part(value))
     }
 
-    /// Records the fields that affect framing and connection.
+    /// Records a field if it affects framing or the connection.
     private mutating func note(_ name: UnsafeBufferPointer<UInt8>, _ value: UnsafeBufferPointer<UInt8>) {
         switch name.count {
         case 4 where name.equalsIgnoringASCIICase("host"):

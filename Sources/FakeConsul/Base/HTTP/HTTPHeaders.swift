@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MIT
 
-/// Header fields in the order of their addition. Names ignore case.
+/// Header fields in insertion order. Names are case-insensitive.
 ///
-/// The fields of a received request stay in the original bytes, with the position of each. Most are never read, and
-/// creating a String for each would cost more than the rest of the parsing.
+/// The fields of a received request are stored as ranges into the original bytes. Most are never read, and creating a
+/// `String` for each would cost more than the rest of the parsing.
 struct HTTPHeaders: Sendable {
     struct Span: Sendable {
         let name, value: Range<Int32>
@@ -114,7 +114,7 @@ struct HTTPHeader: Sendable {
     static let userAgent = HTTPHeader("User-Agent")
     static let vary = HTTPHeader("Vary")
 
-    /// The canonical spelling of a received name: each word's first letter in upper case, the others in lower case.
+    /// Canonicalizes a received name: each word's first letter in upper case, the others in lower case.
     init(canonicalizing name: some Sequence<UInt8>) {
         var isFirst = true
         let bytes = name.map { byte -> UInt8 in

@@ -2,7 +2,7 @@
 
 /// An HTTP status code (RFC 9110 §15).
 public struct HTTPStatus: Hashable, Sendable {
-    /// The three digits.
+    /// The three-digit status code.
     public let code: Int
 
     public init(_ code: Int) {

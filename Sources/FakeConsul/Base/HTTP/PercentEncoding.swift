@@ -24,7 +24,8 @@ package enum PercentEncoding {
 
     private static let pathMarks = "-_.~$&+,/:;=@"
 
-    /// Escapes a text like Go's `url.QueryEscape`: everything except letters, digits and `-_.~`. A space becomes a `+`.
+    /// Escapes a string like Go's `url.QueryEscape`: everything except letters, digits and `-_.~`. A space becomes a
+    /// `+`.
     package static func encodeQueryPart(_ text: String) -> String {
         encode(Array(text.utf8), plusIsSpace: true, keeping: "-_.~")
     }
@@ -84,8 +85,8 @@ package enum GoPath {
     private static let slash = UInt8(ascii: "/")
     private static let dot = UInt8(ascii: ".")
 
-    /// Returns the path that the mux would serve. It begins with a slash, keeps a slash at the end, and has no empty,
-    /// `.` or `..` elements. Requests for any other spelling are redirected to it.
+    /// Returns the path that the mux would serve. It starts with a slash, keeps a trailing slash, and has no empty, `.`
+    /// or `..` elements. Requests for a non-canonical path are redirected to it.
     package static func clean(_ path: [UInt8]) -> [UInt8] {
         if isClean(path) {
             return path
@@ -108,7 +109,7 @@ package enum GoPath {
         return kept
     }
 
-    /// Returns a path that may be relative like Go's `path.Clean`, but keeps a slash at the end. `a/..` becomes `.`.
+    /// Cleans a path that may be relative, like Go's `path.Clean`, but keeps a trailing slash. `a/..` becomes `.`.
     static func tidied(_ path: [UInt8]) -> [UInt8] {
         if path.first == slash {
             return clean(path)
@@ -117,7 +118,7 @@ package enum GoPath {
         return (kept.isEmpty ? [dot] : Array(kept.joined(separator: [slash]))) + (path.last == slash ? [slash] : [])
     }
 
-    /// Joins two parts of a path, without empty elements between them, like Go's `path.Join`. Keeps a slash at the end.
+    /// Joins two paths and drops empty elements, like Go's `path.Join`, but keeps a trailing slash.
     package static func join(_ first: String, _ second: String) -> String {
         let joined = first.isEmpty ? second : "\(first)/\(second)"
         let cleaned = clean(Array("/\(joined)".utf8))

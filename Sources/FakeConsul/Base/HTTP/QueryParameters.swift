@@ -65,7 +65,7 @@ struct QueryParameters: Sendable {
     }
 }
 
-/// Hides the secrets in a request's URL, for logs and the journal (`consul agent/http.go`).
+/// Redacts the secrets in a request's URL, for logs and the journal (`consul agent/http.go`).
 enum Redaction {
     private static let hidden = "<hidden>"
 
@@ -73,7 +73,7 @@ enum Redaction {
         self.path(path) + (query.isEmpty ? "" : "?" + self.query(query))
     }
 
-    /// Returns the query without the values of `token`. Here, a semicolon also separates parameters.
+    /// Returns the query with the values of `token` redacted. A semicolon also counts as a separator here.
     static func query(_ query: String) -> String {
         guard query.utf8.contains(where: { $0 | 0x20 == UInt8(ascii: "t") || $0 == escape }) else {
             return query
@@ -94,7 +94,7 @@ enum Redaction {
         }
     }
 
-    /// Returns the path without the token that the old ACL endpoints have in it (`/v1/acl/info/TOKEN`).
+    /// Returns the path with the token of a legacy ACL endpoint redacted (`/v1/acl/info/TOKEN`).
     static func path(_ path: String) -> String {
         guard mayHaveToken(path) else { return path }
 
@@ -111,7 +111,7 @@ enum Redaction {
         return path
     }
 
-    /// Quickly returns false for most paths, because every request is checked.
+    /// A cheap pre-check that rules out most paths, because redaction runs for every request.
     private static func mayHaveToken(_ path: String) -> Bool {
         var last: (UInt8, UInt8) = (0, 0)
         for byte in path.utf8 {

@@ -14,9 +14,9 @@ struct Request: Sendable {
     var body: [UInt8]
     /// The client's address as `ip:port`, or `@` for a Unix socket.
     var remoteAddress: String
-    /// The client's program, according to the first request of its connection.
+    /// The `User-Agent` of the first request on the connection.
     var userAgent = ""
-    /// The body's length according to the client, -1 for a chunked body. Nil stands for the length of `body`.
+    /// The body length that the client declared, or -1 for a chunked body. Nil means the length of `body`.
     var declaredLength: Int?
     /// The reason why `body` is incomplete; nil if it is complete.
     var bodyFault: BodyFault?
@@ -29,7 +29,7 @@ struct Request: Sendable {
     var contentLength: Int { declaredLength ?? body.count }
 }
 
-/// The reason why a body is incomplete. `goText` is the error that Go's handlers get when they read it.
+/// The reason why a body is incomplete. `goMessage` is the error that Go's handlers get when they read it.
 enum BodyFault: Equatable, Sendable {
     /// The declared length is above the limit, so the body was not read.
     case declaredTooLong
@@ -68,8 +68,8 @@ extension Request {
         return Response(status: .badRequest, headers: HTTPHeaders([(.connection, "close")]))
     }
 
-    /// The client's token, or an empty string. It is the first one of `?token`, `X-Consul-Token` and
-    /// `Authorization: Bearer` (`consul agent/http.go parseToken`).
+    /// The client's token, or an empty string. The precedence is `?token`, `X-Consul-Token`, then `Authorization:
+    /// Bearer` (`consul agent/http.go parseToken`).
     var sentToken: String {
         if let token = query["token"], !token.isEmpty {
             return token
@@ -88,7 +88,7 @@ extension Request {
         return parts.dropFirst().first { !$0.isEmpty }.map(String.init)
     }
 
-    /// The address of clients in this process.
+    /// The remote address of in-process clients.
     static let ownAddress = "127.0.0.1:0"
 
     /// Creates a request without a connection, with the same parser as for received bytes. Returns nil if it is
@@ -118,7 +118,7 @@ extension Request {
     }
 }
 
-/// Identifies a received request until its response. Never reused by a process.
+/// Identifies a request from its arrival until its response. A process never reuses an ID.
 struct RequestID: QuicklyHashed, Sendable {
     /// The index of the request's connection in the shell. Negative for requests from other sources.
     let slot: Int32
@@ -128,7 +128,7 @@ struct RequestID: QuicklyHashed, Sendable {
 
     static let internalSlot: Int32 = -2
     static let dnsSlot: Int32 = -3
-    /// The slot of connections that service instances pass on to programs.
+    /// The slot of connections that service instances tunnel to external programs.
     static let tunnelSlot: Int32 = -4
 }
 

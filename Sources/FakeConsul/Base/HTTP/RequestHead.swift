@@ -173,9 +173,9 @@ struct MessageFraming: Sendable {
     var body = Body.none
     /// True if the client waits for `100 Continue` before it sends the body.
     var expectsContinue = false
-    /// True if the client's headers or HTTP version ask to close the connection after the response.
+    /// True if the client's headers or HTTP version require closing the connection after the response.
     var wantsClose = false
-    /// True if an HTTP/1.0 client asked for keep-alive.
+    /// True if an HTTP/1.0 client requested keep-alive.
     var wantsHTTP10KeepAlive = false
     /// True if the rest of the body was not read, so that the connection cannot serve another request.
     var mustClose = false
@@ -183,7 +183,7 @@ struct MessageFraming: Sendable {
 
 /// The response to an invalid or unsupported request. No handler runs, and the connection closes afterwards.
 ///
-/// Statuses and texts are those of Go's `net/http` 1.20, `(*conn).serve`.
+/// Status codes and messages match Go's `net/http` 1.20, `(*conn).serve`.
 struct ProtocolRefusal: Error, Equatable, Sendable {
     let status: HTTPStatus
     /// Additional text after the status, in the status line and the body.
@@ -194,7 +194,7 @@ struct ProtocolRefusal: Error, Equatable, Sendable {
         self.detail = detail
     }
 
-    /// An invalid line, header, length or escape. Go does not say which.
+    /// An invalid line, header, length or escape. Go's response doesn't distinguish them.
     static let malformed = ProtocolRefusal(.badRequest)
     static let missingHost = ProtocolRefusal(.badRequest, "missing required Host header")
     static let malformedHost = ProtocolRefusal(.badRequest, "malformed Host header")

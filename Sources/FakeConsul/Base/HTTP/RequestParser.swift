@@ -3,7 +3,7 @@
 /// Parses the requests of one connection. Input can arrive in pieces of any size.
 ///
 /// It accepts and rejects the same requests as the server of Go's `net/http` 1.20. It buffers at most one head and one
-/// body: the caller sets a limit for each body, and does not feed more input while it has a request to answer.
+/// body: the caller sets a limit for each body, and does not feed more input while a response is pending.
 struct RequestParser {
     enum Output {
         /// Feed more bytes.
@@ -15,7 +15,8 @@ struct RequestParser {
         case refused(ProtocolRefusal)
     }
 
-    /// The longest unwanted body that is read to keep the connection (Go's `maxPostHandlerReadBytes`).
+    /// The maximum size of an unread body that is drained to keep the connection alive (Go's
+    /// `maxPostHandlerReadBytes`).
     static let discardLimit = 256 << 10
 
     private enum Phase {
@@ -337,11 +338,11 @@ struct RequestParser {
     }
 }
 
-/// The times that a server waits for a client before it closes the connection, as in Go's `http.Server`.
+/// How long a server waits for a client before it closes the connection, as in Go's `http.Server`.
 struct ReadTimeouts: Sendable, Equatable {
-    /// The times for a request's head and for all of it. They count from its first byte, or from the start of the
-    /// connection for the first request.
+    /// The timeouts for reading a request's head and the whole request. They start at its first byte, or when the
+    /// connection opens for the first request.
     let head, request: Duration
-    /// The time from an answer to the first byte of the next request.
+    /// The maximum time between a response and the first byte of the next request.
     let idle: Duration
 }

@@ -2,7 +2,8 @@
 
 /// The target in a request line, parsed like Go's `url.ParseRequestURI`.
 struct RequestTarget {
-    /// The path as sent, without the query. Only the path of `http://host/path`, and `*` for the whole server.
+    /// The path as sent, without the query. For `http://host/path` this is only the path; for the asterisk form it is
+    /// `*`.
     let rawPath: UnsafeBufferPointer<UInt8>
     let path: [UInt8]
     let rawQuery: UnsafeBufferPointer<UInt8>
@@ -45,7 +46,7 @@ extension RequestTarget {
         } else if rest.first == UInt8(ascii: "/") {
             self.init(splitting: rest)
         } else {
-            // Go keeps `scheme:something` whole as opaque: its path is empty.
+            // Go treats `scheme:something` as an opaque URL with an empty path.
             let question = rest.firstIndex(of: UInt8(ascii: "?")) ?? rest.count
             let query = rest.part(min(question + 1, rest.count)..<rest.count)
             self.init(rawPath: rest.part(0..<0), path: [], rawQuery: query)
@@ -81,7 +82,7 @@ extension RequestTarget {
 
 /// The `user@host:port` of a target.
 enum Authority {
-    /// Returns whether Go's `url.parseAuthority` accepts the text.
+    /// Returns whether Go's `url.parseAuthority` accepts the input.
     static func isValid(_ text: UnsafeBufferPointer<UInt8>) -> Bool {
         guard let at = text.lastIndex(of: UInt8(ascii: "@")) else { return isValidHost(text) }
         let user = text.part(0..<at)
@@ -100,7 +101,7 @@ enum Authority {
         return isValidPort(host.part(colon..<host.count)) && hasOnlyHostBytes(host)
     }
 
-    /// Returns whether the text is empty, or a colon with digits.
+    /// Returns whether the input is empty, or a colon followed by digits.
     private static func isValidPort(_ text: UnsafeBufferPointer<UInt8>) -> Bool {
         text.isEmpty || (text[0] == UInt8(ascii: ":") && text.dropFirst().allSatisfy(\.isASCIIDigit))
     }

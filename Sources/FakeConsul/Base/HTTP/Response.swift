@@ -17,15 +17,15 @@ struct Response: Sendable {
     static let badGateway = text("the agent does not answer", .badGateway)
 }
 
-/// The answer to an HTTP request, as its client gets it.
+/// An HTTP response, as the client receives it.
 public struct HTTPAnswer: Sendable {
-    /// The HTTP status code; 0 if the connection broke before the answer.
+    /// The HTTP status code; 0 if the connection failed before a response arrived.
     public let status: Int
     /// The body's bytes.
     public let body: [UInt8]
     private let fields: HTTPHeaders
 
-    /// Creates the answer from a response; nil if there was none.
+    /// Wraps a response. Pass nil if the client received none.
     init(_ response: Response?) {
         status = response?.status.code ?? 0
         body = response?.body ?? []
@@ -38,7 +38,7 @@ public struct HTTPAnswer: Sendable {
     /// The body as a string. Invalid UTF-8 is replaced.
     public var text: String { String(decoding: body, as: UTF8.self) }
 
-    /// Returns the first value of a header, or nil. Upper and lower case do not matter.
+    /// Returns the first value of a header, or nil. The name is case-insensitive.
     public func header(_ name: String) -> String? {
         fields[HTTPHeader(name)]
     }
@@ -80,7 +80,7 @@ enum HangUp: Equatable, Sendable {
 
 /// Redirects as Go's `http.Redirect` writes them.
 enum Redirect {
-    /// Returns a 301 or a 307. For GET, it has a small HTML page, and for HEAD only the page's content type.
+    /// Returns a 301 or a 307. For GET it has a short HTML body, and for HEAD only the content type.
     static func response(
         to location: String,
         for method: HTTPMethod,

@@ -7,14 +7,14 @@ struct ResponseHead: Sendable {
     let headers: HTTPHeaders
 }
 
-/// Parses the only response of a client connection, like Go's HTTP client. The body comes in pieces.
+/// Parses the single response on a client connection, like Go's HTTP client. The body is delivered incrementally.
 struct ResponseParser {
     enum Output {
         case needsMore
         case head(ResponseHead)
         case body([UInt8])
         case finished
-        /// In Go's words.
+        /// The associated value is Go's error message.
         case failed(String)
     }
 

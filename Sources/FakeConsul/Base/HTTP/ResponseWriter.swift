@@ -3,13 +3,13 @@
 /// Writes responses as bytes, and decides like Go whether the connection can serve another request.
 struct ResponseWriter {
     let framing: MessageFraming
-    /// The text of the `Date` header.
+    /// The value of the `Date` header.
     let date: [UInt8]
 
     /// Appends a whole response to `output`. Returns whether the connection stays open.
     func write(_ response: Response, into output: inout [UInt8]) -> Bool {
         let length = response.body.count
-        // Only for an empty buffer: reserving the exact size each time would copy the waiting responses.
+        // Reserve only for an empty buffer: reserving the exact size each time would copy the queued responses.
         if output.isEmpty {
             output.reserveCapacity(length + 256)
         }
@@ -35,8 +35,8 @@ struct ResponseWriter {
         return stays
     }
 
-    /// Appends the head of a response whose body follows in pieces. The body is chunked, unless the head has a
-    /// `Content-Length` or the client speaks HTTP/1.0. Returns whether the connection stays open after the body.
+    /// Appends the head of a streamed response. The body is chunked, unless the head has a `Content-Length` or the
+    /// client speaks HTTP/1.0. Returns whether the connection stays open after the body.
     func begin(_ response: Response, into output: inout [UInt8]) -> Bool {
         let hasLength = response.headers[.contentLength] != nil
         let stays = writeHead(response, isDelimited: hasLength, into: &output)
@@ -70,7 +70,7 @@ struct ResponseWriter {
 
     private var isHead: Bool { framing.method == .head }
 
-    /// False for HTTP/1.0, which has no chunks. There, the end of the connection ends a body of unknown length.
+    /// False for HTTP/1.0, which has no chunked encoding. There, closing the connection ends a body of unknown length.
     private var isChunked: Bool { framing.isHTTP11 }
 
     private func allowsBody(_ status: HTTPStatus) -> Bool {

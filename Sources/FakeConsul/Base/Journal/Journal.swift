@@ -2,18 +2,18 @@
 
 /// The newest requests that agents received, with their outcomes.
 ///
-/// Recording is cheap: an entry in a ring buffer without new strings, and one lookup for the answer.
+/// Recording is cheap: one entry in a ring buffer, no string allocations, and one lookup for the response.
 final class Journal {
     private(set) var records: [JournalRecord] = []
     private(set) var capacity: Int
     private(set) var total: UInt64 = 0
     /// The number of the record that was first stored at the start of the ring buffer.
     private var base: UInt64 = 1
-    /// The numbers of the requests that wait for their answers.
+    /// The record numbers of the requests that are in flight.
     private var open: [RequestID: UInt64] = [:]
     private var lastToken: (secret: String, mark: TokenMark) = ("", .none)
-    /// The number of requests to each agent or service instance that got no answer or an error, even if their records
-    /// are gone.
+    /// The number of requests to each agent or service instance that got an error or no response, including those whose
+    /// records have been evicted.
     private(set) var failures: [Int: Int] = [:]
     /// The time at which each index was reached, by datacenter.
     private(set) var indexes: [String: JournalIndexes] = [:]
@@ -44,7 +44,7 @@ final class Journal {
         }
     }
 
-    /// Records a DNS query for a name and a type of records, such as `SRV`.
+    /// Records a DNS query for a name and a record type, such as `SRV`.
     func began(
         _ name: String,
         _ type: String,
@@ -69,7 +69,7 @@ final class Journal {
         }
     }
 
-    /// Records a connection attempt that a service instance did not answer.
+    /// Records a failed attempt to connect to a service instance.
     func missed(_ reason: String, from client: String, at agent: Int, now: Instant) {
         let id = RequestID(slot: RequestID.dnsSlot, serial: 0)
         add(id) { number in
@@ -112,7 +112,7 @@ final class Journal {
         open[id] = total
     }
 
-    /// - Parameter isWhole: false if the connection broke within the body.
+    /// - Parameter isComplete: false if the connection broke while the body was being sent.
     func answered(_ id: RequestID, _ response: Response, isWhole: Bool = true, now: Instant) {
         guard let number = open.removeValue(forKey: id) else { return }
 
@@ -249,7 +249,7 @@ final class Journal {
         }
     }
 
-    /// Does nothing if the record is no longer there.
+    /// Does nothing if the record has been evicted.
     private func update(_ number: UInt64, _ change: (inout JournalRecord) -> Void) {
         guard number >= base else { return }
 

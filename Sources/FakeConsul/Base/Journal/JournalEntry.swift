@@ -10,17 +10,17 @@ public struct JournalEntry: Sendable, Hashable {
     public let agent: String
     /// The client's address: `ip:port`, or only the IP address for a DNS query.
     public let client: String
-    /// The client's program, according to its `User-Agent`; empty if it sent none, and `DNS` for a DNS query.
+    /// The client's `User-Agent`; empty if it sent none, and `DNS` for a DNS query.
     public let userAgent: String
     /// The HTTP method, or `DNS` for a DNS query.
     public let method: String
     /// The path as the client sent it, not percent-decoded, without a token. For a DNS query, the name.
     public let path: String
-    /// The query as the client sent it, without the token. For a DNS query, the type of records: `type=SRV`.
+    /// The query as the client sent it, without the token. For a DNS query, the record type: `type=SRV`.
     public let query: String
     /// The request's consistency mode and blocking parameters.
     public let options: Options
-    /// A fingerprint that tells tokens apart without revealing them; nil if the request had no token.
+    /// A fingerprint that distinguishes tokens without revealing them; nil if the request had no token.
     public let token: String?
     /// How long the request waited for a leader.
     public let heldFor: Duration
@@ -28,21 +28,21 @@ public struct JournalEntry: Sendable, Hashable {
     public let blockedFor: Duration?
     /// The event that ended the wait of a blocking query.
     public let wake: JournalWake
-    /// How long the data of the answer had been outdated; zero if it was the newest.
+    /// How long the returned data had been outdated; zero if it was current.
     public let outdatedFor: Duration
-    /// Why the request failed or took as long as it did, in words; empty if there is nothing to explain.
+    /// Why the request failed or was slow; empty if there is nothing to explain.
     public let why: String
-    /// True if the request failed. A missing key or name is no failure, and neither is a client that hangs up.
+    /// True if the request failed. A missing key or name is not a failure, and neither is a client that disconnects.
     public let isError: Bool
-    /// The answer's status; nil if there is no answer, or not yet, and for DNS queries.
+    /// The response status; nil if there is no response (yet), and for DNS queries.
     public let status: Int?
-    /// The response code of a DNS answer, such as `NXDOMAIN`.
+    /// The response code of a DNS response, such as `NXDOMAIN`.
     public let dnsStatus: String?
-    /// The answer's `X-Consul-Index`.
+    /// The response's `X-Consul-Index`.
     public let indexGot: UInt64?
-    /// The size of the answer's body in bytes.
+    /// The size of the response body in bytes.
     public let bytes: Int
-    /// The time until the answer, or until the client hung up; nil if the request is still open.
+    /// The time until the response, or until the client disconnected; nil if the request is still in flight.
     public let took: Duration?
     /// The ID of the wire rule that applied to the request.
     public let rule: String?
@@ -51,7 +51,7 @@ public struct JournalEntry: Sendable, Hashable {
     public struct Options: Sendable, Hashable {
         /// The consistency mode: `default`, `consistent` or `stale`.
         public let consistency: String
-        /// True if the client accepts a cached answer.
+        /// True if the client accepts a cached response.
         public let isCached: Bool
         /// The parameter `index`.
         public let index: UInt64?

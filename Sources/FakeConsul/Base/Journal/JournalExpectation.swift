@@ -20,9 +20,9 @@ public struct JournalVerdict: Sendable, Hashable, JSONWritable {
     public let holds: Bool
     /// The number of matching requests.
     public let count: Int
-    /// The result in words, such as `3 requests, expected at most 1`.
+    /// A description of the result, such as `3 requests, expected at most 1`.
     public let reason: String
-    /// The first 100 requests that break the expectation. If there are too few requests, these are all of them.
+    /// The first 100 requests that violate the expectation. If there are too few requests, all of them are listed.
     public let breaking: [JournalEntry]
 
     static let maxBreakingEntries = 100

@@ -4,9 +4,9 @@
 public struct JournalMatch: Hashable, Sendable {
     /// The conditions for the request itself.
     public var request: RequestMatch
-    /// The allowed statuses; nil to match any answer, and requests without one.
+    /// The allowed statuses; nil to match any response, and requests without one.
     public var statuses: ClosedRange<Int>?
-    /// The response code of a DNS answer, such as `NXDOMAIN`.
+    /// The response code of a DNS response, such as `NXDOMAIN`.
     public var dnsStatus: String?
     /// The earliest time at which the request arrived.
     public var since: Instant?

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// Searches and checks a journal. A reader serves one call.
+/// Searches and verifies a journal. Create a new reader for each call.
 struct JournalReader {
     struct AgentName {
         let name, datacenter: String
@@ -138,8 +138,8 @@ struct JournalReader {
         return (oldest, late)
     }
 
-    /// Returns the time at which the index in the request became outdated. That is when a newer index appeared in any
-    /// answer to the same query, or when the state reached the index that this request got at once.
+    /// Returns the time at which the request's index became outdated. That is when a newer index appeared in any
+    /// response to the same query, or when the state reached the index that this request returned without blocking.
     private func outdatedSince(_ record: JournalRecord, _ news: [String: JournalIndexes]) -> Instant? {
         var times: [Instant] = []
         if let shown = news[Self.question(record)]?.firstTime(above: record.indexSent) {
@@ -157,7 +157,7 @@ struct JournalReader {
         return times.filter { $0 < record.at }.min()
     }
 
-    /// Returns for each query the times at which its answers first had a higher index.
+    /// Returns, for each query, the times at which its responses first had a higher index.
     private func newIndexTimes() -> [String: JournalIndexes] {
         var news: [String: JournalIndexes] = [:]
         let answered = journal.records

@@ -32,22 +32,22 @@ struct JournalRecord {
     let indexSent: UInt64
     var indexGot: UInt64 = 0
     var wake = JournalWake.none
-    /// The answer's status; zero without an answer, and for DNS queries.
+    /// The response status; zero if there is no response, and for DNS queries.
     var status = 0
     var dnsCode: Int?
     var bytes = 0
-    /// True if the connection broke before the end of the answer's body.
+    /// True if the connection broke before the end of the response body.
     var isCut = false
     /// The start of an error message.
     var message = ""
     /// The ID of the wire rule that applied; empty if none did.
     var rule = ""
     var heldFor = Duration.zero
-    /// How long the data of the answer had been outdated on the server that read it.
+    /// How long the returned data had been outdated on the server that read it.
     var outdatedFor = Duration.zero
     var parkedAt: Instant?
     var blockedFor = Duration.zero
-    /// The time of the answer, or of the client's hang-up.
+    /// The time of the response, or of the client's disconnect.
     var endedAt: Instant?
 }
 
@@ -57,16 +57,16 @@ extension HTTPMethod {
 }
 
 extension JournalRecord {
-    /// The program in place of a client whose requests come by way of the simulation's own address.
+    /// The user agent recorded for requests that are forwarded through the simulation's API.
     static let simulationClient = "the simulation's page"
 
-    /// The client's address without its port, and its program.
+    /// The client's address without its port, and its user agent.
     var clientName: String {
         let host = String(Request.host(of: client))
         return userAgent.isEmpty ? host : "\(host) \(userAgent)"
     }
 
-    /// True if the request failed. A missing key or name is no failure, and neither is a client that hangs up.
+    /// True if the request failed. A missing key or name is not a failure, and neither is a client that disconnects.
     var isError: Bool {
         if let dnsCode {
             return ![DNSResponseCode.noError, .nameError].map(\.rawValue).contains(dnsCode)
@@ -78,10 +78,10 @@ extension JournalRecord {
         return isCut || status >= 400 && status != 404
     }
 
-    /// True if the client got an error or no answer. Perhaps it hung up before.
+    /// True if the client got an error or no response, including when it disconnected first.
     var hasFailed: Bool { isError || status == 0 && dnsCode == nil && endedAt != nil }
 
-    /// True if the answer had data that a newer write had replaced long before. Followers are always a little behind.
+    /// True if the returned data had been overwritten at least a second earlier. Followers always lag slightly.
     var isOutdated: Bool { outdatedFor >= .seconds(1) }
 
     var why: String {
@@ -110,7 +110,7 @@ extension JournalRecord {
 }
 
 extension JournalWake {
-    /// The end of a wait, after "until"; nil if the request still waits.
+    /// A phrase that completes "blocked until ..."; nil if the request is still waiting.
     fileprivate var inWords: String? {
         switch self {
         case .none: nil

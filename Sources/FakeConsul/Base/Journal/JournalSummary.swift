@@ -1,19 +1,20 @@
 // SPDX-License-Identifier: MIT
 
-/// Requests of one client that ask for the same kind of thing, and got the same status.
+/// A group of requests from one client that have the same method, path pattern and status.
 public struct JournalGroup: Sendable, Hashable {
-    /// The client's address without its port, and its program.
+    /// The client's address without its port, and its user agent.
     public let client: String
     /// The HTTP method, or `DNS`.
     public let method: String
-    /// The path or DNS name, with `*` in place of numbers and IDs. For a call, the instance is before it: `web-2/`.
+    /// The path or DNS name, with `*` in place of numbers and IDs. Calls to a service instance are prefixed with its
+    /// name: `web-2/`.
     public let path: String
     /// The status, such as `200` or `NXDOMAIN`; `no answer`, or `waiting` for open requests.
     public let status: String
     public let count: Int
-    /// The requests in a minute, from the first to the last; nil if there is only one.
+    /// The number of requests per minute, from the first to the last; nil if there is only one.
     public let perMinute: Double?
-    /// How long the client waited after these answers until it asked for the same again; nil if it never did.
+    /// How long the client waited after these responses before repeating the request; nil if it never did.
     public let pauses: Pauses?
 
     public struct Pauses: Sendable, Hashable {
@@ -57,7 +58,7 @@ extension JournalReader {
         var found: [String: (records: [JournalRecord], pauses: [Duration])] = [:]
         for (record, next) in zip(records, records.dropFirst().map(Optional.some) + [nil]) {
             found[record.statusName, default: ([], [])].records.append(record)
-            // A request that is sent before the answer is no repetition.
+            // A request that is sent before the previous response arrives is not a repetition.
             guard let next, let end = record.endedAt, next.at >= end else { continue }
             found[record.statusName]?.pauses.append(.milliseconds((next.at - end).milliseconds))
         }
@@ -117,7 +118,7 @@ package enum PathShape {
         var shape: [UInt8] = []
         var escaped = 0
         for byte in part.utf8 {
-            // The digits of an escape such as %2F are no number.
+            // The digits of an escape such as %2F don't count as a number.
             if byte == UInt8(ascii: "%") {
                 escaped = 3
             }

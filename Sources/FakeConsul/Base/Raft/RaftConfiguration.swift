@@ -71,8 +71,8 @@ enum MembershipChange: Sendable {
 extension RaftConfiguration {
     /// Returns the configuration after a change, or throws the reason why the change is not possible.
     ///
-    /// The rules and texts are those of hashicorp/raft's configuration.go. Removing or demoting an unknown server
-    /// changes nothing.
+    /// The rules and error messages are those of hashicorp/raft's configuration.go. Removing or demoting an unknown
+    /// server changes nothing.
     func applying(_ change: MembershipChange) throws(RaftError) -> RaftConfiguration {
         var next = self
         switch change {
@@ -103,7 +103,7 @@ extension RaftConfiguration {
         }
     }
 
-    /// Rejects a configuration with which no cluster can run.
+    /// Throws if a cluster cannot run with this configuration.
     func validate() throws(RaftError) {
         var ids: Set<ServerID> = []
         var addresses: Set<String> = []
@@ -189,7 +189,7 @@ struct RaftMembership: Sendable {
     }
 }
 
-/// The reason why a node rejected or failed a request, with the texts of hashicorp/raft.
+/// The reason why a node rejected or failed a request, with the error messages of hashicorp/raft.
 struct RaftError: Error, Equatable, Sendable {
     let message: String
 

@@ -2,7 +2,7 @@
 
 /// The log entries that a server holds. Earlier entries are covered by its snapshot.
 struct RaftLog<Command: Sendable>: Sendable {
-    /// The latest snapshot. Entries that it covers may be gone, but some are kept for followers that lag a little.
+    /// The latest snapshot. Entries that it covers may be removed, but some are kept for followers that lag slightly.
     private(set) var snapshot: SnapshotMark?
     private var entries: [LogEntry<Command>] = []
     /// The index of the first entry held, or of the next entry if there is none.

@@ -10,7 +10,7 @@ enum RaftMessage<Command: Sendable>: Sendable {
     /// `RaftEffect.restore`.
     case installSnapshot(InstallSnapshot)
     case snapshotReply(SnapshotReply)
-    /// Asks the receiver to start an election at once.
+    /// Tells the receiver to start an election immediately.
     case timeoutNow(term: Term)
     case timeoutNowReply(term: Term)
 
@@ -26,7 +26,8 @@ enum RaftMessage<Command: Sendable>: Sendable {
 /// Entries, a heartbeat or a new commit index. The sender is the leader.
 struct AppendEntries<Command: Sendable>: Sendable {
     let term: Term
-    /// Numbers the leader's messages. A reply confirms that the sender was still the leader when it sent that message.
+    /// The sequence number of the leader's message. A reply confirms that the sender was still the leader when it sent
+    /// that message.
     let sequence: UInt64
     /// True for a heartbeat. It carries no data and is always accepted in its term, however far behind the follower is.
     let isHeartbeat: Bool
@@ -51,9 +52,9 @@ struct VoteRequest: Sendable {
     let term: Term
     let lastIndex: LogIndex
     let lastTerm: Term
-    /// True if the leader asked the candidate to stand. In this case, servers that know a leader vote, too.
+    /// True if the election is part of a leadership transfer. In this case, servers vote even if they know a leader.
     let isTransfer: Bool
-    /// True if the sender only asks whether it would get the vote. The term has not begun yet.
+    /// True if the sender is only checking whether it would get the vote. It has not started the term yet.
     var isPreVote = false
 }
 
@@ -76,7 +77,7 @@ struct SnapshotReply: Sendable {
     let index: LogIndex
 }
 
-/// A role in Raft. A leader that is cut off keeps its role until it notices.
+/// A server's role in Raft. A partitioned leader keeps its role until it detects the partition.
 public enum RaftRole: String, Hashable, Sendable {
     case follower, candidate, leader
 
@@ -85,13 +86,13 @@ public enum RaftRole: String, Hashable, Sendable {
 
 /// A timer of a node. Setting one again replaces it.
 enum RaftTimer: QuicklyHashed, Sendable {
-    /// A follower checks whether it still hears from its leader. The timer is set again to a random time in
+    /// A follower checks whether it still has contact with its leader. The timer is reset to a random time in
     /// [heartbeatTimeout, 2×) whenever it fires, not at each contact. The leader counts as dead if there was no contact
     /// for a heartbeat timeout when the timer fires. This takes one to three heartbeat timeouts.
     case heartbeatTimeout
     /// A candidate gives up this election and starts the next.
     case electionTimeout
-    /// A leader checks whether a quorum still answers.
+    /// A leader checks whether a quorum still responds.
     case leaderLease
     /// A leader gives up transferring its leadership.
     case leadershipTransfer
@@ -113,8 +114,8 @@ struct VerificationID: Hashable, Sendable {
     let number: UInt64
 }
 
-/// An action that a node leaves to its owner. The owner must carry out all actions in order, and before it gives the
-/// node the next fact.
+/// An action that a node delegates to its owner. The owner must perform all effects in order, before it passes the next
+/// input to the node.
 ///
 /// Ranges refer to entries of `node.log`. Copying the entries into each effect would cost more than the rest of a
 /// proposal.
@@ -148,6 +149,6 @@ enum RaftEffect<Command: Sendable>: Sendable {
     /// already lost.
     case leadershipTransferEnded(RaftError?)
 
-    /// Call `wake(with:)` on that server's node at once, with this node's ID. See `RaftNode.rest(with:)`.
+    /// Call `unquiesce(with:)` on that server's node immediately, with this node's ID. See `RaftNode.quiesce(with:)`.
     case endRest(with: ServerID)
 }

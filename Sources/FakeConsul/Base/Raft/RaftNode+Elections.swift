@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MIT
 
-/// How a server takes part in pre-votes. With them, a server that was cut off does not raise the term, and so does not
-/// unseat the leader when it returns.
+/// A server's support for pre-votes. With pre-votes, a partitioned server does not raise the term, so it does not
+/// depose the leader when it reconnects.
 enum PreVote: Sendable {
-    /// It does not know them and closes the connection, so nobody who asks can win with its vote.
+    /// The server does not support pre-votes and closes the connection, so a candidate never gets its pre-vote.
     case unknown
-    /// It answers others, but starts its own elections without asking.
+    /// The server responds to pre-votes, but starts its own elections without one.
     case answers
-    /// It asks before it starts an election, unless the leader told it to take over.
+    /// The server holds a pre-vote before each election, except during a leadership transfer.
     case asks
 }
 
@@ -26,18 +26,18 @@ extension RaftNode {
         }
     }
 
-    /// Notes that the leader's process has ended. The next election starts soon, without waiting for the heartbeat
+    /// Handles the exit of the leader's process. The next election starts soon, without waiting for the heartbeat
     /// timeout.
     mutating func leaderEnded() {
         guard role == .follower, leader != nil else { return }
         lastContact = nil
         setLeader(nil)
-        // The others have to notice it, too, and should not all stand at once.
+        // Give the other followers time to detect it, and avoid having them all become candidates at the same time.
         let delay = random.duration(in: (timings.heartbeatTimeout / 60)..<(timings.heartbeatTimeout / 4))
         arm(.heartbeatTimeout, after: delay)
     }
 
-    /// Starts an election in the next term, or the pre-vote about it.
+    /// Starts an election for the next term, or the pre-vote for it.
     mutating func becomeCandidate(byTransfer: Bool) {
         setLeader(nil)
         disarm(.heartbeatTimeout)
@@ -75,7 +75,8 @@ extension RaftNode {
         }
     }
 
-    /// Lets the only voter start an election at once. It wins without waiting to see whether there is a leader.
+    /// Starts an election immediately if this node is the only voter. It wins without waiting for the heartbeat
+    /// timeout.
     mutating func standIfAlone() {
         guard role == .follower,
             membership.latest.hasVote(id),
@@ -106,7 +107,7 @@ extension RaftNode {
         standIfAlone()
     }
 
-    /// Goes on in the present term under a known leader, as if the node had never stopped.
+    /// Resumes in the current term under a known leader, as if the node had never stopped.
     mutating func resume(under leader: ServerID) {
         lastContact = now
         guard leader == id, membership.latest.hasVote(id) else { return setLeader(leader) }
@@ -167,12 +168,12 @@ extension RaftNode {
 
     private mutating func vote(on request: VoteRequest, of candidate: ServerID) -> Bool {
         let members = membership.latest
-        // A server outside the configuration cannot disturb it, whatever its term.
+        // A server outside the configuration cannot disrupt the cluster, regardless of its term.
         if !members.servers.isEmpty, !members.contains(candidate) {
             return false
         }
 
-        // Nor can a server that has lost a leader that this node still knows. The term does not change.
+        // Neither can a candidate while this node still knows another leader. The term does not change.
         if let leader, leader != candidate, !request.isTransfer {
             return false
         }
@@ -183,7 +184,7 @@ extension RaftNode {
             becomeFollower(in: request.term)
         }
 
-        // A former voter may keep standing for election. Adopting its term lets the cluster elect another leader.
+        // A former voter may keep starting elections. Adopting its term lets the cluster elect another leader.
         if !members.servers.isEmpty, !members.hasVote(candidate) {
             return false
         }
@@ -214,7 +215,7 @@ extension RaftNode {
         effects.append(.persistVote(term: newTerm, votedFor: vote))
     }
 
-    /// Sets the known leader. A follower that was resting with another leader wakes.
+    /// Sets the known leader, and ends quiescence with the previous one.
     mutating func setLeader(_ newLeader: ServerID?) {
         guard leader != newLeader else { return }
         endRest()

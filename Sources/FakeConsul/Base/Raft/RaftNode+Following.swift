@@ -88,7 +88,7 @@ extension RaftNode {
         effects.append(.send(.appendReply(reply), to: leader))
     }
 
-    /// Commits all entries up to the index and hands them out to be applied.
+    /// Commits all entries up to the index, and emits the effect that applies them.
     mutating func commit(upTo index: LogIndex) {
         guard index > commitIndex else { return }
         effects.append(.apply((commitIndex + 1)...index))
@@ -137,8 +137,8 @@ extension RaftNode {
     /// the last one in the log. This leaves a gap, which forces each follower to install the snapshot. Proposals in
     /// progress fail. The restore is complete when the noop that follows is applied.
     ///
-    /// The leader installs the snapshot at once, as in hashicorp/raft. If it crashes before a quorum has the snapshot,
-    /// the restore may be lost.
+    /// The leader installs the snapshot immediately, as in hashicorp/raft. If it crashes before a quorum has the
+    /// snapshot, the restore may be lost.
     ///
     /// - Parameter index: The index at which the snapshot was taken.
     @discardableResult

@@ -107,7 +107,7 @@ extension RaftNode {
         return held
     }
 
-    /// False if the lease cannot expire, because the node and the followers that rest with it are a quorum.
+    /// False if the lease cannot expire, because the node and its quiescent followers form a quorum.
     var needsLease: Bool {
         let sure = followers.count { $0.hasVote && $0.isResting } + (membership.latest.hasVote(id) ? 1 : 0)
         return sure < membership.latest.quorum
@@ -178,15 +178,15 @@ extension RaftNode {
 
 struct LeadershipTransfer: Equatable, Sendable {
     let target: ServerID
-    /// True if the target has been told to start an election.
+    /// True if TimeoutNow has been sent to the target.
     var isTold = false
 }
 
 extension RaftNode {
-    /// Transfers leadership to another server. Brings it up to date, then tells it to start an election at once.
-    /// Proposals are rejected in the meantime. `RaftEffect.leadershipTransferEnded` reports the end.
+    /// Transfers leadership to another server. Brings it up to date, then sends it TimeoutNow to start an election.
+    /// Proposals are rejected in the meantime. `RaftEffect.leadershipTransferEnded` reports the result.
     ///
-    /// - Parameter target: The new leader, or nil for the voter with the most of the log.
+    /// - Parameter target: The new leader, or nil for the most up-to-date voter.
     mutating func transferLeadership(to target: ServerID? = nil) throws(RaftError) {
         if target == id {
             throw .transferToItself
@@ -209,7 +209,7 @@ extension RaftNode {
         }
     }
 
-    /// Tells the target to start an election once it has the whole log.
+    /// Sends TimeoutNow to the target once it has the whole log.
     mutating func continueTransfer(to follower: ServerID) {
         guard transfer == LeadershipTransfer(target: follower),
             let position = position(of: follower),

@@ -10,8 +10,8 @@ extension RaftNode {
     /// Appends a command, which is applied when a quorum holds it. Either `RaftEffect.apply` or `failProposals` will
     /// cover its index.
     ///
-    /// Register the caller under the returned index before carrying out the effects, because a lone server applies the
-    /// command at once.
+    /// Register the caller under the returned index before performing the effects, because a single-server cluster
+    /// applies the command immediately.
     @discardableResult
     mutating func propose(_ command: Command) throws(RaftError) -> LogIndex {
         try checkProposals()
@@ -94,7 +94,7 @@ extension RaftNode {
 
     private mutating func appended(from first: LogIndex) {
         effects.append(.persistEntries(first...log.lastIndex))
-        // A shortcut for a lone server, because it is the most common cluster and every write comes through here.
+        // A fast path for a single server, which is the most common cluster. Every write passes through here.
         if isAlone {
             return commit(upTo: log.lastIndex)
         }
@@ -127,7 +127,7 @@ extension RaftNode {
         isLeader && transfer == nil && membership.isStable && commitIndex >= firstOwnIndex
     }
 
-    /// Appends a changed configuration, which takes effect at once (raft thesis §4.1).
+    /// Appends a changed configuration, which takes effect immediately (raft thesis §4.1).
     @discardableResult
     mutating func changeMembership(_ change: MembershipChange) throws(RaftError) -> LogIndex {
         try checkProposals()
@@ -139,7 +139,7 @@ extension RaftNode {
         log.append(LogEntry(index: index, term: term, proposedAt: now, kind: .configuration(next)))
         effects.append(.persistEntries(index...index))
 
-        // Removed members get the change, too, so that they stop standing for election.
+        // Removed members get the change, too, so that they stop starting elections.
         replicateToAll()
         membership.appended(next, at: index)
         alignFollowers()

@@ -13,7 +13,7 @@ extension RaftNode {
         }
     }
 
-    /// Sends a follower the commit index and the entries that it lacks, or a snapshot if these entries are gone.
+    /// Sends a follower the commit index and the entries that it lacks, or a snapshot if those entries were compacted.
     mutating func replicate(to position: Int) {
         let follower = followers[position]
         sequence += 1
@@ -50,7 +50,7 @@ extension RaftNode {
             return
         }
 
-        // Slow down while there are no replies. A follower that answers again is served at once.
+        // Back off while there are no replies. Replication resumes as soon as the follower responds again.
         var base = timings.commitTimeout
         if follower.unanswered > 0 {
             base = min(
@@ -93,8 +93,8 @@ extension RaftNode {
         effects.append(.send(.appendEntries(request), to: target))
     }
 
-    /// Handles a message that the follower's machine refused. Slows down, and starts again after the last entry that
-    /// the follower is known to hold.
+    /// Handles a refused connection to a follower. Backs off, and restarts after the last entry that the follower is
+    /// known to hold.
     mutating func appendRefused(by target: ServerID, isHeartbeat: Bool) {
         guard let position = position(of: target) else { return }
 
@@ -122,7 +122,7 @@ extension RaftNode {
 
     mutating func received(_ reply: AppendReply, from sender: ServerID) {
         guard let position = heard(from: sender, in: reply.term) else { return }
-        // The commit index may fall: a restarted server still has its log, but has to learn again what is committed.
+        // The commit index may decrease: a restarted server still has its log, but has to relearn what is committed.
         followers[position].knownCommit = reply.commitIndex
 
         if reply.isAccepted {
@@ -153,7 +153,8 @@ extension RaftNode {
         settleVerifications()
     }
 
-    /// Records a contact. Returns nil if the reply does not belong to this leadership, or if its later term ends it.
+    /// Records a contact and returns the follower's position. Returns nil if the reply is from an earlier term, or if
+    /// its later term makes the leader step down.
     private mutating func heard(from sender: ServerID, in replyTerm: Term) -> Int? {
         guard isLeader else { return nil }
 
@@ -202,8 +203,8 @@ extension RaftNode {
         replicate(to: position)
     }
 
-    /// Resumes replication to a follower that answers again after a silence. What was sent in the meantime is lost, so
-    /// there is no need to wait for the timer.
+    /// Resumes replication to a follower that responds again. The messages sent in the meantime are lost, so there is
+    /// no need to wait for the timer.
     private mutating func resume(_ position: Int) {
         followers[position].unanswered = 0
         if followers[position].lags(behind: log.lastIndex, committed: commitIndex) {
@@ -227,18 +228,18 @@ struct FollowerProgress: Sendable {
 
     /// True if entries are sent without waiting for earlier replies. Otherwise, one message is sent at a time.
     var isPipelining = false
-    /// True while a message other than a heartbeat is unanswered.
+    /// True while the leader is waiting for the reply to a message other than a heartbeat.
     var isAwaiting = false
-    /// The number of consecutive times that the follower's machine refused entries.
+    /// The number of consecutive times that sending entries failed with a refused connection.
     var failures = 0
     var heartbeatFailures = 0
-    /// The number of consecutive times that the replication timer fired without an answer to the previous message.
+    /// The number of consecutive times that the replication timer fired without a reply to the previous message.
     var unanswered = 0
 
     var lastContact: Instant
     /// The highest sequence number that the follower has accepted.
     var acknowledged: UInt64 = 0
-    /// True while heartbeats are implied; see `RaftNode.rest(with:)`.
+    /// True while heartbeats are implied; see `RaftNode.quiesce(with:)`.
     var isResting = false
 
     init(_ server: RaftServer, next: LogIndex, at now: Instant) {

@@ -1,19 +1,20 @@
 // SPDX-License-Identifier: MIT
 
-// Resting makes a healthy cluster cheap to simulate, even for days of virtual time.
+// Quiescence makes a healthy cluster cheap to simulate, even for days of virtual time.
 //
-// On perfect links, the heartbeats between a leader and a follower carry no news. While the two rest, these heartbeats
-// are implied. None are sent, and the time of the last contact is computed. The follower's heartbeat timer stops, and
-// so does the leader's lease if a quorum rests. Entries are still replicated, and messages have their usual effect.
+// On perfect links, the heartbeats between a leader and a follower carry no information. While the two are quiescent,
+// these heartbeats are implied: none are sent, and the time of the last contact is computed. The follower's heartbeat
+// timer stops, and so does the leader's lease timer if a quorum is quiescent. Entries are still replicated, and
+// messages have their usual effect.
 //
 // The owner of the nodes must do the following:
-// 1. If `leader.canRest(with: follower)` is true and the links between the two are flawless (`Links.isFlawless`), call
-//    `rest(with:)` on both nodes, each with the other's ID. A good time to check is when a leader's heartbeat timer
-//    fires. Neither node may have a check of its contact due (`isContactCheckDue`).
+// 1. If `leader.canQuiesce(with: follower)` is true and the links between the two have no faults (`Links.isFlawless`),
+//    call `quiesce(with:)` on both nodes, each with the other's ID. A good time to check is when a leader's heartbeat
+//    timer fires. `isContactCheckDue` must be false for both nodes.
 // 2. If this is no longer true because of something outside the nodes (a link changes, a process crashes, freezes or
-//    starts), call `wake(with:)` on both nodes, or on the remaining one, before anything else happens.
-// 3. Carry out `RaftEffect.endRest` at once. A node emits it for its resting partners when its role or its leader
-//    changes.
+//    starts), call `unquiesce(with:)` on both nodes, or on the remaining one, before anything else happens.
+// 3. Perform `RaftEffect.endQuiescence` immediately. A node emits it for its quiescent peers when its role or its
+//    leader changes.
 
 extension RaftNode {
     /// Returns true if nothing is in progress between this leader and the follower.
@@ -34,14 +35,14 @@ extension RaftNode {
             && follower.log.lastIndex == log.lastIndex
     }
 
-    /// Returns true if a timer that checks the contact with other nodes is about to fire, as after a freeze. Resting
-    /// would cancel it, and so hide the silence.
+    /// Returns true if a timer that checks the contact with other nodes is about to fire, as after a freeze. Quiescing
+    /// would cancel it and hide the loss of contact.
     func isContactCheckDue(at now: Instant) -> Bool {
         guard let deadline = deadlines[isLeader ? .leaderLease : .heartbeatTimeout] else { return false }
         return deadline <= now
     }
 
-    /// Starts resting with another node. Heartbeats between the two are implied from now on.
+    /// Quiesces the link to another node. Heartbeats between the two are implied from now on.
     mutating func rest(with other: ServerID) {
         if isLeader {
             guard let position = position(of: other), !followers[position].isResting else { return }
@@ -56,7 +57,7 @@ extension RaftNode {
         }
     }
 
-    /// Stops resting with another node. Heartbeats are sent again, and may get lost.
+    /// Ends quiescence with another node. Heartbeats are sent again, and may get lost.
     mutating func wake(with other: ServerID) {
         if isLeader {
             guard let position = position(of: other), followers[position].isResting else { return }
@@ -69,7 +70,7 @@ extension RaftNode {
         }
     }
 
-    /// Stops resting because this node no longer follows its leader, and wakes that leader.
+    /// Ends quiescence because this node no longer follows its leader, and notifies that leader.
     mutating func endRest() {
         guard restingSince != nil, let leader else { return }
         stopResting()
@@ -89,7 +90,7 @@ extension RaftNode {
         isLeader ? .zero : impliedContact(at: now).map { now - $0 }
     }
 
-    /// Returns the time of the last contact. While resting, it is computed from the mean interval of a leader's
+    /// Returns the time of the last contact. During quiescence, it is computed from the mean interval of a leader's
     /// messages.
     private func impliedContact(at now: Instant) -> Instant? {
         guard let restingSince else { return lastContact }

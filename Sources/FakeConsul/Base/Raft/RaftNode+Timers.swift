@@ -16,13 +16,13 @@ extension RaftNode {
         }
     }
 
-    /// Returns a random duration from the base up to twice the base, exclusive. hashicorp/raft draws all its timeouts
-    /// this way.
+    /// Returns a random duration from the base up to twice the base, exclusive. hashicorp/raft randomizes all its
+    /// timeouts this way.
     mutating func spread(_ base: Duration) -> Duration {
         random.duration(in: base..<(base + base))
     }
 
-    /// Returns the remaining time of a `spread(base)` that started at an unknown time.
+    /// Returns the remaining time of a `randomTimeout(base)` that started at an unknown time.
     mutating func residual(of base: Duration) -> Duration {
         // The longer an interval is, the more likely it is the current one.
         var length: Duration
@@ -47,14 +47,15 @@ extension RaftNode {
 
 /// The durations and limits that a node runs with.
 struct RaftTimings: Sendable {
-    /// The time without a leader after which a follower stands for election. It can take up to three times as long; see
+    /// The time without a leader after which a follower starts an election. It can take up to three times as long; see
     /// `RaftTimer`.
     var heartbeatTimeout: Duration
-    /// The time that a candidate waits for votes; in fact up to twice as long.
+    /// The minimum time that a candidate waits for votes. The actual time is up to twice as long.
     var electionTimeout: Duration
     /// The time without a quorum after which a leader steps down.
     var leaderLeaseTimeout: Duration
-    /// The time that a follower may go without news of the commit index; in fact up to twice as long.
+    /// The minimum delay before the leader sends a follower a new commit index. The actual delay is up to twice as
+    /// long.
     var commitTimeout: Duration = .milliseconds(50)
     /// The maximum number of entries in a message.
     var maxAppendEntries: UInt64 = 64
@@ -65,12 +66,12 @@ struct RaftTimings: Sendable {
     /// The time after which a due snapshot is taken.
     var snapshotInterval: Duration = .zero
 
-    /// The mean time between messages from a healthy leader. A resting follower computes its last contact from it.
+    /// The mean time between messages from a healthy leader. A quiescent follower computes its last contact from it.
     var contactInterval: Duration { commitTimeout * 3 / 2 }
     /// The minimum time between two heartbeats to a follower.
     var heartbeatInterval: Duration { heartbeatTimeout / 10 }
 
-    /// Returns the pause after consecutive failures: 10 ms, doubled from the third failure on, up to `cap`.
+    /// Returns the delay after consecutive failures: 10 ms, doubling from the third failure on, up to `cap`.
     static func backoff(after failures: Int, atMost cap: Duration = .milliseconds(10 << 10)) -> Duration {
         guard failures > 0 else { return .zero }
         return min(.milliseconds(10 << max(0, min(failures, 12) - 2)), cap)

@@ -9,12 +9,12 @@ struct RaftDurableState<Command: Sendable>: Sendable {
     init() {}
 }
 
-/// One server of a Raft group: facts in, effects out.
+/// One server of a Raft group, as a state machine that takes inputs and emits effects.
 ///
-/// A value without timers, links or disk. Its owner sets the time and calls a method for each fact (a message arrived,
-/// a timer fired, a client proposes a command). Then it takes the effects and carries them out.
-/// The rules and timings are those of hashicorp/raft: no votes while a leader is known, a leader lease, one membership
-/// change at a time, leadership transfer, and pre-votes if `preVote` says so.
+/// It is a value without timers, network or disk. Its owner sets the time and calls a method for each input (a message
+/// arrived, a timer fired, a client proposes a command). Then the owner takes the effects and performs them. The rules
+/// and timings are those of hashicorp/raft: no votes while a leader is known, a leader lease, one membership change at
+/// a time, leadership transfer, and pre-votes if `preVote` enables them.
 ///
 /// There are a few deviations, all on the safe side:
 /// - A follower commits only entries that a message has shown to agree with the leader's log.
@@ -23,8 +23,8 @@ struct RaftDurableState<Command: Sendable>: Sendable {
 /// - The quorum for a membership change is that of the new configuration.
 ///
 /// The files: `+Elections` (followers, candidates, votes), `+Following` (entries and snapshots from the leader),
-/// `+Leading` (lease, commit, transfer, stepping down), `+Replication` (entries to followers), `+Proposals`, `+Rest`,
-/// `+Timers`.
+/// `+Leading` (lease, commit, transfer, stepping down), `+Replication` (entries to followers), `+Proposals`,
+/// `+Quiescence`, `+Timers`.
 struct RaftNode<Command: Sendable>: Sendable {
     let id: ServerID
     var timings: RaftTimings
@@ -37,7 +37,7 @@ struct RaftNode<Command: Sendable>: Sendable {
 
     var role = RaftRole.follower
     var leader: ServerID?
-    /// The last entry known to be committed. All entries up to it have been handed out to be applied.
+    /// The last entry known to be committed. An `apply` effect has been emitted for all entries up to it.
     var commitIndex: LogIndex
     var membership = RaftMembership()
     /// The time of the last successful contact from a leader; nil if there was none since the start.
@@ -50,7 +50,7 @@ struct RaftNode<Command: Sendable>: Sendable {
     // State of a candidate.
     var votes: [ServerID] = []
     var isTransferCandidate = false
-    /// True while it only asks whether it would win an election in the next term.
+    /// True during a pre-vote, while the node checks whether it would win an election in the next term.
     var isPreVoting = false
 
     // State of a leader.
@@ -67,14 +67,14 @@ struct RaftNode<Command: Sendable>: Sendable {
     /// The reason why the log cannot be written; nil if it can. The term and the vote are still written, because the
     /// file has room for them.
     var diskFailure: String?
-    /// How far the owner's clock is ahead. Entries proposed here carry the wrong time.
+    /// The offset of the owner's clock. It skews the timestamps of entries that this node proposes.
     var clockError = Duration.zero
 
-    /// The deadlines of the timers that run.
+    /// The deadlines of the running timers.
     var deadlines: [RaftTimer: Instant] = [:]
-    /// The present time. The owner sets it before each call.
+    /// The current time. The owner sets it before each call.
     var now = Instant(nanoseconds: 0)
-    /// The owner takes these after each call, and carries them out.
+    /// The pending effects. The owner takes and performs them after each call.
     var effects: [RaftEffect<Command>] = []
 
     init(
@@ -123,9 +123,9 @@ struct RaftNode<Command: Sendable>: Sendable {
         }
     }
 
-    /// Handles a message that the target's machine refused. Messages that are merely lost are not reported.
+    /// Handles a message whose connection was refused. Messages that are merely lost are not reported.
     ///
-    /// - Parameter reason: The error of Go's network library. It becomes part of an error's text.
+    /// - Parameter reason: The error from Go's network library. It becomes part of an error message.
     mutating func sendFailed(_ message: RaftMessage<Command>, to target: ServerID, reason: String) {
         guard isLeader else { return }
 

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: MIT
 
-/// Something that Consul does differently since a release. This is the only place that knows versions: other code asks
+/// A behavior change that a Consul release introduced. Version numbers are confined to this type: other code checks
 /// `release.has(.namedPorts)`.
 ///
-/// A new difference is a name here and a line at the same place in `changes.txt`: the release that has it first (and
-/// the first that has it no longer), what it means for clients, and a sentence for `docs/versions.md` and
-/// `fake-consul upgrade`. Sources: recordings of 1.16.4, 1.22.0 and 2.0.0, Consul's changelog and its source.
+/// To add a change, add a case here and a line at the same position in `changes.txt`. The line has the first release
+/// with the change (and, if it was reverted, the first without it), its effect on clients, and a sentence for
+/// `docs/versions.md` and `fake-consul upgrade`. Sources: recordings of 1.16.4, 1.22.0 and 2.0.0, Consul's changelog
+/// and its source.
 package enum Change: Int, CaseIterable, Sendable {
-    // Settings of agents
+    // Agent configuration
     case dnsToken, defaultsVerifyServerHostname, intentionPolicy, logStoreChoice, serviceLocality,
         tenancyMetricsSetting, preVote, datacenterWarning, validationTexts, newSettings, virtualRanges, federationPause,
         noCloudSettings, connectionLimit, featureGates
@@ -38,13 +39,13 @@ package enum Change: Int, CaseIterable, Sendable {
     // After 2.0.0, from release notes
     case agentBodyLimit, deregisterWithoutPeer, idleStreamsClosed, bodyLimit, checkFollowsPolicy
 
-    /// The effect on programs that work with the release before, the most harmful first.
+    /// The effect on programs that work with the previous release, most harmful first.
     package enum Effect: String, CaseIterable, Sendable {
-        /// Requests that were accepted are refused.
+        /// Requests that used to be accepted are rejected.
         case refuses
-        /// Answers or data are different.
+        /// Responses or data are different.
         case changes
-        /// There is something new.
+        /// A feature is added.
         case adds
     }
 
@@ -68,7 +69,7 @@ package enum Change: Int, CaseIterable, Sendable {
         return Entry(line.text)
     }
 
-    /// Reads a name as tables write it: `@namedPorts`.
+    /// Parses a change marker as it appears in tables: `@namedPorts`.
     package init?(marked word: Substring) {
         guard let change = Self.allCases.first(where: { "@\($0)" == word }) else { return nil }
         self = change
@@ -77,7 +78,7 @@ package enum Change: Int, CaseIterable, Sendable {
     var bit: UInt128 { 1 << UInt128(rawValue) }
     var span: Range<ConsulRelease.Number> { Self.entries[rawValue].span }
     package var effect: Effect { Self.entries[rawValue].effect }
-    /// A sentence without its full stop.
+    /// A one-sentence description, without the final period.
     package var text: String { Self.entries[rawValue].text }
     /// The first release that has the change.
     package var since: String { span.lowerBound.description }

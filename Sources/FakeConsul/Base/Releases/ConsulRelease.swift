@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: MIT
 
-/// A release of Consul. A simulated agent behaves like the one that its configuration names.
+/// A release of Consul. A simulated agent behaves like the release in its configuration.
 ///
-/// Consul's answers were recorded from 1.16.4, 1.22.0 and 2.0.0. What is known of others comes from changelogs and
-/// Consul's source: see [versions.md](https://github.com/fake-consul/fake-consul/blob/main/docs/versions.md).
+/// Consul's responses were recorded from 1.16.4, 1.22.0 and 2.0.0. The behavior of other releases is derived from
+/// changelogs and Consul's source: see
+/// [versions.md](https://github.com/fake-consul/fake-consul/blob/main/docs/versions.md).
 public struct ConsulRelease: Sendable, Hashable, Comparable, LosslessStringConvertible {
     private let number: Number
-    /// A bit for each `Change` that the release has, so that a question costs one comparison.
+    /// A bit for each `Change` that the release has, so that `has(_:)` is a single bit test.
     private var bits: UInt128
 
     public static let v1_16 = ConsulRelease(Number(1, 16, 4))
@@ -15,13 +16,13 @@ public struct ConsulRelease: Sendable, Hashable, Comparable, LosslessStringConve
     public static let v2_0 = ConsulRelease(Number(2, 0, 0))
     public static let v2_1 = ConsulRelease(Number(2, 1, 0))
 
-    /// The release of agents whose configuration names none.
+    /// The release that agents use unless their configuration specifies one.
     package static let standard = v1_22
 
-    /// The release whose fields stored data has, whatever the agent's own release.
+    /// The release whose fields are used for stored data, regardless of the agent's own release.
     static let newest = v2_1
 
-    /// Each minor release with the patch release that is meant if none is named.
+    /// The supported minor releases, each with its default patch release.
     private static let minors = [
         Number(1, 16, 4),
         Number(1, 17, 0),
@@ -34,14 +35,14 @@ public struct ConsulRelease: Sendable, Hashable, Comparable, LosslessStringConve
         Number(2, 1, 0),
     ]
 
-    /// The environment variable that names the release for agents and commands.
+    /// The environment variable that selects the release for agents and commands.
     package static let variable = "CONSUL_SIM_CONSUL_VERSION"
 
-    /// The versions that can be named, for error messages.
+    /// A description of the accepted versions, for error messages.
     package static let form =
         "one of \(minors.map { "\($0.major).\($0.minor)" }.joined(separator: ", ")), or a patch release such as 1.22.0"
 
-    /// Reads `1.22` or `1.22.0`. Returns nil for a minor release that is not known.
+    /// Parses `1.22` or `1.22.0`. Returns nil for an unknown minor release.
     public init?(_ text: String) {
         let parts = text.split(separator: ".", omittingEmptySubsequences: false).map { UInt8($0) }
         guard (2...3).contains(parts.count),
@@ -73,17 +74,17 @@ public struct ConsulRelease: Sendable, Hashable, Comparable, LosslessStringConve
         bits & change.bit != 0
     }
 
-    /// True if agents of this release have what the change brought; nil stands for what all releases have.
+    /// Returns true if this release has the change. Nil means a feature that all releases have.
     func has(since change: Change?) -> Bool {
         change.map { has($0) } ?? true
     }
 
-    /// The changes that this release has and `other` has not.
+    /// Returns the changes that this release has and `other` doesn't.
     package func changes(since other: ConsulRelease) -> [Change] {
         Change.allCases.filter { has($0) && !other.has($0) }
     }
 
-    /// This release with one change more or less. Shows which change makes an answer different.
+    /// Returns this release with one change toggled. Used to find the change that causes a response to differ.
     package func toggling(_ change: Change) -> ConsulRelease {
         var other = self
         other.bits ^= change.bit

@@ -6,12 +6,12 @@ package struct EventID: Hashable, Sendable {
     fileprivate let sequence: UInt64
 }
 
-/// The timeline: events ordered by deadline. If deadlines are equal, events keep the order in which they were
+/// A priority queue of events, ordered by deadline. Events with equal deadlines keep the order in which they were
 /// scheduled.
 ///
-/// It is a binary heap of small nodes. The events themselves are in slots, so that sifting moves only 24 bytes a step.
-/// Scheduling and removing cost O(log n). Cancelling costs O(1), because it frees the event at once but leaves its node
-/// behind. When half of the nodes are cancelled, the heap is rebuilt without them.
+/// The queue is a binary heap of small nodes. The events themselves are stored in slots, so that sifting moves only 24
+/// bytes per step. Scheduling and removing cost O(log n). Cancelling costs O(1), because it frees the event immediately
+/// but leaves its node in the heap. When half of the nodes are cancelled, the heap is rebuilt without them.
 struct EventQueue<Event> {
     private struct Node: Sendable {
         let deadline: Instant
@@ -42,7 +42,7 @@ struct EventQueue<Event> {
     var next: Instant? { heap.first?.deadline }
     var nextID: EventID? { heap.first.map { EventID(slot: $0.slot, sequence: $0.sequence) } }
 
-    /// The deadlines of all events, perhaps also of cancelled ones.
+    /// The deadlines of all events. Cancelled events may be included.
     var deadlines: [EventID: Instant] {
         Dictionary(
             uniqueKeysWithValues: heap.map {
@@ -181,7 +181,7 @@ extension EventQueue: Sendable where Event: Sendable {}
 extension EventQueue.Slot: Sendable where Event: Sendable {}
 
 extension Sequence where Element: Equatable {
-    /// The elements without repetitions, in their order.
+    /// The elements without duplicates, in their original order.
     package var unique: [Element] {
         reduce(into: []) {
             if !$0.contains($1) {
@@ -193,7 +193,7 @@ extension Sequence where Element: Equatable {
 
 extension Array {
     mutating func takeAll() -> [Element] {
-        // Most often there is nothing to take. Then the array keeps its memory.
+        // The array is usually empty. Returning early preserves its capacity.
         if isEmpty {
             return []
         }

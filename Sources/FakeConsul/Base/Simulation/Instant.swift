@@ -5,7 +5,7 @@ public struct Instant: Hashable, Comparable, Sendable {
     /// Nanoseconds since the Unix epoch; negative before it.
     public var nanoseconds: Int64
 
-    /// Makes the instant this many nanoseconds after the Unix epoch.
+    /// Creates an instant from nanoseconds since the Unix epoch.
     public init(nanoseconds: Int64) {
         self.nanoseconds = nanoseconds
     }
@@ -20,7 +20,7 @@ public struct Instant: Hashable, Comparable, Sendable {
         a.nanoseconds < b.nanoseconds
     }
 
-    /// Returns the instant a duration later. An overflow gives the first or last possible instant.
+    /// Adds a duration to an instant. On overflow, the result is clamped to the earliest or latest possible instant.
     public static func + (instant: Instant, duration: Duration) -> Instant {
         let (sum, overflow) = instant.nanoseconds.addingReportingOverflow(duration.nanoseconds)
         if overflow {
@@ -29,7 +29,7 @@ public struct Instant: Hashable, Comparable, Sendable {
         return Instant(nanoseconds: sum)
     }
 
-    /// Returns the instant a duration earlier.
+    /// Subtracts a duration from an instant.
     public static func - (instant: Instant, duration: Duration) -> Instant {
         instant + (.zero - duration)
     }
@@ -51,23 +51,24 @@ extension Instant: InstantProtocol {
 }
 
 extension Duration {
-    /// The duration in whole nanoseconds, limited to ±292 years.
+    /// The duration in whole nanoseconds, clamped to ±292 years.
     public var nanoseconds: Int64 {
-        // A division of 128 bits is slow. Up to two hours, 64 are enough, because 10⁹ is 2⁹ × 1,953,125.
+        // 128-bit division is slow. For up to two hours, 64 bits are enough, because 10⁹ is 2⁹ × 1,953,125.
         if let short = UInt64(exactly: attoseconds >> 9) {
             return Int64(short / 1_953_125)
         }
         return Int64(clamping: attoseconds / 1_000_000_000)
     }
 
-    /// The duration in milliseconds, rounded. Dividing durations gives a `Double`, which can be just below the number.
+    /// The duration in milliseconds, rounded. Dividing two durations instead would give a `Double` that can be slightly
+    /// too low.
     package var milliseconds: Int64 { nanoseconds / 1_000_000 + nanoseconds % 1_000_000 / 500_000 }
 
     /// The duration in seconds, to the millisecond.
     package var inSeconds: Double { Double(milliseconds) / 1_000 }
 }
 
-/// Maps real time to virtual time: at any rate, or paused.
+/// Maps real time to virtual time. The clock can run at any rate, or be paused.
 struct VirtualClock: Sendable {
     static let rates = 0.001...1_000_000.0
 
@@ -77,7 +78,7 @@ struct VirtualClock: Sendable {
     private(set) var outside: Instant
     private(set) var inside: Instant
 
-    /// Makes a clock that runs as fast as real time.
+    /// Creates a clock that runs at the speed of real time.
     init(outside now: Instant, inside time: Instant) {
         outside = now
         inside = time
@@ -103,7 +104,7 @@ struct VirtualClock: Sendable {
         rate = nil
     }
 
-    /// Resumes the clock at a rate, which is limited to `rates`.
+    /// Resumes the clock at the given rate, clamped to `rates`.
     mutating func resume(at now: Instant, rate: Double) {
         inside = time(at: now)
         outside = now

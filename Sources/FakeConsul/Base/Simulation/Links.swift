@@ -39,36 +39,36 @@ struct LinkQuality: Equatable, Sendable {
 
 /// The state of the process on a machine.
 public enum MachineCondition: String, Hashable, Sendable {
-    /// The process answers messages.
+    /// The process is running and responds to messages.
     case running
     /// There is no process, so the kernel refuses connections.
     case dead
-    /// The process or the machine is stopped, so messages get no answer.
+    /// The process or the machine is suspended, so messages get no response.
     case frozen
 }
 
 enum LinkOutcome: Equatable, Sendable {
     case delivered(after: Duration)
-    /// No process listens at the target. The sender learns this at once.
+    /// No process listens at the target, so the connection is refused immediately.
     case refused
-    /// The message is lost, and the sender never learns it.
+    /// The message is lost, and the sender is not notified.
     case lost
 }
 
 /// The network: a link for each direction between two machines.
 ///
-/// Cuts add up: if two partitions cut a link, it is up again after both are healed.
+/// Cuts are counted: if two partitions cut a link, it only comes back up once both are healed.
 final class Links {
-    /// A change of the quality of some links, which lasts until it is undone.
+    /// A change to the quality of some links. It applies until it is undone.
     private struct Change: Sendable {
         let id: Int
         let links: LinkSet
         let apply: @Sendable (inout LinkQuality) -> Void
     }
 
-    /// The quality of links without changes.
+    /// The quality of links that no change applies to.
     var usual: LinkQuality { didSet { revision += 1 } }
-    /// Counts the changes of qualities.
+    /// Incremented whenever the quality of a link changes.
     private(set) var revision: UInt64 = 0
     private var changes: [Change] = []
     private var cuts: [LinkSet] = []
@@ -86,7 +86,7 @@ final class Links {
         return quality
     }
 
-    /// Changes the quality of some links, after the changes before it.
+    /// Changes the quality of some links, on top of all earlier changes.
     func change(_ links: LinkSet, id: Int, _ apply: @escaping @Sendable (inout LinkQuality) -> Void) {
         changes.append(Change(id: id, links: links, apply: apply))
         revision += 1
@@ -97,7 +97,7 @@ final class Links {
         revision += 1
     }
 
-    /// Returns the links that are cut or have a quality of their own, in order, up to a number of them.
+    /// Returns up to `limit` links that are cut or have a changed quality, in sorted order.
     func changed(atMost limit: Int) -> [LinkEnds] {
         LinkSet.ends(of: cuts + changes.map(\.links), atMost: limit)
     }
@@ -107,7 +107,8 @@ final class Links {
     /// True if no link is cut or changed.
     var isUndisturbed: Bool { cuts.isEmpty && changes.isEmpty && usual == .local }
 
-    /// Numbers machines so that those with equal links to all others have the same number. The first one has 0.
+    /// Assigns a zone number to each machine. Machines with identical links to all others share a zone. The first
+    /// machine is in zone 0.
     func zones(of machines: [MachineID]) -> [Int] {
         let sets = cuts + changes.map(\.links)
         var numbers: [[Int]: Int] = [:]
@@ -159,7 +160,7 @@ final class Links {
         passes(from: a, to: b) && passes(from: b, to: a)
     }
 
-    /// Returns the latency over TCP. Lost packets are sent again, with a timeout that doubles each time.
+    /// Returns the latency over TCP. Lost packets are retransmitted, with a timeout that doubles each time.
     func travelTime(
         from source: MachineID,
         to target: MachineID,
@@ -183,7 +184,7 @@ final class Links {
     private static let retransmissionTimeout = Duration.milliseconds(200)
     private static let maxRetransmissions = 6
 
-    /// Returns true if both processes run and no message between them can be lost.
+    /// Returns true if both processes are running and no message between them can be lost.
     func isFlawless(between a: MachineID, and b: MachineID) -> Bool {
         guard self[a] == .running, self[b] == .running else { return false }
         return [(a, b), (b, a)].allSatisfy { source, target in
@@ -212,17 +213,17 @@ final class Links {
 }
 
 /// A set of links, described by the machines at their ends, so that it stays small with thousands of machines. It never
-/// has a machine's link to itself.
+/// contains a link from a machine to itself.
 struct LinkSet: Equatable, Sendable {
     private enum Bundle: Equatable, Sendable {
-        /// The links between machines of different groups, by the number of each machine's group.
+        /// The links between machines in different groups. The dictionary maps each machine to its group number.
         case between([MachineID: Int])
         case oneWay(from: Set<MachineID>, to: Set<MachineID>)
     }
 
     private var bundles: [Bundle]
 
-    /// The links between groups of machines. A machine in no group has none of them.
+    /// Returns the links between groups of machines. Links of machines that are in no group are not included.
     static func groups(_ groups: [[MachineID]]) -> LinkSet {
         var numbers: [MachineID: Int] = [:]
         for (number, group) in groups.enumerated() {
@@ -254,7 +255,7 @@ struct LinkSet: Equatable, Sendable {
             }
     }
 
-    /// Returns numbers that are equal for machines with the same place in the set.
+    /// Returns a signature that is equal for machines that this set treats identically.
     func places(of machine: MachineID) -> [Int] {
         bundles.map { bundle in
             switch bundle {
@@ -266,7 +267,7 @@ struct LinkSet: Equatable, Sendable {
         }
     }
 
-    /// Returns the links of several sets, in order, up to a number of them.
+    /// Returns up to `limit` links from the union of several sets, in sorted order.
     static func ends(of sets: [LinkSet], atMost limit: Int = .max) -> [LinkEnds] {
         var (sources, targets): (Set<MachineID>, Set<MachineID>) = ([], [])
         for bundle in sets.flatMap(\.bundles) {

@@ -1,20 +1,21 @@
 // SPDX-License-Identifier: MIT
 
-/// The simulated machines: their time, the network between them, and everything that is scheduled to happen.
+/// The simulated machines: their virtual time, the network between them, and all scheduled events.
 ///
-/// An event can belong to the process on a machine. It waits while the process is frozen, and ends with it.
+/// An event can belong to the process on a machine. Such an event is held while the process is frozen, and dropped when
+/// the process exits.
 final class Machines {
     private struct Event {
-        /// The machine whose process must run; nil if the event needs none.
+        /// The machine whose process must be running; nil if the event is not tied to a process.
         let machine: MachineID?
         /// True for a message in the network, for which a client's request may be waiting.
         var isMessage = false
         /// True if the event runs before all other waiting events when its frozen process resumes.
         var isTimer = false
         let run: () -> Void
-        /// Called if the process ends while the event waits for it.
+        /// Called if the process exits before the event has run.
         var dropped: (() -> Void)?
-        /// The ID that its owner knows, once the event has waited for a frozen process.
+        /// The event's original ID. Set once the event has been held for a frozen process.
         var id: EventID?
     }
 
@@ -23,9 +24,9 @@ final class Machines {
     let links = Links()
     var random: SeededRandom
     private var queue = EventQueue<Event>()
-    /// The events that wait for frozen processes, in order.
+    /// The events that are held for frozen processes, in order.
     private var waiting: [MachineID: [Event]] = [:]
-    /// The new IDs of events that have waited and run next, by the IDs that their owners know.
+    /// Maps the original IDs of released events to the IDs under which they were rescheduled.
     private var released: [EventID: EventID] = [:]
     private(set) var messageCount = 0
 
@@ -38,7 +39,8 @@ final class Machines {
     var nextDeadline: Instant? { queue.next }
     var deadlines: [EventID: Instant] { queue.deadlines }
 
-    /// Moves the time to the next event and runs it, or to the limit, and then returns false. Time never goes back.
+    /// Advances the time to the next event and runs it. If no event is due by `limit`, advances to `limit` and returns
+    /// false. Time never moves backwards.
     func runNext(upTo limit: Instant) -> Bool {
         let id = queue.nextID
         guard let (deadline, event) = queue.popNext(upTo: limit) else {
@@ -70,7 +72,7 @@ final class Machines {
         return true
     }
 
-    /// Schedules an event. Without a machine, it needs no process.
+    /// Schedules an event. If `machine` is nil, the event is not tied to a process.
     @discardableResult
     func schedule(
         at time: Instant,
@@ -109,18 +111,18 @@ final class Machines {
         links.travelTime(from: source, to: target, using: &random)
     }
 
-    /// Keeps work for a frozen process until it goes on.
+    /// Holds work for a frozen process until the process resumes.
     func hold(on machine: MachineID, _ run: @escaping () -> Void, dropped: (() -> Void)? = nil) {
         waiting[machine, default: []].append(Event(machine: machine, run: run, dropped: dropped))
     }
 
-    /// The number of held events whose owner must know if they are dropped.
+    /// The number of held events that have a `dropped` callback.
     var heldCount: Int {
         waiting.isEmpty ? 0 : waiting.values.reduce(0) { $0 + $1.count { $0.dropped != nil } }
     }
 
-    /// Runs the waiting events of a process that goes on, as the next ones of the present moment: its timers in order,
-    /// then the other events in order.
+    /// Reschedules the held events of a resumed process for the current time: first its timers, then all other events,
+    /// each in their original order.
     func release(_ machine: MachineID) {
         let events = waiting.removeValue(forKey: machine) ?? []
         for event in events.filter({ $0.isTimer }) + events.filter({ !$0.isTimer }) {

@@ -4,8 +4,8 @@
 /// approach the same result, but need packets and contain noise.
 ///
 /// The distance between two points is the sum of their heights and the distance between their vectors in eight
-/// dimensions. The height is a point's own way to the network. Equal distances, slow machines and groups of machines
-/// come out exactly.
+/// dimensions. The height models the latency of a machine's access link. Uniform distances, slow machines and groups of
+/// machines are reproduced exactly.
 struct NetworkSpace {
     static let dimensions = 8
 
@@ -135,7 +135,7 @@ struct NetworkSpace {
         return vector.map { $0 / length }
     }
 
-    /// Rounds to nanoseconds, so that equal distances give equal places.
+    /// Rounds to nanoseconds, so that equal distances give equal points.
     private static func rounded(_ seconds: Double) -> Double {
         let nanoseconds = (seconds * 1e9).rounded()
         return nanoseconds == 0 ? 0 : nanoseconds / 1e9

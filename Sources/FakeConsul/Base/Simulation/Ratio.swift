@@ -2,16 +2,16 @@
 
 /// A probability from 0 to 1, as a fraction of whole numbers.
 ///
-/// Without floating-point numbers, the same seed gives the same run on every machine.
+/// It avoids floating-point arithmetic, so that the same seed gives the same run on every machine.
 ///
 ///     Ratio(1, in: 50)    // 2 %
 public struct Ratio: Hashable, Sendable {
-    /// The number above the line.
+    /// The numerator of the fraction.
     public let numerator: UInt64
-    /// The number below the line.
+    /// The denominator of the fraction.
     public let denominator: UInt64
 
-    /// Makes a ratio, at most 1. The denominator must not be zero.
+    /// Creates a ratio, clamped to at most 1. The denominator must not be zero.
     public init(_ numerator: UInt64, in denominator: UInt64) {
         precondition(denominator > 0, "a ratio of \(numerator) in \(denominator)")
         self.numerator = min(numerator, denominator)
@@ -26,7 +26,7 @@ public struct Ratio: Hashable, Sendable {
     private static let billion: UInt64 = 1_000_000_000
     static let form = "from 0 to 1, as a number or as a string such as \"1/50\""
 
-    /// Reads a fraction such as `1/4`, or a decimal number to nine places. Returns nil outside 0 … 1.
+    /// Parses a fraction such as `1/4`, or a decimal number to nine places. Returns nil for values outside 0 … 1.
     init?(_ text: String) {
         guard text.utf8.count <= 41 else { return nil }
 

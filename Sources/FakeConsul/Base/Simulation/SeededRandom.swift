@@ -2,11 +2,11 @@
 
 /// A stream of random numbers that depends only on a seed and a name.
 ///
-/// Each part of the simulation forks its own stream by name. So a change in one part does not change the random numbers
-/// of the others. The generator is our own (xoshiro256** by Blackman and Vigna, seeded by splitmix64), because the
-/// standard library's algorithms may change between versions.
+/// Each part of the simulation forks its own stream by name, so that a change in one part does not affect the random
+/// numbers of the others. We implement the generator ourselves (xoshiro256** by Blackman and Vigna, seeded by
+/// splitmix64), because the standard library's algorithms may change between versions.
 package struct SeededRandom: Sendable {
-    /// The origin of the stream and its forks. It does not depend on the numbers drawn so far.
+    /// The key from which this stream and its forks are derived. It does not depend on the numbers drawn so far.
     private let key: UInt64
     private var state: (UInt64, UInt64, UInt64, UInt64)
 
@@ -22,7 +22,7 @@ package struct SeededRandom: Sendable {
             return SeededRandom.mix(counter)
         }
 
-        // The state must not be all zero. `mix` is one to one, so at most one part is.
+        // The state must not be all zero. `mix` is a bijection, so at most one of the four words is zero.
         state = (draw(), draw(), draw(), draw())
     }
 
@@ -44,7 +44,7 @@ package struct SeededRandom: Sendable {
         return result
     }
 
-    /// The output step of splitmix64. It is one to one.
+    /// The output step of splitmix64, which is a bijection.
     fileprivate static func mix(_ value: UInt64) -> UInt64 {
         var z = value
         z = (z ^ (z >> 30)) &* 0xbf58_476d_1ce4_e5b9
@@ -52,10 +52,10 @@ package struct SeededRandom: Sendable {
         return z ^ (z >> 31)
     }
 
-    /// Returns a number from zero up to the bound, exclusive. All are equally likely. The bound must not be zero.
+    /// Returns a uniformly distributed number in `0..<bound`. The bound must not be zero.
     package mutating func below(_ bound: UInt64) -> UInt64 {
         precondition(bound > 0, "no number is below zero")
-        // Lemire's method: take the high half of a product, but draw again if some results would be more likely.
+        // Lemire's method: take the high half of a product, and draw again if the result would be biased.
         var product = next().multipliedFullWidth(by: bound)
         if product.low < bound {
             let threshold = (0 &- bound) % bound
@@ -92,7 +92,7 @@ package struct SeededRandom: Sendable {
         return below(ratio.denominator) < ratio.numerator
     }
 
-    /// Returns a random element, or nil if there are none. All are equally likely.
+    /// Returns a uniformly chosen element, or nil if the collection is empty.
     package mutating func pick<C: RandomAccessCollection>(from elements: C) -> C.Element? {
         guard !elements.isEmpty else { return nil }
         return elements[elements.index(elements.startIndex, offsetBy: Int(below(UInt64(elements.count))))]
@@ -126,7 +126,7 @@ package struct SeededRandom: Sendable {
         String(uuid: bytes(16))
     }
 
-    /// Returns the first new UUID that is not taken.
+    /// Returns a random UUID for which `isTaken` is false.
     package mutating func uuid(unless isTaken: (String) -> Bool) -> String {
         while true {
             let id = uuid()
@@ -182,9 +182,10 @@ struct FNV1a: Sendable {
     }
 }
 
-/// A key that is looked up for every request or message. Its digest is mixed once, which costs a fraction of `Hasher`.
+/// A key that is looked up for every request or message. Its digest is mixed only once, which is much cheaper than
+/// `Hasher`.
 protocol QuicklyHashed: Hashable {
-    /// A number that is equal for equal keys, and seldom for others.
+    /// A number that is equal for equal keys, and rarely equal for different keys.
     var digest: UInt64 { get }
 }
 

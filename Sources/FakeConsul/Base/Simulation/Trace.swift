@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MIT
 
-/// The record of a run: one line per event, a running hash of all lines, and the last lines themselves.
+/// The trace of a run, with one line per event. It keeps a running hash of all lines, and the most recent lines.
 ///
-/// The same seed and the same calls give the same hash. It covers the bytes of the lines, each with its line feed, so
-/// readers see exactly what was hashed. Times are nanoseconds since the start of the run, so its date has no influence.
+/// The same seed and the same calls give the same hash. The hash covers the bytes of each line, including its line
+/// feed, so the lines show exactly what was hashed. Times are nanoseconds since the start of the run, so the start date
+/// does not affect the hash.
 struct Trace<Event: TraceEvent> {
     private let start: Instant
     private var fnv = FNV1a()
@@ -14,7 +15,7 @@ struct Trace<Event: TraceEvent> {
     private var time: (at: Instant?, digits: [UInt8]) = (nil, [])
     private(set) var recorded = 0
 
-    /// - Parameter keeping: The number of last lines to keep. Even with zero, there is a hash.
+    /// - Parameter keeping: The number of recent lines to keep. The hash is computed even if this is zero.
     init(start: Instant, keeping capacity: Int) {
         self.start = start
         self.capacity = max(0, capacity)
@@ -61,22 +62,22 @@ struct Trace<Event: TraceEvent> {
 
 /// An event that the trace can record.
 ///
-/// It is a value, not a text, because most lines are only hashed and never read.
+/// It is a value rather than a string, because most lines are only hashed and never read.
 protocol TraceEvent {
-    /// Appends the words of the line after the time.
+    /// Appends the fields that follow the timestamp.
     func write(to line: inout TraceLine)
 }
 
-/// One line of the trace under construction: words separated by single spaces.
+/// A builder for one line of the trace, which consists of words separated by single spaces.
 struct TraceLine: Sendable {
     private(set) var bytes: [UInt8] = []
-    /// If it is set, the bytes go into this hash instead.
+    /// If set, the bytes are added to this hash instead of to `bytes`.
     private(set) var hash: FNV1a?
     private var isEmpty = true
 
     init() {}
 
-    /// Makes the rest of a line whose first word is in the hash.
+    /// Continues a line whose first word has already been hashed.
     init(continuing hash: FNV1a) {
         self.hash = hash
         isEmpty = false
@@ -88,7 +89,7 @@ struct TraceLine: Sendable {
         word.withUTF8Buffer { put($0) }
     }
 
-    /// Appends text from outside. Bytes that could split a line or a word are escaped as `\xNN`.
+    /// Appends an arbitrary string. Bytes that could split a line or a word are escaped as `\xNN`.
     mutating func text(_ text: some Sequence<UInt8>) {
         separate()
         for byte in text {

@@ -4,9 +4,9 @@
 public enum PathPattern: Hashable, Sendable, ExpressibleByStringLiteral {
     /// Matches one path.
     case exact(String)
-    /// Matches all paths that begin with this text.
+    /// Matches all paths with this prefix.
     case prefix(String)
-    /// Matches a path in which each `*` stands for any text, even an empty one or one with slashes.
+    /// Matches a glob in which each `*` stands for any string, including an empty one or one with slashes.
     case glob(String)
     /// Matches all paths that one of these patterns matches.
     case anyOf([PathPattern])
@@ -15,7 +15,7 @@ public enum PathPattern: Hashable, Sendable, ExpressibleByStringLiteral {
         self.init(text)
     }
 
-    /// Makes a glob if the text has a `*`, otherwise an exact path.
+    /// Creates a glob if the string contains a `*`, otherwise an exact path.
     public init(_ text: String) {
         self = text.utf8.contains(UInt8(ascii: "*")) ? .glob(text) : .exact(text)
     }

@@ -132,7 +132,7 @@ enum SentToken {
     }
 }
 
-/// A fingerprint that tells tokens apart: eight bytes of the token's SHA-256, or zero without a token.
+/// A fingerprint that distinguishes tokens: eight bytes of the token's SHA-256, or zero without a token.
 struct TokenMark: Equatable, Sendable {
     private let bits: UInt64
 
@@ -154,7 +154,7 @@ extension RequestMatch: JSONWritable {
         try object.finish()
     }
 
-    /// Reads the fields of a match from an object that may have others.
+    /// Reads the fields of a match from an object that may have other fields.
     init(taking object: inout StrictObject) throws(SettingError) {
         self.init()
         method = try object.text("method", upTo: 64)
@@ -255,7 +255,8 @@ extension RequestMatch: JSONWritable {
         }
     }
 
-    /// Returns true if requests to this receiver can match. Wire rules hit service instances only if they name them.
+    /// Returns true if requests to this receiver can match. A wire rule only applies to service instances that it
+    /// names.
     func concerns(_ receiver: String, isInstance: Bool = false) -> Bool {
         guard let agent else { return !isInstance }
         return agent == receiver || Self.service(of: receiver).map { $0 == agent } ?? false
@@ -287,9 +288,9 @@ extension RequestMatch: JSONWritable {
 }
 
 extension PathPattern {
-    /// The first pattern that no path of a request matches; nil if there is none.
+    /// The first pattern that cannot match any request path; nil if there is none.
     ///
-    /// - Parameter besidesNames: True to accept names in DNS queries, too.
+    /// - Parameter allowingDNSNames: True to also accept names in DNS queries.
     fileprivate func impossiblePath(besidesNames: Bool) -> String? {
         let text: String
         switch self {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// Every kind of action. Its JSON and its schema follow from its form here; its effect is in `WirePlan`.
+/// The definition of every action. Its JSON coding and schema are derived from its `Codec`; `WirePlan` has its effect.
 extension WireAction: Formed {
     package static let forms = timeForms + answerForms + queryForms + rewriteForms + connectionForms
 

@@ -1,21 +1,21 @@
 // SPDX-License-Identifier: MIT
 
-/// A way in which a rule changes a request, its answer or its connection.
+/// A change that a rule makes to a request, its response or its connection.
 ///
 /// A rule may combine several actions if they do not conflict, such as a delay and an error.
 public enum WireAction: Hashable, Sendable {
-    /// Delays the answer.
+    /// Delays the response.
     case delay(WireDelay)
     /// Sends the body slowly, a number of bytes at a time.
     case drip(bytes: Int, every: Duration)
 
-    /// Sends this answer, with Consul's usual headers.
+    /// Sends this response, with Consul's usual headers.
     case answer(status: Int, body: String = "", headers: [WireField] = [])
     /// Sends an HTML error page, like a proxy between client and agent.
     case htmlPage(status: Int = 502)
     /// Sends `403 ACL not found`.
     case aclNotFound
-    /// Refuses requests above a rate, per client address. A rate of zero refuses all requests.
+    /// Rejects requests above a rate, per client address. A rate of zero rejects all requests.
     case rateLimit(perSecond: Int, WireRateLimit = .server)
 
     /// Ends blocking queries after this time, even if nothing has changed.
@@ -23,36 +23,36 @@ public enum WireAction: Hashable, Sendable {
     /// Makes the token of a blocking query invalid after this time.
     case tokenDies(after: Duration, WireTokenDeath = .forbidden)
 
-    /// Answers reads as if the client's token could read no nodes, services, keys, sessions, events and queries: most
-    /// lists are empty, and single keys are denied.
+    /// Responds to reads as if the client's token could read no nodes, services, keys, sessions, events or queries:
+    /// most lists are empty, and access to single keys is denied.
     case aclFilter
-    /// Repeats the first answer to the same request. Blocking queries return at once.
+    /// Repeats the first response to the same request. Blocking queries return immediately.
     case staleAnswer
-    /// Empties lists. Reads of keys return 404, as if there were none, and answers that are no lists stay as they are.
+    /// Empties lists. Key reads return 404, as if the keys did not exist. Responses that are not lists are unchanged.
     case emptyList
     /// Sets `X-Consul-Index` to 0, like old versions of Consul.
     case indexZero
-    /// Lowers `X-Consul-Index` by this number, but not below 1. Blocking queries return at once, with a lower index
+    /// Lowers `X-Consul-Index` by this number, but not below 1. Blocking queries return immediately, with a lower index
     /// than the client sent.
     case indexBack(by: UInt64)
     /// Removes headers by name.
     case dropHeaders([String])
     /// Adds or replaces headers.
     case setHeaders([WireField])
-    /// Cuts the body after a number of bytes, by default in the middle. `Content-Length` matches the shorter body.
+    /// Truncates the body after a number of bytes, by default in the middle. `Content-Length` matches the shorter body.
     case truncateBody(afterBytes: Int? = nil)
-    /// Leaves out the end of the compressed body, for clients that accept gzip. Others get the whole answer.
+    /// Truncates the compressed body for clients that accept gzip. Other clients get the complete response.
     case cutGzip
 
     /// Makes `Content-Length` too large by this number, or too small if it is negative. Then closes the connection.
     case wrongLength(by: Int)
-    /// Resets the connection before the answer, or after a number of bytes of its body.
+    /// Resets the connection before the response, or after a number of bytes of its body.
     case reset(afterBytes: Int? = nil)
-    /// Closes the connection without an answer.
+    /// Closes the connection without a response.
     case emptyReply
     /// Sends random bytes instead of HTTP, then closes the connection.
     case garbage(bytes: Int = 64)
-    /// Never answers. When the rule ends, the waiting connections are reset.
+    /// Never responds. When the rule ends, the waiting connections are reset.
     case hang
     /// Closes the agent's ports and resets its connections until the rule ends. Such a rule can only match by agent,
     /// because a refused connection sends no request.
@@ -74,11 +74,11 @@ public struct WireField: Hashable, Sendable {
 
 /// One of Consul's rate limits (`consul agent/consul/rate`, `agent/structs/errors.go`).
 public enum WireRateLimit: String, Hashable, Sendable, CaseIterable {
-    /// The limit of a server: `429`. Another server may still answer.
+    /// A server's limit: `429`. Another server may still accept the request.
     case server
-    /// The limit of the leader, for requests that only it can answer: `503`.
+    /// The leader's limit, for requests that only the leader can handle: `503`.
     case leader
-    /// The limit of a client agent for its requests to servers: `429`.
+    /// A client agent's limit on its RPCs to servers: `429`.
     case rpc
 
     var status: HTTPStatus { self == .leader ? .serviceUnavailable : .tooManyRequests }
@@ -95,7 +95,7 @@ public enum WireRateLimit: String, Hashable, Sendable, CaseIterable {
     }
 }
 
-/// The answer to a blocking query whose token has become invalid.
+/// The response to a blocking query whose token has become invalid.
 public enum WireTokenDeath: String, Hashable, Sendable, CaseIterable {
     /// `403 ACL not found`.
     case forbidden
@@ -217,7 +217,7 @@ extension Field<[WireField]> {
 }
 
 extension WireField {
-    /// Refuses a header that would break the message itself.
+    /// Rejects a header that would make the HTTP message malformed.
     fileprivate func check(in object: StrictObject) throws(SettingError) {
         guard (1...256).contains(name.utf8.count), name.utf8.allSatisfy(\.isTokenByte) else {
             throw SettingError(
@@ -254,8 +254,8 @@ public enum WireDelay: Hashable, Sendable {
         case .uniform(let range):
             return max(.zero, random.duration(in: range))
         case .normal(let mean, let deviation):
-            // The sum of twelve uniform draws is close to a normal distribution. Integers give the same result
-            // everywhere.
+            // The sum of twelve uniform samples approximates a normal distribution. Integer arithmetic gives the same
+            // result on every platform.
             let unit: Int64 = 1 << 20
             var sum = -6 * unit
             for _ in 0..<12 {

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: MIT
 
-/// The actions of a rule, sorted by the step of a request that they change. Made once for each rule.
+/// The actions of a rule, grouped by the stage of a request that they affect. Built once per rule.
 struct WirePlan {
     enum Start {
-        /// Consul answers it.
+        /// Consul handles the request.
         case consul
-        /// This answer replaces Consul's.
+        /// This response replaces Consul's.
         case answer(WireResponse)
-        /// This answer replaces Consul's if the client is over the limit.
+        /// This response replaces Consul's if the client is over the limit.
         case limit(perSecond: Int, WireResponse)
         case hang
         case refuse
     }
 
-    /// The answer to a blocking query that the rule ends.
+    /// The response to a blocking query that the rule interrupts.
     enum Interrupt {
         /// The current data.
         case early
@@ -39,7 +39,7 @@ struct WirePlan {
     /// True if reads run as if the token could read nothing.
     private(set) var hidesData = false
     private(set) var manner = Manner.whole
-    /// True if Consul executes the request even if the client does not get its answer.
+    /// True if Consul executes the request even if the client does not get its response.
     let carriesOut: Bool
 
     static let longestBody = 1 << 20
@@ -182,7 +182,7 @@ struct WirePlan {
     }
 }
 
-/// An answer that does not come from Consul.
+/// A response that a wire rule sends instead of Consul's.
 struct WireResponse: Sendable {
     let status: HTTPStatus
     let body: [UInt8]
@@ -198,7 +198,7 @@ struct WireResponse: Sendable {
     }
 
     static let aclNotFound = WireResponse(403, "ACL not found")
-    /// Consul's answer for a list in which the token can see nothing.
+    /// Consul's response for a list in which the token can see nothing.
     static let emptyArray = WireResponse(200, "[]", [WireField("Content-Type", "application/json")])
 
     static func htmlPage(_ status: Int) -> WireResponse {
@@ -223,7 +223,7 @@ struct WireResponse: Sendable {
     }
 }
 
-/// Applies a rule's actions to Consul's answers.
+/// Applies a rule's actions to Consul's responses.
 enum WireRewrite {
     static func apply(_ rewrites: [WirePlan.Rewrite], to response: inout Response, for request: Request) {
         for rewrite in rewrites {
@@ -261,10 +261,10 @@ enum WireRewrite {
         replace(.consulIndex, String(known > by ? max(1, known - by) : 1), in: &response.headers)
     }
 
-    /// The lists that are JSON objects.
+    /// The list endpoints that return JSON objects instead of arrays.
     private static let maps = ["/v1/agent/checks", "/v1/agent/services", "/v1/catalog/services"]
 
-    /// Empties a list as Consul does if it finds nothing. For keys, that is a 404, except in the list of all.
+    /// Replaces a list with Consul's response for no results. For KV reads that is a 404, except when listing all keys.
     static func emptyList(_ response: inout Response, for request: Request) {
         guard request.method == .get, response.status == .ok else { return }
 

@@ -15,7 +15,7 @@ public struct WireRule: Hashable, Sendable {
     public var match: RequestMatch
     /// The rule's effects: at least one, without conflicts.
     public var actions: [WireAction]
-    /// The share of matching requests to which the rule applies. The others go on to the next rules.
+    /// The fraction of matching requests to which the rule applies. The rest fall through to the next rules.
     public var probability: Ratio
     /// The number of matching requests to let through first.
     public var after: Int
@@ -23,12 +23,12 @@ public struct WireRule: Hashable, Sendable {
     public var count: Int?
     /// The rule's lifetime in virtual time; nil if it lasts until it is removed.
     public var lifetime: Duration?
-    /// True if Consul still executes requests whose answers are replaced or lost.
+    /// True if Consul still executes requests whose responses are replaced or lost.
     ///
-    /// For example, this decides whether a write takes effect if its connection is reset before the answer.
+    /// For example, this decides whether a write takes effect if its connection is reset before the response.
     public var carriesOut: Bool
-    /// True if the rule also applies to requests that wait for their answers when it is added, such as blocking
-    /// queries. By default, it only applies to new requests.
+    /// True if the rule also applies to requests that are in flight when it is added, such as blocking queries. By
+    /// default, it only applies to new requests.
     public var alsoWaiting: Bool
 
     public init(
@@ -53,7 +53,7 @@ public struct WireRule: Hashable, Sendable {
         self.alsoWaiting = alsoWaiting
     }
 
-    /// True if the rule has no conditions that need a request.
+    /// True if the rule can be evaluated without a request, because it matches at most on the agent.
     var concernsConnections: Bool {
         var others = match
         others.agent = nil

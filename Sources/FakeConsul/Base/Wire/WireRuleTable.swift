@@ -186,7 +186,7 @@ struct WireRuleTable {
     }
 }
 
-/// The first answer to each request that a rule has seen, for `staleAnswer`. Limited in number and bytes.
+/// The first response to each request that a rule has seen, for `staleResponse`. Bounded in count and size.
 struct WireMemory {
     private var answers: [String: Response] = [:]
     private var bytes = 0

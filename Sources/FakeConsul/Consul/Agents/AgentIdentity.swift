@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// The part of an agent's configuration that others see, with all defaults resolved.
+/// The part of an agent's configuration that other agents see, with all defaults resolved.
 struct AgentIdentity: Sendable {
     var nodeName: String
     /// A UUID, lower case.
@@ -29,22 +29,22 @@ struct AgentIdentity: Sendable {
     var release: ConsulRelease
     var nameClaim = NameClaim.holds
 
-    /// Whether the members know an agent under its node name, which an agent of another process may have, too.
+    /// The state of an agent's claim to its node name, which an agent in another process may also use.
     enum NameClaim: Int, Sendable {
         case holds
-        /// The members ignore the agent until the name's holder has left, or has been failed for some time.
+        /// The members ignore the agent until the current owner of the name has left, or has been failed for some time.
         case waits
         /// The members ignore the agent until it restarts. Client agents vote on a conflict, and the loser stops its
         /// gossip (serf's `resolveNodeConflict`). Servers don't.
         case lost
     }
 
-    /// True if the cluster takes both for the same node.
+    /// Returns true if the cluster treats both agents as the same node.
     func isSameNode(as other: AgentIdentity) -> Bool {
         nodeName == other.nodeName && datacenter == other.datacenter
     }
 
-    /// Changes a client agent's address to one that no other agent has.
+    /// Gives a client agent a new, unused address.
     mutating func move() {
         guard !isServer, var bytes = IPAddress(address)?.bytes else { return }
         bytes[1] &+= 1

@@ -2,9 +2,9 @@
 
 /// The last lines that an agent logged, for `/v1/agent/monitor`, the log file and tests.
 struct AgentLog: Sendable {
-    /// A line without its time: the part of the agent that logged it, the message and its values.
+    /// A log line without its timestamp: the module that logged it, the message and its values.
     struct Line: Equatable, Sendable {
-        /// The part of the agent, such as `agent`, `agent.server` or `agent.anti_entropy`.
+        /// The logger's name, such as `agent`, `agent.server` or `agent.anti_entropy`.
         var part: String
         var message: String
         var values: [Value] = []
@@ -40,7 +40,7 @@ struct AgentLog: Sendable {
     }
 }
 
-/// A list that only keeps its latest entries.
+/// A ring buffer that keeps the most recent entries.
 struct RecentEntries<Entry: Sendable>: Sendable {
     private let capacity: Int
     private var ring: [Entry] = []
@@ -60,7 +60,7 @@ struct RecentEntries<Entry: Sendable>: Sendable {
         count += 1
     }
 
-    /// Returns the entries that are still known, oldest first.
+    /// Returns the entries that are still in the buffer, oldest first.
     func entries(from number: UInt64 = 0) -> [Entry] {
         let first = max(number, count - UInt64(ring.count))
         guard first < count else { return [] }

@@ -55,7 +55,8 @@ struct CheckRunner: Sendable {
     }
 }
 
-/// If a check is registered again as another kind, Consul lets the old one run on, and both change its status.
+/// An agent's running checks. If a check is registered again as another kind, Consul keeps the old runner, and both
+/// update the status.
 struct CheckRunners: Sendable {
     /// By check ID, in the order of registration.
     private var byID = SortedMap<[CheckRunner]>()
@@ -70,7 +71,7 @@ struct CheckRunners: Sendable {
         byID[id]?.first { $0.kind == kind }
     }
 
-    /// The runner with this number; nil if it has been stopped. Only running ones can be changed.
+    /// The runner for this run; nil if it has been stopped. Setting a stopped runner has no effect.
     subscript(_ run: CheckRun) -> CheckRunner? {
         get { byID[run.checkID]?.first { $0.run == run } }
         set {
@@ -95,14 +96,13 @@ struct CheckRunners: Sendable {
     }
 }
 
-/// Counts outcomes in a row, so that a check changes its status only after enough of them
-/// (`success_before_passing`, `failures_before_warning`, `failures_before_critical`;
-/// `consul agent/checks StatusHandler`).
+/// Counts consecutive results, so that a check changes its status only after enough of them (`success_before_passing`,
+/// `failures_before_warning`, `failures_before_critical`; `consul agent/checks StatusHandler`).
 struct CheckThreshold: Equatable, Sendable {
     let successBeforePassing, failuresBeforeWarning, failuresBeforeCritical: Int
     var successes, failures: Int
 
-    /// Both counters start at their thresholds, so that the first outcome counts at once.
+    /// Both counters start at their thresholds, so that the first result takes effect immediately.
     init(_ type: CheckType) {
         successBeforePassing = type.successBeforePassing
         failuresBeforeWarning =
@@ -115,8 +115,8 @@ struct CheckThreshold: Equatable, Sendable {
         failures = failuresBeforeCritical
     }
 
-    /// Returns the check's new status. It is nil if the check keeps its status and output, because there were not
-    /// enough outcomes in a row.
+    /// Returns the check's new status, or nil if the threshold is not reached yet. In that case, the check keeps its
+    /// status and output.
     mutating func receive(_ status: HealthStatus) -> HealthStatus? {
         guard status == .critical else {
             successes &+= 1
@@ -186,7 +186,7 @@ extension CheckType {
 
 /// An alias check, which takes its status from another service or node (`consul agent/checks/alias.go`).
 struct CheckAlias: Sendable {
-    /// The maximum size of the output in bytes. Consul has no limit, so aliases in a circle grow their output forever.
+    /// The maximum size of the output in bytes. Consul has no limit, so the output of circular aliases grows forever.
     static let outputMaxSize = 4096
 
     /// Empty for the agent's own node.

@@ -211,7 +211,8 @@ extension LocalAgent {
         return least
     }
 
-    /// The delay is random for probes, so that an agent does not run them all at once.
+    /// Returns the delay before a check first runs. It is random for probes, so that they do not all run at the same
+    /// time.
     private mutating func firstDelay(of runner: CheckRunner) -> Duration {
         switch runner.kind {
         case .ttl: return runner.type.ttl

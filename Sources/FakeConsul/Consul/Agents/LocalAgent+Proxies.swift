@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
-/// A proxy or gateway of the agent whose settings follow the configuration entries.
+/// A local proxy or gateway that watches the configuration entries for its settings.
 struct CentralFollower: Sendable {
-    /// Identifies this registration, so that a late answer for an earlier one is ignored.
+    /// Identifies this registration, so that a late response for an earlier one is ignored.
     let run: CheckRun
     /// The service as it was registered, without settings from the entries.
     let service: NodeService
@@ -17,7 +17,7 @@ struct CentralConfig: Sendable {
     var index: UInt64
 }
 
-/// Proxies and gateways take open settings from the configuration entries (`consul agent/service_manager.go`).
+/// Proxies and gateways take their defaults from the configuration entries (`consul agent/service_manager.go`).
 extension LocalAgent {
     private static let centralRetryDelay = Duration.seconds(3)
 
@@ -128,7 +128,7 @@ extension LocalAgent {
         }
     }
 
-    /// Makes the agent probe a service itself again, because its proxy is gone or does not expose its checks any more.
+    /// Makes the agent probe a service directly again, because its proxy was removed or no longer exposes its checks.
     mutating func restoreRoutes(ofChecksBehind proxy: NodeService) {
         let id = proxy.proxy.destinationServiceID
         guard exposed.proxies[id] != nil else { return }
@@ -166,8 +166,8 @@ extension LocalAgent {
         state.checks[id]?.check?.exposedPort = port ?? 0
     }
 
-    /// The lowest free port. Consul never uses the last one of the range, and gives out the one before it several times
-    /// if there are too many checks. Nil if the range is empty.
+    /// The lowest free port; nil if the range is empty. Consul never uses the last port of the range. If there are too
+    /// many checks, it reuses the second to last.
     private var freePort: Int? {
         let used = Set(exposed.ports.pairs.map(\.value))
         let range = settings.exposedPorts
@@ -176,7 +176,7 @@ extension LocalAgent {
     }
 }
 
-/// Puts a proxy's listener in place of a check's address. Invalid targets stay as they are.
+/// Replaces a check's address with that of a proxy's listener. Invalid targets are left unchanged.
 enum ProxyTarget {
     /// Returns the target of an HTTP check: `http://10.0.0.1:21500/health`.
     static func url(_ url: String, at address: String, port: Int) -> String {

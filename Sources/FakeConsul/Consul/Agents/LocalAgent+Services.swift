@@ -151,7 +151,7 @@ extension LocalAgent {
 
     private mutating func warnAboutDNS(_ service: NodeService) {
         warnAboutDNS("Service name", service.name, key: "service")
-        // Consul logs the placeholder.
+        // Consul logs the unformatted `%s`, too.
         for port in service.ports ?? [] {
             warnAboutDNS("Service Port with name %s", port.name, key: "EXTRA_VALUE_AT_END")
         }
@@ -286,8 +286,8 @@ extension LocalAgent {
 
     // MARK: Maintenance
 
-    /// Gives the node, or one of its services, a critical check, which removes it from the answers to queries, or takes
-    /// that check away again.
+    /// Turns maintenance mode on or off for the node or one of its services. It adds or removes a critical check, which
+    /// excludes the node or service from query results.
     mutating func setMaintenance(
         _ isOn: Bool,
         ofService id: String? = nil,

@@ -2,11 +2,11 @@
 
 /// Manages the services and checks of one agent: registers, checks, syncs and removes them (`consul agent/agent.go`).
 ///
-/// Its methods take facts and record effects, which the cluster carries out. While a sync is writing, the local state
-/// must not change. Consul holds a lock during all writes of a sync, so every call that touches the local state waits,
-/// even through an outage.
+/// Its methods take inputs and emit effects, which the cluster performs. While a sync is writing, the local state must
+/// not change. Consul holds a lock during all writes of a sync, so every call that touches the local state waits, even
+/// through an outage.
 struct LocalAgent: Sendable {
-    /// An event for the agent. Most have to wait while a sync is writing.
+    /// An input for the agent. Most inputs are queued while a sync is writing.
     enum Fact: Sendable {
         case timer(LocalTimer)
         case probed(CheckRun, status: HealthStatus, output: String)
@@ -77,7 +77,7 @@ struct LocalAgent: Sendable {
         return runCount
     }
 
-    // MARK: Facts
+    // MARK: Inputs
 
     /// Starts syncing. The services and checks of the configuration must already be registered.
     mutating func start(at now: Instant) {
@@ -129,8 +129,8 @@ struct LocalAgent: Sendable {
 
     // MARK: Signals
 
-    /// The maximum number of rounds in which a change passes from alias to alias. Aliases in a circle could pass it on
-    /// forever. Beyond this limit, they wait for their next regular evaluation.
+    /// The maximum number of rounds in which a change propagates from alias to alias. Circular aliases could propagate
+    /// it forever. Beyond this limit, they wait for their next regular evaluation.
     private static let longestAliasChain = 64
 
     /// Handles the local state's signals until there are none left. A sync starts last because it blocks the state.
@@ -195,13 +195,14 @@ indirect enum LocalEffect: Sendable {
     /// Start a timer. It replaces an earlier one with the same name.
     case schedule(LocalTimer, at: Instant)
     case cancel(LocalTimer)
-    /// Send this write to the servers; `wrote` gets the outcome.
+    /// Send this write to the servers, and pass the outcome to `writeCompleted`.
     case write(LocalWrite)
-    /// Read the catalog's data on this node, stale or not; `readCatalog` gets it.
+    /// Read the catalog's data for this node, allowing stale reads, and pass the result to `readCatalog`.
     case readCatalog(token: String)
     /// Read the checks of another node for an alias check. Blocks until the index exceeds `minIndex`.
     case readAlias(check: CheckRun, node: String, token: String, minIndex: UInt64)
-    /// Read a proxy's settings from the configuration entries; `readServiceConfig` gets them. Blocks like `readAlias`.
+    /// Read a proxy's settings from the configuration entries, and pass them to `readServiceConfig`. Blocks like
+    /// `readAlias`.
     case readServiceConfig(CheckRun, ServiceConfig.Question, token: String, minIndex: UInt64)
     case probe(CheckRun, CheckType)
     case cancelProbe(CheckRun)
@@ -220,7 +221,7 @@ enum LocalTimer: Hashable, Sendable {
     case reap
 }
 
-/// One registration of a check. Timers and answers for earlier ones with the same ID are ignored.
+/// One registration of a check. Timers and results for earlier registrations with the same ID are ignored.
 struct CheckRun: Hashable, Sendable {
     let checkID: String
     let number: UInt64

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-/// Decides when an agent syncs with the catalog (`consul agent/ae`). It syncs everything at its start, then every one
-/// to two minutes, and soon after a leader is elected. Changes are synced at once.
+/// Decides when an agent syncs with the catalog (`consul agent/ae`). It runs a full sync at startup, then every one to
+/// two minutes, and soon after a leader is elected. Changes are synced immediately.
 struct LocalAntiEntropy: Sendable {
     static let retryInterval = Duration.seconds(15)
     /// The maximum delay of a full sync after a server came up or a leader was elected. Large clusters scale it up.
@@ -114,12 +114,13 @@ struct LocalAntiEntropy: Sendable {
         return [.schedule(.fullSync, after: interval + stagger(interval)), .syncInFull]
     }
 
-    /// The delay grows with the cluster: twice the duration from 129 nodes, three times from 257, and so on.
+    /// Returns a random delay. Its upper bound grows with the cluster: twice the duration from 129 nodes, three times
+    /// from 257, and so on.
     private mutating func stagger(_ duration: Duration) -> Duration {
         random.duration(upTo: duration * Self.scale(nodes: clusterSize))
     }
 
-    /// The largest cluster whose agents sync as often as they can (`consul agent/ae/ae.go scaleThreshold`).
+    /// The largest cluster size at which sync delays are not scaled up (`consul agent/ae/ae.go scaleThreshold`).
     static let usualSize = 128
 
     static func scale(nodes: Int) -> Int {

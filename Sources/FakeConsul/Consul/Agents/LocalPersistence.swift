@@ -11,7 +11,8 @@ struct PersistedCheckState: Equatable, Sendable {
 
 /// Saves registrations in Consul's own format (`consul agent/agent.go persistService`).
 extension LocalAgent {
-    /// Writes all fields, and missing lists as null. So a restart changes nothing in the catalog.
+    /// A writer that includes all fields and writes missing lists as null, so that a restart changes nothing in the
+    /// catalog.
     private static var writer: JSONWriter {
         var json = JSONWriter(.newest)
         json.showsNil = true
@@ -214,7 +215,7 @@ extension LocalAgent {
         }
 
         guard var registration = found else { return }
-        // Until the first outcome, no traffic should go to a service that may be unhealthy.
+        // Until the first check result, no traffic should go to a service that may be unhealthy.
         registration.check.status = .critical
         let id = registration.check.id
         if state.check(id) != nil {

@@ -9,7 +9,7 @@ struct LocalSettings: Sendable {
     var exposedPorts = 21500...21755
     /// The folder for saved registrations; empty without one (`-dev`).
     var dataDirectory = ""
-    /// True for the agents of a simulated cluster. They stand for deployed agents, so they keep their files in memory
+    /// True for the agents of a simulated cluster. They represent production agents, so they keep their files in memory
     /// if they have no data directory.
     var isInSimulatedCluster = false
     /// True if registrations from the API survive a reload.
@@ -32,7 +32,8 @@ extension LocalSettings {
 }
 
 extension LocalAgent {
-    /// Registers what the configuration files define. The first invalid one is noted in `refusedDefinition`.
+    /// Registers the services and checks from the configuration files. The first error is recorded in
+    /// `definitionError`.
     mutating func registerDefinitions(of configuration: AgentConfiguration, at now: Instant) {
         refusedDefinition = nil
         for document in configuration.services {
@@ -87,7 +88,7 @@ extension LocalAgent {
 
     private mutating func register(check document: JSONValue, at now: Instant) throws(ConsulError) {
         let definition = try attempt(CheckDefinition(configured: document))
-        // Unlike checks of services and those that clients register, it shows no type.
+        // Unlike service checks and checks registered over the API, this check has an empty type.
         let check = definition.healthCheck(onNode: node.name)
         let registration = CheckRegistration(
             check: check,

@@ -41,7 +41,7 @@ struct LocalState: Sendable {
     var services = SortedMap<Service>() { didSet { servicesVersion &+= 1 } }
     private(set) var servicesVersion: UInt64 = 0
     var checks = SortedMap<Check>()
-    /// The IDs of each service's checks, because a search among thousands of checks takes long.
+    /// The IDs of each service's checks. This index avoids a linear search among thousands of checks.
     private var checkIDs = SortedMap<SortedMap<Bool>>()
     var isNodeInSync = false
     private(set) var signals: [Signal] = []
@@ -98,7 +98,7 @@ struct LocalState: Sendable {
         (checkIDs[id]?.keys ?? []).compactMap { checks[$0] }.filter { !$0.isDeleted }
     }
 
-    /// Adds, replaces or forgets a check.
+    /// Adds, replaces or removes a check.
     mutating func set(check id: String, to entry: Check?) {
         if let service = checks[id]?.check?.serviceID, var ids = checkIDs[service] {
             ids[id] = nil
@@ -240,7 +240,8 @@ struct LocalState: Sendable {
 
     // MARK: Permissions
 
-    /// Also requires permission for the service that is replaced, and for the one behind a proxy.
+    /// Checks that the token may register the service. This also requires permission for the service that it replaces,
+    /// and for a proxy's destination service.
     func vet(registering service: NodeService, by authorizer: Authorizer) throws(ConsulError) {
         try authorizer.require(.write, .service(service.name))
         if let existing = self.service(service.id) {
@@ -280,7 +281,7 @@ struct LocalState: Sendable {
         check.serviceName.isEmpty ? .node(nodeName) : .service(check.serviceName)
     }
 
-    /// A service's checks need permission for the service, others for the node.
+    /// Returns the checks that the token may read. Service checks need permission for the service, others for the node.
     func visible(_ checks: [HealthCheck], to authorizer: Authorizer) -> [HealthCheck] {
         authorizer.isUnrestricted ? checks : checks.filter { authorizer.allows(.read, owner(of: $0)) }
     }

@@ -11,9 +11,9 @@ struct LocalWrite: Sendable {
 
     enum Outcome: Equatable, Sendable {
         case done
-        /// ACLs deny the write to the token with this accessor ID. It is not retried before the next full sync.
+        /// ACLs denied the write for the token with this accessor ID. It is not retried before the next full sync.
         case denied(accessor: String)
-        /// The error message. A later sync tries again.
+        /// The write failed with this message. A later sync retries it.
         case failed(String)
     }
 
@@ -24,7 +24,8 @@ struct LocalWrite: Sendable {
     var skipsNodeUpdate = false
 }
 
-/// Tries each difference once: the node, then services, then checks (`consul agent/local SyncChanges`).
+/// One sync, which tries to write each out-of-sync record once: the node, then services, then checks (`consul
+/// agent/local SyncChanges`).
 struct LocalSyncRun: Sendable {
     private var isNodePending = true
     private var services, checks: ArraySlice<String>
@@ -139,7 +140,8 @@ extension LocalState {
         return tokens.user
     }
 
-    /// Marks what was written as in sync. This includes writes that ACLs deny, so that they are not retried at once.
+    /// Marks the written records as in sync. This includes writes that ACLs deny, so that they are not retried
+    /// immediately.
     mutating func receive(_ outcome: LocalWrite.Outcome, of write: LocalWrite) {
         if case .failed = outcome {
             return

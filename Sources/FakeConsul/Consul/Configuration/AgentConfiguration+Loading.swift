@@ -74,14 +74,14 @@ extension AgentConfiguration {
         throw FormatError(GoMultiError.text([refusal]))
     }
 
-    /// Takes another release, with the defaults that depend on it.
+    /// Switches to another release, and applies the defaults that depend on it.
     mutating func run(as release: ConsulRelease) {
         simulation.release = release
         guard !settings.table("raft_logstore").has("backend") else { return }
         raft.logStore.backend = release.has(.logStoreChoice) ? "default" : "boltdb"
     }
 
-    /// Returns the reason why a release would not start with these settings, or nil if it would.
+    /// Returns the error that a release would report at startup for these settings, or nil if it accepts them.
     func refusal(by release: ConsulRelease) -> String? {
         let source = ConfigurationSource(
             name: "the configuration",
@@ -253,7 +253,7 @@ extension AgentConfiguration {
         result.identity.nodeMeta = new.identity.nodeMeta
         result.http = new.http
 
-        // Neither the domains nor the timeouts of handshakes can change at run time.
+        // The domains and the handshake timeouts cannot change at run time.
         result.dns = new.dns
         result.dns.domain = dns.domain
         result.dns.alternateDomain = dns.alternateDomain
@@ -280,7 +280,7 @@ extension AgentConfiguration {
     }
 }
 
-/// The facts about the machine that a configuration depends on. The shell collects them.
+/// The properties of the machine that a configuration depends on. The shell collects them.
 struct ConfigurationFacts: Sendable {
     let hostName: String
     let interfaces: NetworkInterfaces

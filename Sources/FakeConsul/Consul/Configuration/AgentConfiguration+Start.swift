@@ -3,7 +3,8 @@
 extension AgentConfiguration {
     // MARK: Checks that Consul makes when an agent starts, but not in `consul validate`
 
-    /// Throws the errors that end an agent before its banner: an unknown log level or an invalid node ID.
+    /// Throws the errors that make an agent exit before it prints its banner: an unknown log level or an invalid node
+    /// ID.
     package func checkBeforeStart() throws(FormatError) {
         try refuse(
             if: log.level == nil,
@@ -20,7 +21,7 @@ extension AgentConfiguration {
         )
     }
 
-    /// The error that ends the agent right after its banner, or nil.
+    /// The error that makes the agent exit right after it prints its banner, or nil.
     var startRefusal: String? {
         if let refusal = keyRefusal {
             return "Failed to configure keyring: \(refusal)"
@@ -62,8 +63,8 @@ extension AgentConfiguration {
 
     // MARK: The banner
 
-    /// Returns the text that `agent` prints before its log (command/agent/agent.go). The configuration must already
-    /// have the node's ID, and the ports that the system chose.
+    /// Returns the banner that `agent` prints before its log (command/agent/agent.go). The configuration must already
+    /// contain the node ID and the ports that the system chose.
     func banner(ending end: String) -> String {
         let segment = server.isEnabled ? "<all>" : ""
         let built = simulation.release.build.date.dropLast().split(separator: "T").joined(separator: " ") + " +0000 UTC"

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MIT
 
-/// The whole configuration of an agent, including defaults.
+/// The complete configuration of an agent, including defaults.
 ///
 /// The initial value has Consul's defaults for a client agent, and `AgentConfiguration.load` reads files and flags.
-/// Settings without effect on a simulated agent are also here, and are validated like in Consul. See `Unread`.
+/// Settings that have no effect on a simulated agent are included, and are validated as in Consul. See `IgnoreReason`.
 package struct AgentConfiguration: Sendable, ConfigurationPart {
     /// `-dev`: one server, in memory, with short timings.
     var isDevMode = false
-    /// False in a run whose logs and metrics nobody can read. The agent then keeps none.
+    /// False if the run's logs and metrics are never read. The agent then does not collect them.
     var isObserved = true
     var identity = Identity()
     var server = ServerMode()
@@ -51,7 +51,7 @@ package struct AgentConfiguration: Sendable, ConfigurationPart {
 
     init() {}
 
-    /// All keys of a configuration file, in the order in which Consul reads them, as far as that determines messages.
+    /// All keys of a configuration file. Where the order affects messages, it is the order in which Consul reads them.
     static let keys: [ConfigurationKey<Self>] = [
         serverKeys, leaveKeys, dnsKeys, addressKeys, tables, meshKeys, joinKeys, uiKeys, identityKeys, httpKeys,
         agentKeys, checkKeys, encryptionKeys, logKeys, queryKeys, raftKeys, otherKeys, renamedKeys,
@@ -104,7 +104,7 @@ package struct AgentConfiguration: Sendable, ConfigurationPart {
             .unread("feature_gates", .any, .missing("There are no feature gates")).since(.featureGates),
         ]
 
-    /// Old names. `applyDeprecatedKeys` moves their values to the new ones.
+    /// Deprecated key names. `applyDeprecatedKeys` moves their values to the new keys.
     private static let renamedKeys: [ConfigurationKey<Self>] =
         unread(
             .string,

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MIT
 
-/// Checks packets and routes questions as Consul's DNS library does (github.com/miekg/dns).
+/// Validates packets and routes questions as Consul's DNS library does (github.com/miekg/dns).
 enum DNSGate {
     enum Reception {
-        /// The packet is no request, and gets no answer: with a forged sender, that would go to a third party.
+        /// The packet is not a request and gets no response, which could go to a third party if the sender is spoofed.
         case ignored
         case refused(DNSMessage)
         case request(DNSMessage)
@@ -57,7 +57,7 @@ enum DNSGate {
         return refusal
     }
 
-    /// Returns the route to the longest zone with the name. A DS question belongs to the parent zone.
+    /// Returns the route for the longest zone that contains the name. A DS question belongs to the parent zone.
     static func route(_ question: DNSQuestion, _ settings: DNSSettings) -> Route {
         var found = Route.nobody
         var rest = question.name.lowercased.text[...]

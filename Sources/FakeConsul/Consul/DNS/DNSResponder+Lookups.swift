@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// Lookups in the catalog. The agent asks the servers, as for any other read.
+/// Catalog lookups. The agent sends them to the servers like any other read.
 extension DNSResponder {
     func look(
         _ lookup: DNSLookup,
@@ -107,9 +107,9 @@ extension DNSResponder {
             return .empty
         }
 
-        // Answers over HTTP have another form.
+        // Use a separate cache entry, because HTTP responses have a different format.
         read.cacheKey = "dns \(datacenter) \(name)"
-        // The cache does not care about who asks.
+        // The cache key does not include the client.
         let anyLookup = DNSLookup.preparedQuery(nameOrID: name, datacenter: datacenter, client: "")
         let caller = caller(for: item)
         if item.agent.cache.agedReply(to: read, by: caller, at: cluster.now) != nil,
@@ -140,7 +140,8 @@ extension DNSResponder {
         )
     }
 
-    /// Passes a read to the agent, and the result to the closure. If the read fails, a remembered result is used.
+    /// Dispatches a read at the agent and passes the result to `completed`. If the read fails, falls back to a cached
+    /// result.
     private func ask(
         _ read: Read,
         for lookup: DNSLookup,
@@ -171,10 +172,10 @@ extension DNSResponder {
         cluster.dispatch(.read(read), at: agent, for: cluster.awaited(replyTarget))
     }
 
-    /// Consul counts an answer as stale if the server's last contact with the leader is longer ago.
+    /// Consul counts a query as stale if the server's last contact with the leader is older than this.
     private static let staleAge = Duration.seconds(5)
 
-    // MARK: In a server's state
+    // MARK: State store reads
 
     private static func node(
         _ name: String,

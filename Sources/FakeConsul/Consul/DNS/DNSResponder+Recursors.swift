@@ -20,7 +20,7 @@ extension DNSResponder {
         }
     }
 
-    /// Asks the recursors for the addresses of a name (`resolveCNAME`).
+    /// Queries the recursors for the addresses of a name (`resolveCNAME`).
     func askRecursors(
         _ name: DNSName,
         for item: PendingDNSRequest,

@@ -13,7 +13,7 @@ final class DNSResponder {
         random = cluster.random.fork("dns")
     }
 
-    /// Handles a packet that an agent received. The answer is among the cluster's effects, now or later.
+    /// Handles a packet that an agent received. The response is emitted as a cluster effect, now or later.
     func received(_ packet: [UInt8], id: RequestID, at agent: Agent, isTCP: Bool, client: String) {
         let reception = DNSGate.receive(packet)
         if case .request(let request) = reception, let question = request.questions.first {
@@ -106,7 +106,7 @@ final class DNSResponder {
         return refusal
     }
 
-    /// Runs the answerer until it has an answer. Between the runs, does the missing lookups one after the other.
+    /// Runs the answerer until it returns a response. Between runs, performs the missing lookups one at a time.
     func goOn(_ item: PendingDNSRequest) {
         while !item.isWaiting {
             guard let question = item.question else { return }
@@ -165,7 +165,7 @@ final class DNSResponder {
         finish(item, DNSEncoder.encode(reply, compresses: item.settings.compresses))
     }
 
-    /// Ends a request. The client gets no answer if `bytes` is nil.
+    /// Completes a request. The client gets no response if `bytes` is nil.
     func finish(_ item: PendingDNSRequest, _ bytes: [UInt8]?) {
         let start = item.startedAt
         let now = cluster.now
@@ -217,9 +217,10 @@ final class DNSResponder {
         return new
     }
 
-    // MARK: Other resolvers
+    // MARK: Recursors
 
-    /// Until the resolver answers, the request does not count as open, so the clock does not wait for it.
+    /// Sends a message to a recursor. Until it responds, the request does not count as open, so the clock does not wait
+    /// for it.
     func exchange(
         _ message: [UInt8],
         with recursor: String,
@@ -262,7 +263,7 @@ final class PendingDNSRequest {
     let request: DNSMessage
     let packet: [UInt8]
     let agent: Agent
-    /// The agent process that received the request. If it ends, the request is dropped.
+    /// The incarnation of the agent that received the request. If that process exits, the request is dropped.
     let incarnation: Int
     let settings: DNSSettings
     let isTCP: Bool
@@ -299,8 +300,8 @@ final class PendingDNSRequest {
     }
 }
 
-/// The last results of agents with a cache (`dns_config.use_cache`). They are only used if no server can answer.
-/// Otherwise the agent asks a server, because Consul's cache would be equally fresh.
+/// The last lookup results of agents with `dns_config.use_cache`. They are only used if no server responds. Otherwise
+/// the agent queries a server, because Consul's cache would be equally fresh.
 struct DNSMemory {
     private struct Key: Hashable {
         let agent: Int

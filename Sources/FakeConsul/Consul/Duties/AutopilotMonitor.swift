@@ -3,8 +3,8 @@
 /// The autopilot of one server (`raft-autopilot` v0.1.6). Every two seconds, it checks the health of all servers in its
 /// datacenter. On the leader, it also decides every ten seconds which servers to promote or remove.
 ///
-/// This value has no timers. Both intervals count from the start of the server's process. If nothing has changed, a
-/// check would find nothing new. So `update` is only called after a change, or when somebody reads the state.
+/// This type has no timers. Both intervals count from the start of the server's process. A check only finds something
+/// new after a change, so `update` is only called after a change, or when the state is read.
 struct AutopilotMonitor: Sendable {
     static let updateInterval = Duration.seconds(2)
     static let reconcileInterval = Duration.seconds(10)
@@ -17,7 +17,7 @@ struct AutopilotMonitor: Sendable {
         var statistics: [ServerID: AutopilotState.Statistics]
     }
 
-    /// A server that is a member in gossip.
+    /// A server that is a member of the gossip pool.
     struct Known: Sendable {
         let id: ServerID
         let name: String
@@ -39,7 +39,7 @@ struct AutopilotMonitor: Sendable {
         lastUpdate = now
     }
 
-    /// Gives the healthy servers the times since which they were stable before a checkpoint.
+    /// Restores the times since which the healthy servers have been stable, from a checkpoint.
     mutating func resume(stableSince: [String: Instant]) {
         for (place, server) in state.servers.enumerated() {
             guard let since = stableSince[server.id.name] else { continue }
@@ -62,7 +62,7 @@ struct AutopilotMonitor: Sendable {
         return lastUpdate < lastBeat(of: Self.updateInterval, before: now)
     }
 
-    /// Updates the state with the data for a health check. The check counts from when it was due.
+    /// Runs a health check on the given data. The check is backdated to the time at which it was due.
     mutating func update(_ findings: Findings, at now: Instant) {
         let beat = lastBeat(of: Self.updateInterval, before: now)
         lastUpdate = beat
@@ -96,7 +96,7 @@ struct AutopilotMonitor: Sendable {
             server.part = .leader
         }
 
-        // A server that does not answer is judged by its last statistics.
+        // If a server does not respond, its last known statistics are used.
         if let statistics = findings.statistics[member.id] {
             server.statistics = statistics
         }
@@ -130,7 +130,8 @@ struct AutopilotMonitor: Sendable {
             && server.statistics.lastTerm == leader.lastTerm && (overflow || reach >= leader.lastIndex)
     }
 
-    /// Until autopilot has run for the stabilization time, every healthy server counts as stable.
+    /// Returns the non-voters that are ready for promotion. Until autopilot itself has run for the stabilization time,
+    /// every healthy server counts as stable.
     func promotions(_ configuration: AutopilotConfiguration, at now: Instant) -> [ServerID] {
         guard state.servers.contains(where: { $0.part == .leader }) else { return [] }
 
@@ -143,13 +144,14 @@ struct AutopilotMonitor: Sendable {
     }
 
     struct Removals: Equatable, Sendable {
-        /// Servers that are not members in gossip. They leave the Raft group.
+        /// Servers that are not members of the gossip pool. They are removed from the Raft group.
         var stale: [ServerID] = []
-        /// Servers that have failed or left. They are forced to leave the cluster, and with it the Raft group.
+        /// Servers that have failed or left. They are force-left, which also removes them from the Raft group.
         var failed: [ServerID] = []
     }
 
-    /// Never removes half of the voters or more at once, and keeps at least `minQuorum` voters.
+    /// Returns the servers to remove. Never removes half of the voters or more in one round, and keeps at least
+    /// `minQuorum` voters.
     static func removals(
         from raft: RaftConfiguration,
         known: [Known],
@@ -274,7 +276,7 @@ struct AutopilotState: Equatable, Sendable, JSONWritable {
             .map(\.id)
     }
 
-    /// `/v1/operator/autopilot/state`.
+    /// Writes the response of `/v1/operator/autopilot/state`.
     func write(to json: inout JSONWriter) {
         let byID = servers.sorted { $0.id < $1.id }.map { (name: $0.id.name, value: $0.details.document) }
         json.members([
@@ -287,7 +289,7 @@ struct AutopilotState: Equatable, Sendable, JSONWritable {
         ])
     }
 
-    /// `/v1/operator/autopilot/health`.
+    /// Writes the response of `/v1/operator/autopilot/health`.
     func writeHealth(to json: inout JSONWriter) {
         json.members([
             "Healthy": isHealthy,

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// A leader's autopilot. Rounds that cannot find anything new are skipped.
+/// The leader routine that runs autopilot. It skips rounds that cannot find anything new.
 final class AutopilotRounds: LeaderDuty {
     unowned let leader: any Leader
     private(set) var checking: EventID?
@@ -37,9 +37,10 @@ final class AutopilotRounds: LeaderDuty {
         leader.store.autopilot ?? AutopilotConfiguration(leader.configuration.autopilot)
     }
 
-    /// Schedules the next health check after a change of the servers, and the next decision if there may be one.
+    /// Schedules the next health check after the servers have changed, and the next reconciliation if one may be
+    /// needed.
     func schedule() {
-        // A single server needs no scheduled checks. Its health is checked when somebody asks for it.
+        // A single server needs no scheduled checks. Its health is checked on demand.
         if checking == nil, leader.group.servers.count > 1 {
             let due = leader.health.nextBeat(of: AutopilotMonitor.updateInterval, after: leader.now)
             checking = leader.later(due - leader.now) { [unowned self] in check() }
@@ -102,7 +103,8 @@ final class AutopilotRounds: LeaderDuty {
     private static let instability =
         "Preventing server addition that would require removal of too many servers and " + "cause cluster instability"
 
-    /// Adds a non-voter in place of servers with its address, unless the removals could cost the quorum.
+    /// Adds a server as a non-voter. It replaces any servers with the same address, unless removing them could cost the
+    /// quorum.
     func add(_ member: AgentIdentity) {
         let group = leader.group
         let id = ServerID(member.nodeID)

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
-/// Ends sessions that their clients do not renew in time (`consul agent/consul/session_ttl.go`).
+/// Invalidates sessions that their clients do not renew in time (`consul agent/consul/session_ttl.go`).
 ///
-/// Like Consul's, the timers run for twice the TTL, and restart with each new leader.
+/// As in Consul, the timers run for twice the TTL, and restart with each new leader.
 final class SessionExpiry: LeaderDuty {
     private unowned let leader: any Leader
     private(set) var timers: [String: EventID] = [:]
@@ -42,7 +42,7 @@ final class SessionExpiry: LeaderDuty {
         expire(session.id, after: leader.duration(of: ttl * 2))
     }
 
-    /// Gives the sessions the deadlines that they had before a checkpoint.
+    /// Restores the sessions' deadlines from a checkpoint.
     func resume(_ ends: [String: Instant]) {
         for id in timers.keys.sorted() {
             ends[id].map { expire(id, after: $0 - leader.now) }
@@ -83,7 +83,7 @@ final class SessionExpiry: LeaderDuty {
 
 /// Removes expired ACL tokens (`consul agent/consul/acl_token_exp.go`).
 final class TokenExpiry: LeaderDuty {
-    /// The interval at which a leader removes expired tokens, and the most tokens that it removes at once.
+    /// The interval at which a leader removes expired tokens, and the maximum number of tokens per batch.
     private static let interval = Duration.seconds(1)
     private static let batchSize = 4096
 
@@ -198,7 +198,7 @@ final class TombstoneRemoval: LeaderDuty {
         remove(upTo: index, at: Instant(nanoseconds: due + granularity - due % granularity))
     }
 
-    /// Gives the tombstones the deadlines that they had before a checkpoint.
+    /// Restores the tombstones' deadlines from a checkpoint.
     func resume(_ ends: [Instant: LogIndex]) {
         for (time, index) in ends.sorted(by: { $0.key < $1.key }) {
             remove(upTo: index, at: time)

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: MIT
 
-/// A leader's background work, such as expiring sessions (`consul agent/consul/leader.go`).
+/// A background task of the leader, such as expiring sessions (`consul agent/consul/leader.go`).
 ///
-/// Each duty keeps its own state and knows only the `Leader`, so it can be tested without a cluster.
+/// Each routine keeps its own state and depends only on the `Leader` protocol, so it can be tested without a cluster.
 protocol LeaderDuty: AnyObject {
-    /// Starts the work. The leader has applied all entries of earlier terms.
+    /// Starts the routine. At this point, the leader has applied all entries of earlier terms.
     func begin()
     func applied(_ command: Command, _ result: CommandResult)
-    /// Reacts to a command that the leader of the primary datacenter has applied.
+    /// Called when the leader of the primary datacenter has applied a command.
     func primaryApplied(_ command: Command)
-    /// Reacts to a member's new status, as the leader sees it.
+    /// Called when the leader sees a member's status change.
     func memberChanged(_ member: AgentIdentity, to status: Member.Status)
     func groupChanged()
     func end()
@@ -26,10 +26,10 @@ extension LeaderDuty {
 
 typealias Completion<Value> = (Result<Value, ConsulError>) -> Void
 
-/// The leader of a datacenter, as its duties see it.
+/// The interface through which leader routines access their leader and its datacenter.
 protocol Leader: AnyObject {
     var now: Instant { get }
-    /// The time on the leader's own clock, which may be wrong.
+    /// The time on the leader's own clock, which may be skewed.
     var clock: Instant { get }
     var since: Instant { get }
     var identity: AgentIdentity { get }
@@ -49,7 +49,7 @@ protocol Leader: AnyObject {
 
     var store: StateStore { get }
     var commitIndex: LogIndex { get }
-    /// Puts a command in the log. `proceed` gets the result, unless the leadership ends first.
+    /// Appends a command to the Raft log. Calls `completion` with the result, unless the leadership ends first.
     func propose(_ command: Command, then proceed: @escaping Completion<CommandResult>)
     /// Destroys an expired session. Failed attempts are retried, even after the leadership has ended.
     func invalidate(session id: String)
@@ -69,7 +69,7 @@ protocol Leader: AnyObject {
 
     // MARK: Other datacenters
 
-    /// The primary datacenter. Only duties in a secondary one need it.
+    /// The primary datacenter. Only routines in a secondary datacenter need it.
     var primary: any PrimaryDatacenter { get }
 
     // MARK: Logs and metrics
@@ -94,13 +94,13 @@ protocol PrimaryDatacenter {
         _ completed: @escaping Completion<(entries: [ConfigEntry], index: UInt64)>
     )
 
-    /// The policies, roles and tokens of a server that can be reached; nil if there is none.
+    /// The policies, roles and tokens of a reachable server; nil if no server is reachable.
     var accessControl: PrimaryACLs? { get }
     var newsDelay: Duration { get }
 }
 
 struct PrimaryACLs {
     let tables: ACLTables
-    /// True if another server of that datacenter has newer ones.
+    /// True if another server in that datacenter has newer ACL data.
     let isBehind: Bool
 }

@@ -18,7 +18,7 @@ final class MemberReconciliation: LeaderDuty {
         reconcileAll()
     }
 
-    /// The catalog has changed, so another full reconciliation is needed.
+    /// Schedules another full reconciliation if the command has changed the catalog.
     func applied(_ command: Command, _ result: CommandResult) {
         switch command {
         case .register, .deregister, .transaction: reconcileLater()
@@ -62,7 +62,7 @@ final class MemberReconciliation: LeaderDuty {
         leader.measure(.leaderReconcile, since: leader.now)
     }
 
-    /// Deregisters a node that is no longer a member. Its Serf check shows that it was one before.
+    /// Deregisters a node that is no longer a member. Only nodes with a Serf health check were ever members.
     private func deregisterReaped(_ node: String) {
         guard !node.equalsIgnoringASCIICase(leader.identity.nodeName),
             leader.store.catalog.serfCheck(onNode: node) != nil
@@ -95,7 +95,8 @@ final class MemberReconciliation: LeaderDuty {
         }
     }
 
-    /// Two servers that have each elected themselves have data of their own, and one of them would lose it.
+    /// Returns true if this member and another server are both in bootstrap mode. Each has elected itself and has its
+    /// own data, which one of them would lose by joining the other's Raft group.
     private func staysApart(_ member: AgentIdentity) -> Bool {
         let other = leader.members.first {
             $0.identity.bootstrapsAlone && !$0.identity.nodeName.equalsIgnoringASCIICase(member.nodeName)
@@ -160,7 +161,8 @@ extension RegisterCommand {
         )
     }
 
-    /// Returns nil if the catalog already has the member as failed, or does not know the node.
+    /// Returns the command that marks a member as failed, or nil if the catalog already has it as failed or does not
+    /// know the node.
     fileprivate static func failed(_ member: AgentIdentity, in store: StateStore) -> RegisterCommand? {
         guard let existing = store.catalog.node(named: member.nodeName)?.value else { return nil }
         if existing.address == member.address, serfHealth(of: member, in: store) == .critical {

@@ -3,10 +3,10 @@
 /// Replicates policies, roles and, if configured, global tokens from the primary datacenter to a secondary one
 /// (`consul agent/consul/acl_replication.go`).
 ///
-/// It does so after each change, and retries while the primary datacenter is unreachable.
+/// Replication runs after each change, and is retried while the primary datacenter is unreachable.
 final class ACLReplicator: LeaderDuty {
     private static let retryDelay = Duration.seconds(10)
-    /// The delay before a retry if the server that answered is behind the others.
+    /// The delay before a retry if the responding server lags behind the others.
     private static let blockingDelay = Duration.milliseconds(100)
 
     private unowned let leader: any Leader
@@ -80,7 +80,8 @@ final class ACLReplicator: LeaderDuty {
 }
 
 extension ACLTables {
-    /// New policies come first, because roles and tokens refer to them.
+    /// Returns the commands that make these tables match the primary datacenter's. New policies come first, because
+    /// roles and tokens refer to them.
     func commands(toMatch there: ACLTables, withTokens: Bool) -> [ACLCommand] {
         var commands: [ACLCommand] = []
         let policies = changes(self.policies.all, there.policies.all, by: \.hash)
@@ -212,7 +213,7 @@ final class ConfigReplicator: LeaderDuty {
         }
     }
 
-    /// Each datacenter has its own `exported-services` entry, so that one is left alone.
+    /// Copies the primary datacenter's entries, except for `exported-services`, which is local to each datacenter.
     private func copy(_ entries: [ConfigEntry], beyond index: UInt64) {
         let known = leader.store.configEntries
         let remote = Set(entries.map(\.key))

@@ -2,7 +2,7 @@
 
 /// The HTTP API of every agent (`consul agent/http.go handler`, `wrap`).
 struct API {
-    /// The resources of the API, without those of `Mesh`. For a new one, add a file and a line here.
+    /// The API's endpoints, except those in `Mesh`. To add one, create a file and list it here.
     static var endpoints: [any Endpoint.Type] {
         [
             ACLAuthMethodEndpoint.self,
@@ -51,7 +51,7 @@ struct API {
         router = Router(routes)
     }
 
-    /// Handles a request to an agent. The response is among the cluster's effects, now or later.
+    /// Handles a request to an agent. The cluster emits the response as an effect, immediately or later.
     func received(_ request: Request, id: RequestID, at agent: Agent) {
         if request.path.contains(where: { $0 < 0x20 || $0 >= 0x7f }),
             !agent.requests.disablesUnprintableFilter,
@@ -168,7 +168,7 @@ struct API {
         return nil
     }
 
-    /// The agent's endpoints that the first limit was for.
+    /// The agent endpoints that had a body size limit before Consul introduced a general one.
     private static let limitedPatterns = [
         "/v1/agent/check/register",
         "/v1/agent/check/update/",

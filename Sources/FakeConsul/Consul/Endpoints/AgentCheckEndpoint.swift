@@ -108,7 +108,7 @@ enum AgentCheckEndpoint: Endpoint {
     }
 }
 
-/// The health of an agent's services, as the agent itself sees it. The status code shows it to load balancers.
+/// The health of an agent's services according to its local state. The status code reports it to load balancers.
 enum AgentHealthEndpoint: Endpoint {
     static let routes = [
         Route("/v1/agent/health/service/id/", (.get, byID)),

@@ -50,7 +50,7 @@ enum AgentMembersEndpoint: Endpoint {
         }
     }
 
-    /// Makes the agent leave its cluster. If its process has no other agent, that ends as well.
+    /// Makes the agent leave its cluster. If its process runs no other agent, the process exits as well.
     @Sendable static func leave(_ call: Call) -> Operation {
         .work(as: call.token) { (view, done) throws(ConsulError) in
             _ = try view.authorizer(with: .agent(.write, of: call))
@@ -81,11 +81,11 @@ enum AgentMembersEndpoint: Endpoint {
 
             let targets = cluster.forceLeaveTargets(named: name, seenBy: agent, onlyWAN: wan)
             guard !targets.isEmpty else {
-                // For the WAN pool, Consul's message lacks the name.
+                // For the WAN pool, Consul's message omits the name.
                 throw .internal("agent: No node found with name '\(wan ? "" : name)'")
             }
 
-            // Consul accepts a name in any case, but Serf removes only the member with exactly that name.
+            // Consul matches the name case-insensitively, but Serf removes only the member with exactly that name.
             let exact = targets.first(where: \.isExact)
             if let exact {
                 cluster.forceLeave(exact.member, by: agent, prune: prune, onlyWAN: exact.isInWAN)

@@ -52,7 +52,7 @@ enum AgentMetricsEndpoint: Endpoint {
         }
     }
 
-    /// Consul means to answer with status 415. Because there is no body, it sends 200, with the reason in a header.
+    /// Consul intends to respond with status 415. Because there is no body, it sends 200, with the reason in a header.
     private static var isDisabled: Reply {
         var reply = Reply.empty
         reply.headers.add(

@@ -86,7 +86,7 @@ enum AgentSelfEndpoint: Endpoint {
     }
 }
 
-/// The maintenance mode of an agent's node, and the reload of its configuration.
+/// Node maintenance mode and configuration reload.
 enum AgentMaintenanceEndpoint: Endpoint {
     static let routes = [
         Route("/v1/agent/maintenance", (.put, maintenance)),
@@ -103,7 +103,7 @@ enum AgentMaintenanceEndpoint: Endpoint {
         }
     }
 
-    /// Reloads the configuration. The shell does that, because it reads files.
+    /// Reloads the configuration. The shell performs the reload, because it involves reading files.
     @Sendable static func reload(_ call: Call) -> Operation {
         .work(as: call.token) { (view, done) throws(ConsulError) in
             _ = try view.authorizer(with: .agent(.write, of: call))
@@ -115,9 +115,9 @@ enum AgentMaintenanceEndpoint: Endpoint {
     }
 }
 
-/// The answer to `/v1/agent/host`: the simulated machine of an agent, with the field names of gopsutil 3.22.9 on Linux.
+/// The response to `/v1/agent/host`: an agent's simulated machine, with the field names of gopsutil 3.22.9 on Linux.
 ///
-/// All machines have the same small hardware, so that runs are reproducible. They differ only in name and ID.
+/// All machines report the same hardware, so that runs are reproducible. They differ only in name and ID.
 struct AgentHostView: JSONWritable {
     let identity: AgentIdentity
     let bootedAt, now: Instant

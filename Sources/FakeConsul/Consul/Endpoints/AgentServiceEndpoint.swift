@@ -33,7 +33,7 @@ enum AgentServiceEndpoint: Endpoint {
         }
     }
 
-    /// Returns a service. With `?hash`, the call waits until the service no longer has that hash.
+    /// Returns a service. With `?hash`, the request blocks until the service's content hash changes.
     @Sendable static func service(_ call: Call) throws(ConsulError) -> Operation {
         let id = call.tailText
         let wait = try call.waitOptions()

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
 extension Array {
-    /// Calls `ask` for one element after the other. It calls `next` when it has an answer, with true to leave out the
-    /// rest. Answers may come at once.
+    /// Calls `body` for each element in sequence, then `finish`. `body` calls `next` when it is done, synchronously or
+    /// later, and passes true to skip the remaining elements.
     func inTurn(
         _ ask: @escaping (Element, _ next: @escaping (_ isLast: Bool) -> Void) -> Void,
         then finish: @escaping () -> Void
@@ -24,7 +24,7 @@ extension Array {
                     }
                 }
 
-                // If the answer came at once, the loop continues. This avoids a recursive call.
+                // If `next` was called synchronously, the loop continues. This avoids recursion.
                 isWaiting = true
                 if !isAnswered {
                     return

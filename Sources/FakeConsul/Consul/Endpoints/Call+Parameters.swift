@@ -10,7 +10,7 @@ extension Call {
         return options
     }
 
-    /// Returns the options and the error of an invalid one, for handlers that answer in spite of it (`/v1/peerings`).
+    /// Returns the options and any parse error's message, for handlers that respond despite the error (`/v1/peerings`).
     func optionsAndError() -> (options: QueryOptions, refusal: String) {
         var options = QueryOptions(token: token)
         let refusal = refusal { () throws(ConsulError) in
@@ -22,7 +22,8 @@ extension Call {
         return (options, refusal)
     }
 
-    /// Does the same for `/v1/catalog/datacenters`, which only reads the parameters for consistency and caching.
+    /// Like `optionsAndError`, but for `/v1/catalog/datacenters`, which only parses the consistency and cache
+    /// parameters.
     func cacheOptionsAndErrors() -> (options: QueryOptions, refusals: String) {
         var options = QueryOptions(token: token)
         let first = refusal { () throws(ConsulError) in try parseConsistency(into: &options) }
@@ -39,7 +40,7 @@ extension Call {
         return ""
     }
 
-    /// The value of `?datacenter` or `?dc`, else the agent's datacenter.
+    /// The value of `?datacenter` or `?dc`. Defaults to the agent's datacenter.
     var datacenter: String { datacenter(or: "") }
 
     func datacenter(or named: String) -> String {
@@ -116,7 +117,7 @@ extension Call {
     private func seconds(of directive: String, named name: String) throws(ConsulError) -> Duration? {
         guard directive.hasPrefix(name) else { return nil }
         guard let seconds = Int64(directive.dropFirst(name.count)) else { throw .invalidCacheControl }
-        // Like in Go, an overflow wraps around.
+        // As in Go, an overflow wraps around.
         return .nanoseconds(seconds &* 1_000_000_000)
     }
 
@@ -162,7 +163,7 @@ extension Call {
 
     // MARK: The catalog
 
-    /// The pairs in all `?node-meta=key:value`. If a key is repeated, its last value counts.
+    /// The pairs from all `?node-meta=key:value` parameters. If a key is repeated, its last value wins.
     var nodeMeta: [(key: String, value: String)] {
         let meta = StringMap(
             query.all("node-meta").map { text in
@@ -190,7 +191,7 @@ extension Call {
         return source
     }
 
-    /// The client's address: the first one in `X-Forwarded-For`, else that of the connection (`sourceAddrFromRequest`).
+    /// The client's address: the first one in `X-Forwarded-For`, or else the connection's (`sourceAddrFromRequest`).
     var clientAddress: String {
         let forwarded = request.headers[.forwardedFor] ?? ""
         let first = forwarded.split(separator: ",", omittingEmptySubsequences: false).first ?? ""
@@ -244,13 +245,13 @@ extension Call {
 
     // MARK: Consul Enterprise
 
-    /// Refuses `?ns` and `?partition` and their headers (`parseEntMeta`).
+    /// Rejects `?ns`, `?partition` and the equivalent headers (`parseEntMeta`).
     func refuseNamespaces() throws(ConsulError) {
         try refuseFeature(.consulNamespace, "ns", of: "Namespaces")
         try refusePartitions()
     }
 
-    /// Refuses `?partition` and its header (`parseEntMetaPartition`).
+    /// Rejects `?partition` and the equivalent header (`parseEntMetaPartition`).
     func refusePartitions() throws(ConsulError) {
         try refuseFeature(.consulPartition, "partition", of: "Partitions")
     }

@@ -217,7 +217,7 @@ enum CatalogEndpoint: Endpoint {
         }
     }
 
-    /// Returns the same as a list. If there is no node, the object's members are null.
+    /// Returns a node with its services as a list. If the node doesn't exist, both fields are null.
     private static func nodeServiceList(_ call: Call) throws(ConsulError) -> Operation {
         try call.refuseNamespaces()
         let options = try call.queryOptions()
@@ -290,7 +290,7 @@ struct VisibleNode {
 }
 
 extension ReadView {
-    /// In one of its two answers, Consul checks the IDs of services instead of their names (`filterNodeServices`).
+    /// For `/v1/catalog/node/`, Consul checks permissions against service IDs instead of names (`filterNodeServices`).
     fileprivate mutating func visible(
         services: [NodeService],
         of node: Node?,

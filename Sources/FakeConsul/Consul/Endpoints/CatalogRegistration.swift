@@ -27,7 +27,7 @@ enum CatalogRegistration {
         return call.write(.catalogDeregister, in: datacenter) { (view) throws(ConsulError) in
             let peer = request.command.peer
             if !peer.isEmpty, view.store.release.has(.deregisterWithoutPeer) {
-                // In the words for registrations. Consul's own are not known.
+                // Modeled on the message for registrations, because Consul's exact message is unknown.
                 throw .internal("cannot deregister requests with PeerName in them")
             }
 
@@ -73,7 +73,7 @@ private struct RegisterRequest {
     private var checks: [HealthCheck]
     private var skipNodeUpdate: Bool
     private var namesPeer = false
-    /// True if a part is null that Consul's decoder can't read as null. Its handler panics.
+    /// True if a field is null where Consul's decoder can't handle null. Consul's handler then panics.
     let panics: Bool
 
     init(_ object: inout JSONObjectReader) {
@@ -164,7 +164,7 @@ private struct RegisterRequest {
     }
 }
 
-/// A server's checks of nodes and services (`consul agent/consul/catalog_endpoint.go`, `nodePreApply`).
+/// Server-side validation of nodes and services (`consul agent/consul/catalog_endpoint.go`, `nodePreApply`).
 enum CatalogRules {
     static func refusal(ofNode name: String, id: String) -> String? {
         guard !name.isEmpty else { return "Must provide node" }

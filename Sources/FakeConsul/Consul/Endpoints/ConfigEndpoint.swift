@@ -157,7 +157,7 @@ enum ConfigEndpoint: Endpoint {
         }
     }
 
-    /// Returns the answer to a deletion. Only a CAS deletion reports whether it happened.
+    /// Returns the reply to a deletion. Only a CAS deletion reports whether it succeeded.
     private static func deleted(_ cas: UInt64?, _ isDeleted: Bool) -> Reply {
         cas == nil ? .json { $0.object { _ in } } : .bool(isDeleted)
     }

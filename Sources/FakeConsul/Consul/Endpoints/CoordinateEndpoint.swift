@@ -32,7 +32,7 @@ enum CoordinateEndpoint: Endpoint {
         }
     }
 
-    /// Returns a node's coordinates. The answer spells its name like the request.
+    /// Returns a node's coordinates. The response uses the node name as spelled in the request.
     private static func node(_ call: Call) throws(ConsulError) -> Operation {
         try refuseDisabled(call)
         let options = try call.queryOptions()
@@ -62,7 +62,8 @@ enum CoordinateEndpoint: Endpoint {
         return coordinates.filter { $0.segment.hasSameBytes(as: segment) }
     }
 
-    /// Updates a node's coordinate. Without one, Consul's handler panics, and the connection closes without an answer.
+    /// Updates a node's coordinate. If the request has none, Consul's handler panics, and the connection closes without
+    /// a response.
     private static func update(_ call: Call) throws(ConsulError) -> Operation {
         try refuseDisabled(call)
         var coordinate: Coordinate?

@@ -92,7 +92,7 @@ extension DebugConfiguration {
         .object(merging: probe(check), ["CheckID": check.text("id"), "ProxyGRPC": "", "ProxyHTTP": ""])
     }
 
-    /// Returns the members that the checks of nodes and of services have in common.
+    /// Returns the fields that node checks and service checks have in common.
     private static func probe(_ check: JSONValue) -> JSONMembers {
         let failures = check.int("failures_before_critical")
         return [
@@ -191,7 +191,7 @@ extension DebugConfiguration {
     }
 }
 
-/// The members of a validated definition, with Go's zero values for missing ones.
+/// Accessors for the fields of a validated definition. Missing fields have Go's zero values.
 extension JSONValue {
     fileprivate func object(_ name: String) -> JSONValue {
         .object(self[name]?.members ?? [])

@@ -27,7 +27,7 @@ extension DebugConfiguration {
         ]
     }
 
-    /// Returns the open addresses, or the configured ones in a world without sockets.
+    /// Returns the bound addresses, or the configured ones in a world without sockets.
     private static func inUse(_ open: [String], _ configured: [ConfiguredAddress]) -> [String] {
         open.isEmpty ? configured.map(\.description) : open
     }
@@ -287,14 +287,14 @@ extension DebugConfiguration {
 
     // MARK: Secrets
 
-    /// Returns true if Consul hides the values with this name.
+    /// Returns true if Consul redacts values with this name.
     fileprivate static func isSecret(_ name: some StringProtocol) -> Bool {
         let lowercased = name.lowercased()
         return name != "TokenLocality" && name != "IntroTokenFile"
             && ["key", "token", "secret"].contains { lowercased.firstRange(of: $0) != nil }
     }
 
-    /// Hides the credentials in a `retry_join` entry for cloud auto-join.
+    /// Redacts the credentials in a `retry_join` entry for cloud auto-join.
     static func hidingCredentials(_ entry: String) -> String {
         let fields = entry.split(whereSeparator: \.isWhitespace).map { field in
             isSecret(field) ? String(field.prefix { $0 != "=" }) + "=hidden" : String(field)
@@ -304,7 +304,7 @@ extension DebugConfiguration {
 }
 
 extension JSONValue {
-    /// This map of strings, or of lists of strings, with the values hidden whose names suggest a secret.
+    /// A copy of this map of strings or string lists, with the values redacted whose keys suggest a secret.
     var hidingSecrets: JSONValue {
         .object(
             members.map { member in

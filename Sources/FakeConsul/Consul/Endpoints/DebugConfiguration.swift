@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// An agent's configuration in `/v1/agent/self`, with Consul's names. Secrets are hidden.
+/// An agent's configuration in `/v1/agent/self`, with Consul's field names. Secrets are redacted.
 struct DebugConfiguration {
     let configuration: AgentConfiguration
     let identity: AgentIdentity

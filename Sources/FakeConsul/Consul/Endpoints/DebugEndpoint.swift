@@ -10,7 +10,7 @@ enum DebugEndpoint: Endpoint {
         Route("/debug/pprof/trace", any: { call in reply(to: call) { file("trace", trace) } }),
     ]
 
-    /// Requires the permission `operator:read`, and either `enable_debug` or ACLs. Errors have no text.
+    /// Requires the permission `operator:read`, and either `enable_debug` or ACLs. Error responses have no body.
     private static func reply(to call: Call, with content: @escaping () -> Reply) -> Operation {
         .agent(as: call.token) { view in
             let configuration = view.agent.configuration

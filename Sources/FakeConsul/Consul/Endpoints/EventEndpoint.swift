@@ -27,7 +27,7 @@ enum EventEndpoint: Endpoint {
         }
     }
 
-    /// Returns nil without a payload. Consul ignores a chunked body, and newer releases refuse it.
+    /// Returns the payload, or nil if there is none. Consul ignores a chunked body, and newer releases reject it.
     private static func payload(of call: Call) throws(ConsulError) -> [UInt8]? {
         let length = call.request.contentLength
         let limit = 300
@@ -46,7 +46,8 @@ enum EventEndpoint: Endpoint {
         return length > 0 ? call.request.body : nil
     }
 
-    /// Shortens a denial, as Consul does. All other errors get status 500, even that of an unknown token.
+    /// Shortens a permission error, as Consul does. All other errors get status 500, including the one for an unknown
+    /// token.
     private static func reworded(_ error: ConsulError) -> ConsulError {
         if error.message.contains(ConsulError.permissionDenied.message) {
             return .permissionDenied
@@ -54,8 +55,8 @@ enum EventEndpoint: Endpoint {
         return .internal(error.message)
     }
 
-    /// Lists the events. The index identifies the newest event, but does not grow with time. So a call blocks until the
-    /// newest event has another index than the client's.
+    /// Lists the events. The index identifies the newest event but is not monotonic, so a request blocks until that
+    /// index differs from the client's.
     @Sendable static func list(_ call: Call) throws(ConsulError) -> Operation {
         let options = try call.waitOptions()
         let name = call.query["name"] ?? ""

@@ -116,8 +116,8 @@ enum HealthEndpoint: Endpoint {
 
         let earlier = EarlierResult<[UInt8]>([])
         return .read(read) { (view) throws(ConsulError) in
-            // Consul's streaming backend does not check if the token may read the service whose proxies or gateways
-            // it looks for.
+            // When it looks up a service's proxies or gateways, Consul's streaming backend does not check whether the
+            // token may read that service.
             let authorizer = try view.initialAuthorizer()
             guard which == .instances || view.isStreamed || authorizer.mayRead(service: name, ofPeer: peer) else {
                 throw .permissionDenied
@@ -175,8 +175,8 @@ enum HealthEndpoint: Endpoint {
         }
     }
 
-    /// Returns the filters for instances. The streaming backend makes one of each `?node-meta` as well, so it finds
-    /// parts of values, too, and refuses some keys (`consul agent/rpcclient/health newFilterEvaluator`).
+    /// Returns the filters for instances. The streaming backend also turns each `?node-meta` into a filter expression,
+    /// so it matches substrings of values and rejects some keys (`consul agent/rpcclient/health newFilterEvaluator`).
     private static func filters(
         _ options: QueryOptions,
         _ meta: [(key: String, value: String)],
@@ -220,7 +220,7 @@ enum HealthEndpoint: Endpoint {
         }
     }
 
-    /// As in Consul, the last instance takes the place of each one that is removed.
+    /// Removes the instances that aren't passing. As in Consul, each is replaced by the last instance in the list.
     private static func passingOnly(_ instances: [InstanceHealth]) -> [InstanceHealth] {
         guard !instances.allSatisfy(\.isPassing) else { return instances }
 

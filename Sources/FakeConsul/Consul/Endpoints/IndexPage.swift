@@ -5,8 +5,8 @@ extension BuiltInFile {
         path == "/" ? named("index.html") : script(String(path.dropFirst()))
     }
 
-    /// Returns the file at a path of an agent's web UI. Every path without a file has the page itself, as in Consul's
-    /// UI.
+    /// Returns the file at a path of an agent's web UI. As in Consul's UI, any path without a file serves the HTML
+    /// page.
     static func ui(_ path: String) -> BuiltInFile? {
         script(path.split(separator: "/").last.map(String.init) ?? "") ?? named("ui.html")
     }
@@ -16,14 +16,14 @@ extension BuiltInFile {
         name.hasSuffix(".js") || name.hasSuffix(".css") ? named(name) : nil
     }
 
-    /// The answer to a browser. The page may only load what comes from the same address.
+    /// The HTTP response that serves this file. Its content security policy allows only same-origin resources.
     var response: Response {
         var response = Response()
         response.headers.add(.contentType, contentType)
         response.headers.add(.contentSecurityPolicy, Self.policy)
         response.headers.add(.contentTypeOptions, "nosniff")
 
-        // Another version of fake-consul may run at this address tomorrow.
+        // A different version of fake-consul may later run at the same address.
         response.headers.add(.cacheControl, "no-cache")
         response.body = content
         return response
@@ -39,7 +39,7 @@ extension BuiltInFile {
         + "base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 }
 
-/// The answers to paths outside the API: `/` and every path without a route (`consul agent/http.go Index`).
+/// Responses for paths outside the API: `/` and every path without a route (`consul agent/http.go Index`).
 enum IndexPage {
     static func response(for request: Request, at agent: Agent) -> Response {
         var response = Response()
@@ -53,7 +53,7 @@ enum IndexPage {
 
         guard request.path == [UInt8(ascii: "/")] else {
             response.status = .notFound
-            // Consul's experimental v2 API. Without its types, it has no paths.
+            // Consul's experimental v2 API. No resource types are registered, so it has no routes.
             if agent.identity.release.has(.resourceCommands),
                 request.path.starts(with: Array("/api/".utf8))
             {

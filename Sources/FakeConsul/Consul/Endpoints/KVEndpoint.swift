@@ -69,7 +69,7 @@ enum KVEndpoint: Endpoint {
         }
     }
 
-    /// Returns the bare value. The headers prevent browsers from showing it as a page and running its scripts.
+    /// Returns the raw value. The headers prevent browsers from rendering it as HTML and running its scripts.
     private static func rawReply(_ pair: KVPair, _ contentType: String) -> Reply {
         var reply = Reply(body: .bytes(pair.value, contentType: contentType), index: pair.modifyIndex)
         reply.headers.add(.contentTypeOptions, "nosniff")
@@ -77,8 +77,8 @@ enum KVEndpoint: Endpoint {
         return reply
     }
 
-    /// Lists pairs. The query itself only determines the index and whether there are any pairs. They are read when the
-    /// answer is sent.
+    /// Lists pairs. The query itself only determines the index and whether there are any pairs. The pairs are read when
+    /// the response is written.
     private static func list(_ prefix: KVKey, _ options: QueryOptions) -> Read {
         Read(options: options, hasStableBody: true) { (view) throws(ConsulError) in
             let isAll = try listsAll(prefix, in: &view)
@@ -142,7 +142,7 @@ enum KVEndpoint: Endpoint {
         }
     }
 
-    /// Returns true without ACLs. Throws if the token may not list the keys (`acl.enable_key_list_policy`).
+    /// Returns true if ACLs are disabled. Throws if the token may not list the keys (`acl.enable_key_list_policy`).
     private static func listsAll(_ prefix: KVKey, in view: inout ReadView) throws(ConsulError) -> Bool {
         let authorizer = try view.initialAuthorizer()
         if view.agent.configuration.acl.enableKeyListPolicy {
@@ -212,8 +212,8 @@ enum KVEndpoint: Endpoint {
     private static func write(_ verb: String, _ pair: KVPair, _ call: Call) -> Operation {
         call.write(.kvsApply) { (view) throws(ConsulError) in
             try view.authorizer().vet(verb, pair.key)
-            // The leader checks the lock-delay before it logs the entry, because replicas could disagree on whether it
-            // is over.
+            // The leader checks the lock-delay before it proposes the entry, because replicas could disagree on whether
+            // it has expired.
             if verb == "lock", view.store.kv.lockDelays.end(for: pair.key, at: view.now) != nil {
                 return .reply(.bool(false))
             }
@@ -225,7 +225,7 @@ enum KVEndpoint: Endpoint {
         }
     }
 
-    // MARK: Refusals
+    // MARK: Validation
 
     private static func refuseConflict(of names: [String], in call: Call) throws(ConsulError) {
         guard names.filter(call.query.has).count > 1 else { return }
@@ -267,7 +267,7 @@ extension ConsulError {
         )
     }
 
-    /// The error for a body whose length the client didn't say, or that no setting limits.
+    /// The error for a body without a declared length, or whose limit has no setting.
     static func bodyTooLarge(limit: Int) -> ConsulError {
         ConsulError(.payloadTooLarge, "Request body too large. Max allowed is \(limit) bytes.")
     }

@@ -13,7 +13,7 @@ extension Operation {
         }
     }
 
-    /// Changes the agent's services and checks. Answers after the sync with the catalog, even if that failed.
+    /// Changes the agent's services and checks. Responds after the sync with the catalog, even if the sync failed.
     static func changingLocal(
         as token: String,
         requiring need: Need? = nil,

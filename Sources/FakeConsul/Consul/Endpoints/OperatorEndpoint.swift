@@ -13,7 +13,7 @@ enum OperatorEndpoint: Endpoint {
         Route("/v1/internal/rpc/methods", (.get, rpcMethods)).since(.rpcMethods),
     ]
 
-    /// Lists the servers' RPC methods. Like Consul, it uses another order each time.
+    /// Lists the servers' RPC methods. As in Consul, the order differs each time.
     private static func rpcMethods(_ call: Call) -> Operation {
         .agent(as: call.token) { (view) throws(ConsulError) in
             try view.authorizer().require(.read, .operator)
@@ -134,7 +134,7 @@ enum OperatorEndpoint: Endpoint {
         throw ConsulError(.notFound, "operator utilization requires Consul Enterprise")
     }
 
-    /// Returns a read that requires the permission `operator:read`. It does not block, and its answer has no index.
+    /// Returns a read that requires the permission `operator:read`. It does not block, and its response has no index.
     private static func read(_ call: Call, _ run: @escaping Read.Run) throws(ConsulError) -> Operation {
         let asked = try call.queryOptions()
         let options = QueryOptions(
@@ -151,7 +151,8 @@ enum OperatorEndpoint: Endpoint {
 }
 
 extension Cluster {
-    /// The members of the Raft group as operators see them (`structs.RaftServer`). Gossip may not know them all.
+    /// Returns the members of the Raft group as operators see them (`structs.RaftServer`). Some may be unknown to
+    /// gossip.
     func groupMembers(seenBy server: Server) -> [JSONMembers] {
         guard let agent = agentsByServerID[server.id].map({ agents[$0] }) else { return [] }
 
@@ -188,7 +189,7 @@ extension Cluster {
     }
 }
 
-/// The numbers of services and nodes (`consul agent/consul/operator_usage_endpoint.go`).
+/// Service and node counts (`consul agent/consul/operator_usage_endpoint.go`).
 enum OperatorUsageEndpoint: Endpoint {
     static let routes = [Route("/v1/operator/usage", countedAs: "operator_usage", (.get, usage))]
 
@@ -209,7 +210,7 @@ enum OperatorUsageEndpoint: Endpoint {
         if call.query.has("global") {
             read.perform = { [options] view, done in
                 var found: SortedMap<ServiceUsage> = [:]
-                // Datacenters that do not answer are left out.
+                // Datacenters that do not respond are omitted.
                 Array(view.cluster.datacenters(knownTo: view.agent).dropFirst()).inTurn { datacenter, next in
                     var usage: ServiceUsage?
                     let asked = QueryOptions(datacenter: datacenter, token: options.token)
@@ -264,7 +265,7 @@ enum OperatorUsageEndpoint: Endpoint {
     }
 }
 
-/// The Raft group, as one server knows it, even without a leader (`consul agent/status_endpoint.go`).
+/// One server's view of the Raft group, which is available even without a leader (`consul agent/status_endpoint.go`).
 enum StatusEndpoint: Endpoint {
     static let routes = [
         Route("/v1/status/leader", (.get, leader)),

@@ -53,7 +53,7 @@ enum OperatorKeyringEndpoint: Endpoint {
         return try attempt(GoNumber.bool(text)) { .badRequest("Error parsing local-only: " + $0) }
     }
 
-    /// Asks a server about its own pools, and then a server of each other datacenter about its LAN pool.
+    /// Runs the operation on a server's own gossip pools, then on the LAN pool of each other datacenter.
     private static func ask(
         _ call: Call,
         onlyLocal: Bool,

@@ -76,7 +76,7 @@ enum PreparedQueryChange {
 }
 
 enum PreparedQueryRules {
-    /// Throws if a query is invalid, with Consul's errors and in its order (`parseQuery`).
+    /// Throws if a query is invalid. The errors and their order match Consul's (`parseQuery`).
     static func check(_ query: PreparedQuery) throws(ConsulError) {
         if let refusal = refusal(of: query) {
             throw .internal("Invalid prepared query: " + refusal)

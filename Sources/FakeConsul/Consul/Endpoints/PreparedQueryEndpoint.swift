@@ -57,7 +57,7 @@ enum PreparedQueryEndpoint: Endpoint {
         }
     }
 
-    /// Returns a query. If it has a name, the token must be allowed to read that. Otherwise, the ID is enough.
+    /// Returns a query. A named query requires read access to its name. For an unnamed one, knowing the ID is enough.
     private static func read(_ call: Call, _ id: String) throws(ConsulError) -> Operation {
         let options = try call.queryOptions()
         return .read(
@@ -138,7 +138,7 @@ enum PreparedQueryEndpoint: Endpoint {
             return .json(index: 1) { write(result, meta, to: &$0) }.filtered(result.filteredByACLs)
         }
 
-        // Consul does not recognize the error of its cache.
+        // Consul does not recognize the "not found" error when it comes from the agent's cache.
         if options.useCache {
             read.rewords = { $0 == .queryNotFound ? .internal($0.message) : $0 }
         }

@@ -9,7 +9,7 @@ struct PreparedQueryExecution: Sendable {
     /// True to look for instances in the mesh, such as sidecar proxies, even if the query itself does not.
     var connect = false
     var source = QuerySource()
-    /// The agent that received the request. Queries call it `_agent`.
+    /// The agent that received the request. Queries refer to it as `_agent`.
     var agent: QuerySource
 }
 
@@ -34,7 +34,8 @@ extension ConsulError {
 }
 
 extension Read {
-    /// Returns a read that executes a prepared query on a server. The server may ask other datacenters and peers.
+    /// Returns a read that executes a prepared query on a server. The server may fail over to other datacenters and
+    /// peers.
     static func executing(
         _ execution: PreparedQueryExecution,
         _ options: QueryOptions,
@@ -98,7 +99,7 @@ extension ReadView {
         return result
     }
 
-    /// Asks other datacenters and peers until one has instances (`queryFailover`).
+    /// Queries other datacenters and peers until one returns instances (`queryFailover`).
     private func failOver(
         _ query: PreparedQuery,
         _ execution: PreparedQueryExecution,
@@ -171,7 +172,8 @@ extension ReadView {
 
     // MARK: Distance
 
-    /// Returns the node from which distances are measured. The client's choice comes before the query's.
+    /// Returns the node from which distances are measured. The request's `?near` takes precedence over the query's
+    /// `Near`.
     private func source(for query: PreparedQuery, _ execution: PreparedQueryExecution) -> QuerySource {
         var source = execution.source
         if source.datacenter.isEmpty {
@@ -240,7 +242,8 @@ extension ServiceQuery {
 }
 
 extension ServiceQuery.Failover {
-    /// First the nearest datacenters, then the named targets that are not among them. Unknown datacenters are left out.
+    /// Returns the nearest datacenters, followed by the named targets that are not among them. Unknown datacenters are
+    /// omitted.
     func targets(nearest others: [String]) -> [ServiceQuery.Target] {
         let nearby = others.prefix(max(0, nearest)).map { ServiceQuery.Target(datacenter: $0) }
         return nearby

@@ -69,8 +69,8 @@ extension ReadView {
         return found.service
     }
 
-    /// Returns `.unchanged` if the merged instances equal those of the query's previous run. Then a change of the
-    /// configuration entries does not end the query.
+    /// Returns `.unchanged` if the merged instances equal those of the query's previous run. A blocking query then
+    /// keeps waiting, even though the configuration entries changed.
     func finding(
         ofMerged instances: [some JSONWritable],
         on node: Node? = nil,

@@ -63,7 +63,7 @@ final class EarlierResult<Value: Equatable> {
     }
 }
 
-/// The members of answers in which Consul embeds its `structs.QueryMeta`.
+/// Returns the fields of `structs.QueryMeta`, which Consul embeds in some response bodies.
 func queryMeta(
     _ contact: Reply.Contact,
     index: UInt64 = 1,
@@ -86,6 +86,6 @@ extension ReadView {
 }
 
 extension ConsistencyMode {
-    /// Consul's name for the mode in its answers.
+    /// The mode's name in Consul's responses.
     var name: String { self == .default ? "leader" : self == .stale ? "stale" : "consistent" }
 }

@@ -25,7 +25,7 @@ struct Router {
     enum Match {
         /// The route, and the offset of the tail in the path.
         case route(Route, tailStart: Int)
-        /// The path only matches a pattern with a slash at its end, so the client is redirected there.
+        /// The path only matches a pattern with a trailing slash, so the client is redirected there.
         case redirectToSlash
         case none
     }
@@ -93,7 +93,7 @@ struct Router {
     }
 }
 
-/// A resource of the API. Its file begins with the routes, followed by a small function for each.
+/// A resource of the API. By convention, its file starts with the routes, followed by a handler for each.
 protocol Endpoint {
     static var routes: [Route] { get }
 }
@@ -105,10 +105,10 @@ struct Route: Sendable {
     let pattern: String
     /// The handlers, in the order of the `Allow` header.
     let handlers: [(method: HTTPMethod, handle: Handler)]
-    /// A handler for all methods, which checks them itself; nil if `handlers` are used.
+    /// A handler for all methods, which checks the method itself. Nil if `handlers` is used.
     private let anyMethodHandler: Handler?
     private let metrics: [MetricsKey]
-    /// The name under which the metric `client.api` counts the requests; nil if it does not count them.
+    /// The name under which the `client.api` metric counts this route's requests, or nil if they aren't counted.
     let catalogCall: String?
     private(set) var change: Change?
 

@@ -48,7 +48,7 @@ enum SessionEndpoint: Endpoint {
         }
     }
 
-    /// Restarts the session's TTL. Only the leader tracks it, so nothing is logged.
+    /// Resets the session's TTL timer. Only the leader tracks it, so nothing is written to the Raft log.
     private static func renew(_ call: Call) throws(ConsulError) -> Operation {
         _ = try call.queryOptions()
         try call.refuseNamespaces()
@@ -159,7 +159,7 @@ struct SessionRequest: Sendable {
         return session
     }
 
-    /// If a client sends one of the two lists of checks empty, the other loses its default (`fixupEmptySessionChecks`).
+    /// If a client sends one of the two check lists empty, clears the other list's default (`fixupEmptySessionChecks`).
     private mutating func reconcileCheckLists() {
         let checks = session.checks ?? []
         if checks.isEmpty {
@@ -221,7 +221,8 @@ struct SessionRequest: Sendable {
         }
     }
 
-    /// A string is a duration. A number means nanoseconds, or seconds below 1,000. Any other type counts as 0.
+    /// Parses the lock-delay. A string is a duration. A number is in nanoseconds, or in seconds if it is below 1,000.
+    /// Any other type counts as 0.
     private func lockDelay(_ object: inout JSONObjectReader) -> Duration? {
         guard let value = object.interface("LockDelay") else { return nil }
 

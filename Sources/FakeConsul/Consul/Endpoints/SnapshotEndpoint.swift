@@ -18,7 +18,7 @@ enum SnapshotEndpoint: Endpoint {
             try view.authorizer().require(.write, .snapshot)
             let (bytes, index) = view.cluster.archive(of: view.server)
 
-            // The server keeps the snapshot, too, and starts from it next time.
+            // The server also keeps the snapshot, and restores from it on its next start.
             if !view.cluster.compact(view.agent, view.server) {
                 view.cluster.countSnapshot(of: view.agent)
             }

@@ -12,7 +12,7 @@ enum TransactionEndpoint: Endpoint {
         return request.isReadOnly ? .read(try read(request, call)) : write(request, call)
     }
 
-    /// Returns the read for a transaction without writes. It does not block, and its answer has no index header.
+    /// Returns the read for a read-only transaction. It does not block, and its response has no index header.
     private static func read(_ request: TransactionRequest, _ call: Call) throws(ConsulError) -> Read {
         var options = try call.queryOptions()
         options.minIndex = 0
@@ -21,7 +21,7 @@ enum TransactionEndpoint: Endpoint {
             let authorizer = try view.authorizer()
             let (operations, failures) = request.checked(in: view.store, by: authorizer, at: view.now)
             guard failures.isEmpty else {
-                // Consul returns here before it adds what it knows about the leader.
+                // Consul returns here before it sets the leader fields of the query metadata.
                 let contact = Reply.Contact(knownLeader: false)
                 return reply(TransactionResult(failures: failures), contact: contact, index: 0)
             }
@@ -56,7 +56,7 @@ enum TransactionEndpoint: Endpoint {
         )
     }
 
-    /// Returns a read's answer, which includes the metadata of Consul's RPC response.
+    /// Returns the reply to a read-only transaction, which includes the metadata of Consul's RPC response.
     private static func reply(
         _ result: TransactionResult,
         contact: Reply.Contact,
@@ -126,7 +126,7 @@ struct TransactionRequest: Sendable {
 
     static let maxOperations = 128
 
-    /// True if there is nothing to log. Unknown verbs count as reads for the KV store, but as writes for the catalog.
+    /// True if no Raft entry is needed. Unknown verbs count as reads for the KV store, but as writes for the catalog.
     var isReadOnly: Bool {
         operations.allSatisfy { operation in
             switch operation {
@@ -292,9 +292,9 @@ struct TransactionRequest: Sendable {
         return "failed to lock key \(GoQuote.quote(pair.key.text)) due to lock delay"
     }
 
-    /// Returns the operation as permissions judge it: a check belongs to the service that the catalog has for it.
+    /// Returns the operation as it is used for ACL checks, where a health check has the service name from the catalog.
     ///
-    /// - Throws: if the operation has another name for a known service, or no name for an unknown one.
+    /// - Throws: if the operation uses a different name for an existing service, or no name for an unknown one.
     private static func named(
         _ operation: TransactionOperation,
         in store: StateStore
@@ -331,7 +331,7 @@ struct TransactionRequest: Sendable {
         }
     }
 
-    /// Returns the error for an unknown verb. Older releases only find it when they run the operation.
+    /// Returns the error for an unknown verb. Older releases only detect it when they run the operation.
     private static func refusal(ofVerbIn operation: TransactionOperation) -> String? {
         let (kind, verb) =
             switch operation {

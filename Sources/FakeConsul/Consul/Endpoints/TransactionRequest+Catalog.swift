@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// Operations on the catalog, decoded like the types of Consul's client library. Some of their fields are not kept.
+/// Catalog operations, decoded like the types of Consul's client library. Some of their fields are discarded.
 extension TransactionRequest {
     static func nodeOperation(
         _ object: inout JSONObjectReader,
@@ -188,7 +188,7 @@ extension TransactionRequest {
         return definition
     }
 
-    /// The field whose name ends with `Duration` applies, even if it has another type.
+    /// The field with the suffix `Duration` takes precedence, even if its value has the wrong type.
     private static func duration(_ object: inout JSONObjectReader, _ name: String) -> Duration {
         let readable = object.readableDuration(name)
         let exact = name + "Duration"
@@ -198,7 +198,7 @@ extension TransactionRequest {
 
     // MARK: Shared fields
 
-    /// Also reads the index of the creation, which no transaction keeps.
+    /// Reads and discards the Enterprise fields, and `CreateIndex`, which transactions ignore.
     private static func ignoreEnterprise(_ object: inout JSONObjectReader) {
         _ = object.uint64("CreateIndex")
         for name in ["Namespace", "Partition", "PeerName"] {

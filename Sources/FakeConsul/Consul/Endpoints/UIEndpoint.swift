@@ -49,7 +49,7 @@ enum UIEndpoint: Endpoint {
         }
     }
 
-    /// Adds a version to each node that does not report one: that of the member with the same address.
+    /// Fills in missing node versions from the gossip member with the same address.
     private static func versioned(_ infos: [NodeInfo], by agent: Agent, in view: ReadView) -> [NodeInfo] {
         let members = (view.cluster.wanMembers(seenBy: agent) ?? []) + view.cluster.members(seenBy: agent)
         let versions = SortedMap(
@@ -110,12 +110,12 @@ enum UIEndpoint: Endpoint {
         }
     }
 
-    /// Returns the answering server's latest summary of its catalog. Does not block.
+    /// Returns the latest catalog summary of the server that handles the request. Does not block.
     private static func overview(_ call: Call) throws(ConsulError) -> Operation {
         var options = try call.queryOptions()
         options.minIndex = 0
         return .read(Read(options: options, isPlain: true)) { (view) throws(ConsulError) in
-            // Consul's denial does not say which token it was.
+            // Consul's permission error does not identify the token here.
             guard try view.authorizer().allows(.read, .operator) else {
                 throw Authorizer(accessorID: "", fallback: .deny).denial(.read, .operator)
             }
@@ -221,7 +221,7 @@ enum UIMetricsEndpoint: Endpoint {
 }
 
 extension Call {
-    /// The token in the headers. The query's parameters are for the metrics server.
+    /// The token from the headers only, because the query parameters are meant for the metrics server.
     fileprivate var headerToken: String {
         var bare = request
         bare.query = QueryParameters()

@@ -173,8 +173,8 @@ extension Cluster {
         }
     }
 
-    /// Returns the time at which a server last checked its log; nil if it has not. Consul turns the checks on where it
-    /// chooses the new format itself.
+    /// Returns the time at which a server last verified its log; nil if it has not. Consul enables verification when it
+    /// selects the WAL format by default.
     private func lastCheck(of agent: Agent, before time: Instant) -> Instant? {
         guard logFormat(of: agent) == .wal else { return nil }
         let duration = agent.metrics.duration(of: .replicating, at: time)
@@ -182,7 +182,7 @@ extension Cluster {
         return time - .nanoseconds(duration.nanoseconds % PeriodicWork.verification.nanoseconds)
     }
 
-    /// Returns the network's share of a work's duration, in milliseconds.
+    /// Returns the milliseconds that network latency adds to periodic work.
     private func delay(of work: PeriodicWork, to peer: ServerID?, at agent: Agent) -> Double {
         var delay = Duration.zero
         if work.event == .raftLastContact {

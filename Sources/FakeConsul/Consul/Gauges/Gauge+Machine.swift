@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// The hardware of all simulated machines. `/v1/agent/host` and the metrics of the host show it. Sizes are in bytes.
+/// The hardware of all simulated machines, as `/v1/agent/host` and the host metrics report it. Sizes are in bytes.
 enum SimulatedHardware {
     private static let mebibyte: UInt64 = 1 << 20
     static let memory = 4096 * mebibyte
@@ -73,7 +73,7 @@ Double(($0.now - $0.cluster.machines.startedAt).nanoseconds / 1_000_000_000)
     }
 
     // swift-format-ignore
-    /// What Go's client library for Prometheus adds. The names have no prefix, and JSON lacks them.
+    /// The metrics of Prometheus' Go client library. Their names have no prefix, and the JSON format omits them.
     static let process: [Gauge] = [
 .process("go_gc_duration_seconds", "Seconds of a garbage collection", .summary, labels: ["quantile"]) {
             let pause = Double(RuntimeGauges.pause) / 1e9

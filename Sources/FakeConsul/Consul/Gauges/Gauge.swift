@@ -59,8 +59,8 @@ struct Gauge: Sendable {
 extension Metric {
     package static let all = events + Gauge.all.map(\.metric)
 
-    /// Returns the metrics of a release by their names in Prometheus, with the prefix `consul`, for servers whose data
-    /// began with that release. Metrics of the Go process are left out, because every Go program has them.
+    /// Returns a release's metrics by their Prometheus names, with the prefix `consul`, for servers whose data
+    /// directory that release created. Metrics of the Go process are omitted, because every Go program has them.
     package static func byPrometheusName(in release: ConsulRelease) -> [String: Metric] {
         var configuration = AgentConfiguration()
         configuration.run(as: release)
@@ -82,7 +82,7 @@ struct GaugeSource {
     let cluster: Cluster
     let agent: Agent
     let runtime: RuntimeGauges
-    /// The latest usage numbers of the datacenter; nil until the server has taken them for the first time.
+    /// The datacenter's latest usage metrics; nil until the server has sampled them for the first time.
     let usage: Usage?
 
     var now: Instant { cluster.now }
@@ -123,7 +123,7 @@ struct GaugeSource {
         }
     }
 
-    /// Memberlist's health score. It rises when no member answers the agent's probes.
+    /// Memberlist's health score. It rises when no member responds to the agent's probes.
     var healthScore: [Gauge.Reading] {
         guard !agent.metrics.failures.isEmpty else { return [] }
         let others = cluster.members(seenBy: agent).filter { $0.name != agent.identity.nodeName }
@@ -131,7 +131,8 @@ struct GaugeSource {
         return [Gauge.Reading(values: ["lan"], value: isAlone ? 7 : 0)]
     }
 
-    /// The seconds until the agent's certificate for connections to other agents ends. The agent checks once an hour.
+    /// The seconds until the agent's TLS certificate for connections to other agents expires. The agent checks once an
+    /// hour.
     var secondsLeftOfCertificate: [Gauge.Reading] {
         guard watchesCertificates, let end = agent.configuration.tls.certificateEnd else { return [] }
         return [secondsLeft(until: end, checkedSince: agent.startedAt, agent.certificateLabels)]

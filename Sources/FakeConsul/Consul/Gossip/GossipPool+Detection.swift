@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MIT
 
 extension GossipPool {
-    /// Returns true if messages get from one member to the other, if only through others.
+    /// Returns true if two members can exchange messages, directly or through other members.
     func canTalk(_ a: Int, _ b: Int) -> Bool {
         isGossiping(a) && isGossiping(b) && participants[a].component == participants[b].component
     }
 
-    /// Numbers the components of the members' graph. Two members are linked if they hear each other and one knows the
-    /// other. Contact is transitive, because members probe for each other and pass gossip on.
+    /// Computes the connected components of the member graph. Two members are linked if gossip passes between them and
+    /// at least one knows the other. Reachability is transitive, because members probe indirectly and relay gossip.
     mutating func formComponents() {
         passes += 1
         for id in circles.keys {
@@ -27,7 +27,8 @@ extension GossipPool {
         }
     }
 
-    /// Updates the components after a member has come back. One of the crowd takes that of a peer until the next round.
+    /// Updates the components after a member has come back. An aggregated client takes a peer's component until the
+    /// next round.
     mutating func formComponents(after member: Int) {
         guard participants[member].isInCrowd else { return formComponents() }
         let peer = circle(of: member).members.first { other in
@@ -36,9 +37,9 @@ extension GossipPool {
         participants[member].component = peer.map { participants[$0].component } ?? member
     }
 
-    /// Numbers the components of members of one circle. Returns true if there is only one.
+    /// Assigns components to the members of one group. Returns true if there is only one component.
     private mutating func connect(_ members: [Int]) -> Bool {
-        // Restarted members that know nobody yet have no links among each other.
+        // Restarted members that have not rejoined yet have no links to each other.
         var rest = [true, false].map { knows in
             members.filter { participants[$0].knowsCircle == knows }[...]
         }
@@ -49,7 +50,8 @@ extension GossipPool {
             var searched: Set<Int> = []
 
             while let member = open.popLast(), !rest[0].isEmpty || !rest[1].isEmpty {
-                // Members of one zone reach the same ones if they know everybody.
+                // Members of the same zone that know all others reach the same members, so one search per zone is
+                // enough.
                 if knowsAll(member), !searched.insert(silence.zone(of: member)).inserted {
                     continue
                 }
@@ -82,8 +84,8 @@ extension GossipPool {
             && !ignores(subject, observer)
     }
 
-    /// Updates the views after a change of contact: schedules the detection of members that are out of reach, and the
-    /// return of those that are back.
+    /// Updates the views after connectivity has changed: schedules failure detection for unreachable members, and the
+    /// return of members that are reachable again.
     mutating func reconcile(at now: Instant) {
         formComponents()
         spreadTags()
@@ -101,8 +103,8 @@ extension GossipPool {
         needsRound = false
     }
 
-    /// Reconciles after a member's change. Changes in the crowd wait for the next round, so that thousands of them
-    /// cost no more than one.
+    /// Reconciles after a change to one member. Changes to aggregated clients are batched until the next round, so that
+    /// thousands of them cost no more than one.
     mutating func reconcile(after member: Int, at now: Instant) {
         guard participants[member].isInCrowd else { return reconcile(at: now) }
         if !needsRound {
@@ -154,7 +156,7 @@ extension GossipPool {
             for subject in participants[observer].views.keys.sorted() where subject != observer {
                 guard let view = participants[observer].views[subject] else { continue }
                 guard canTalk(observer, subject) else {
-                    // The two were about to meet, and have lost contact again.
+                    // The two were about to reconnect, but have lost contact again.
                     if case .contact? = view.step?.cause {
                         cancelStep(of: observer, about: subject)
                     }
@@ -184,10 +186,11 @@ extension GossipPool {
         spreadDepartures(among: members, at: reunion, now: now)
     }
 
-    /// Members that failed recently still get gossip. Others are only tried now and then.
+    /// Returns the delay until partitioned members reconnect. Members that failed recently still receive gossip. The
+    /// others are only contacted by periodic reconnect attempts.
     ///
-    /// A member that was cut off alone often misses that gossip, and also has to wait for the next attempt to
-    /// reconnect. The odds are fitted to measurements: at least 6 of 23 such members needed 13 to 32 seconds.
+    /// A single isolated member often misses that gossip, and then also has to wait for the next reconnect attempt. The
+    /// probability is fitted to measurements: at least 6 of 23 such members needed 13 to 32 seconds.
     private mutating func delayOfReunion(_ lost: [LostMember], at now: Instant) -> Duration {
         let areTold = lost.contains {
             $0.view.status != .none && now - $0.view.since < timings.gossipToTheDead
@@ -225,7 +228,8 @@ extension GossipPool {
         }
     }
 
-    /// Schedules the return of restarted members that joined nobody. Members that still know them reconnect to them.
+    /// Schedules the return of restarted members that have not joined any peer. Members that still know them reconnect
+    /// to them.
     private mutating func scheduleEntries(among members: [Int], at now: Instant) {
         guard members.count > 1 else { return }
         for member in members where !participants[member].knowsCircle && participants[member].entry == nil {
@@ -236,7 +240,7 @@ extension GossipPool {
 
     // MARK: Detection
 
-    /// Detects members that some observers see as alive but cannot reach. The observers can talk to each other.
+    /// Detects members that some observers see as alive but cannot reach. The observers can all reach each other.
     mutating func detectMissing(by observers: [Int], at now: Instant) {
         guard let first = observers.first else { return }
 
@@ -262,11 +266,11 @@ extension GossipPool {
         guard [.alive, .leaving].contains(status(of: subject, seenBy: observer)) else { return false }
         guard let view = participants[observer].views[subject], let step = view.step else { return true }
         guard case .suspicion(let begin, _) = step.cause else { return false }
-        // Each new detection draws a later first probe. A series of failures must not put that off for ever.
+        // Each new detection draws a later first probe. A series of failures must not postpone that probe forever.
         return now < begin && now < view.since + timings.longestFirstProbe + timings.probeInterval
     }
 
-    /// If some of the observers are gone, the others need longer.
+    /// Returns true if these same observers already suspect the subject. If some are gone, the rest need longer.
     private func isDetecting(of subject: Int, by observers: [Int]) -> Bool {
         observers.allSatisfy { observer in
             guard case .suspicion(_, let count)? = participants[observer].views[subject]?.step?.cause else {
@@ -277,8 +281,8 @@ extension GossipPool {
     }
 
     /// - Parameters:
-    ///   - censuses: one for each observer.
-    ///   - crowd: the number of other members that probe the subject.
+    ///   - counts: the member counts of each observer.
+    ///   - aggregatedCount: the number of aggregated clients that also probe the subject.
     private mutating func detect(
         _ subject: Int,
         by observers: [Int],
@@ -289,7 +293,7 @@ extension GossipPool {
         let cycles = censuses.map { timings.probeInterval * max(1, $0.probed) }
         var probes = cycles.map { random.duration(upTo: $0) }
 
-        // Only the first probes of the crowd count. The gaps between them are distributed exponentially.
+        // Only the earliest probes by aggregated clients matter. The gaps between them are exponentially distributed.
         var last = Duration.zero
         for earlier in 0..<min(crowd, max(1, timings.suspicionMultiplier)) {
             let gap = naturalLogarithm(Double(1 << 32) / Double(random.below(1 << 32) + 1))
@@ -301,7 +305,7 @@ extension GossipPool {
         let begin = now + min(probes[0], timings.longestFirstProbe) + timings.probeInterval
         let end = begin + timings.suspicion(probes: probes, known: censuses[0].known)
 
-        // The first observer whose suspicion times out tells the others.
+        // The first observer whose suspicion times out notifies the others.
         let teller = random.pick(from: observers)
         for observer in observers {
             let isLeaving = status(of: subject, seenBy: observer) == .leaving

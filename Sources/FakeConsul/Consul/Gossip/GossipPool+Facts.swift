@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MIT
 
 extension GossipPool {
-    /// Notes that a process has started or restarted. It does not know any member yet.
+    /// Records that a member's process has started or restarted. The new process does not know any other members yet.
     ///
     /// - Parameters:
-    ///   - isElsewhere: true if its address is not that of the process before.
-    ///   - isInCrowd: true if nobody reads its views. This has no effect after its first start.
+    ///   - hasNewAddress: true if its address differs from that of the previous process.
+    ///   - isAggregated: true if its views are never read. Ignored after the member's first start.
     mutating func started(
         _ member: Int,
         elsewhere isElsewhere: Bool = false,
@@ -41,8 +41,8 @@ extension GossipPool {
         }
     }
 
-    /// Takes a member out of the crowd, because a client reads its views. From now on, it and the crowd have views of
-    /// each other.
+    /// Starts simulating an aggregated client individually, because its views are being read. From now on, it and the
+    /// remaining aggregated clients have explicit views of each other.
     mutating func follow(_ member: Int, at now: Instant) {
         guard isKnown(member),
             participants[member].isInCrowd,
@@ -79,8 +79,8 @@ extension GossipPool {
         }
     }
 
-    /// Returns the view with which an observer of the crowd begins. That is a followed peer's if there is one, so the
-    /// observer learns of a recent death no sooner than the peer. Nil means alive.
+    /// Returns the initial view of an aggregated observer, or nil for alive. The view is copied from a tracked peer if
+    /// there is one, so that the observer learns of a recent failure no sooner than that peer.
     private func firstView(of subject: Int, for observer: Int, at now: Instant) -> View? {
         let peer = circle(of: observer).followed.first { peer in
             isGossiping(peer) && participants[peer].knowsCircle && (canTalk(peer, observer) || !isGossiping(observer))
@@ -92,7 +92,7 @@ extension GossipPool {
         return View(status: status(of: subject, seenBy: observer), since: now)
     }
 
-    /// Schedules a member's join to the pool of another one. Returns the time at which they will know each other.
+    /// Schedules a member's join through a contact. Returns the time at which the two will know each other.
     @discardableResult
     mutating func joined(
         _ member: Int,
@@ -118,7 +118,7 @@ extension GossipPool {
         return due
     }
 
-    /// Returns true, once, if the member's last join failed. The member should then try again.
+    /// Returns true if the member's last join failed, and clears that flag. The member should then retry.
     mutating func takeLostJoin(of member: Int) -> Bool {
         guard isKnown(member), participants[member].hasLostJoin else { return false }
         participants[member].hasLostJoin = false
@@ -154,7 +154,7 @@ extension GossipPool {
         reconcile(after: member, at: now)
     }
 
-    /// Notes that links have changed.
+    /// Records a change to the links.
     mutating func linksChanged(_ silence: Silence, at now: Instant) {
         guard silence != self.silence else { return }
         self.silence = silence
@@ -191,7 +191,8 @@ extension GossipPool {
             && status(of: member, seenBy: contact) == .alive
     }
 
-    /// The member tells the others that it is leaving, and later that it has left. Its process runs until `stopped`.
+    /// Starts a graceful leave: the member announces that it is leaving, and later that it has left. Its process keeps
+    /// running until `stopped` is called.
     mutating func leaves(_ member: Int, at now: Instant) {
         guard isGossiping(member), !participants[member].isLeaving else { return }
 
@@ -212,15 +213,15 @@ extension GossipPool {
         schedule(.left, of: member, seenBy: observer, at: due, because: .word, now: now)
     }
 
-    /// Notes that a member has left. It no longer answers probes, but this does not count as a failure.
+    /// Records that a member has left. It no longer responds to probes, but this does not count as a failure.
     mutating func hasLeft(_ member: Int, at now: Instant) {
         participants[member].hasLeft = true
         participants[member].isLeaving = false
         reconcile(after: member, at: now)
     }
 
-    /// Makes a member announce that another one has left, which is then forgotten if `prune` is true. Does nothing if
-    /// the other member is alive, because it would object.
+    /// Makes `member` announce that `subject` has left. If `prune` is true, the subject is also removed from the member
+    /// list. Does nothing if the subject is alive, because it would refute the announcement.
     mutating func forcedToLeave(_ subject: Int, by member: Int, prune: Bool, at now: Instant) {
         guard isKnown(subject),
             isGossiping(member),
@@ -287,8 +288,8 @@ extension GossipPool {
         reconcile(after: member, at: now)
     }
 
-    /// Adds a member without others to a circle in which all can talk to each other. There is nothing to reconcile, so
-    /// a large pool forms quickly. Returns false if this is another case.
+    /// A fast path that adds a standalone member to a fully connected group. There is nothing to reconcile, so a large
+    /// pool forms quickly. Returns false if the fast path does not apply.
     private mutating func welcome(_ member: Int, by contact: Int, at now: Instant) -> Bool {
         let circle = circle(of: contact)
         guard self.circle(of: member).members.count == 1,
@@ -331,7 +332,7 @@ extension GossipPool {
 
     private mutating func introduce(_ joining: Circle, _ joined: Circle, at now: Instant) {
         for (some, others) in [(joining, joined), (joined, joining)] {
-            // Members of the crowd only get to know those that are followed.
+            // Aggregated clients are only introduced to tracked members.
             let observers = others.followed.isEmpty ? some.followed : some.members
             for observer in observers where participants[observer].knowsCircle {
                 for subject in watchers(of: observer, in: others) {
@@ -341,7 +342,7 @@ extension GossipPool {
         }
     }
 
-    /// Lets a restarted member know its circle again. It only learns of members that are alive.
+    /// Makes a restarted member rejoin its group. It only learns of members that are alive.
     mutating func enter(_ member: Int, at now: Instant) {
         guard isGossiping(member), !participants[member].knowsCircle else { return }
 
@@ -361,14 +362,14 @@ extension GossipPool {
         reconcile(after: member, at: now)
     }
 
-    /// Lets an observer see a member again that it took for dead.
+    /// Makes an observer see a member as alive again after it had considered the member dead.
     private mutating func greet(_ member: Int, by observer: Int, at now: Instant) {
         guard canTalk(observer, member), participants[observer].views[member] != nil else { return }
         let due = now + random.duration(upTo: .milliseconds(50))
         schedule(.alive, of: member, seenBy: observer, at: due, because: .contact, now: now)
     }
 
-    /// Tells an observer about a new member. Gossip only mentions members that are alive.
+    /// Notifies an observer of a new member. Gossip only mentions members that are alive.
     private mutating func introduce(_ subject: Int, to observer: Int, at now: Instant) {
         if canTalk(observer, subject) {
             tell(.alive, of: subject, to: observer)
@@ -380,10 +381,10 @@ extension GossipPool {
 
 // MARK: New addresses
 
-/// A member that returns with another address is refused while the others take the old one for alive, and for some time
-/// after its failure (memberlist's `aliveNode`).
+/// A member that returns with a different address is rejected while the others still consider the old address alive,
+/// and for some time after its failure (memberlist's `aliveNode`).
 extension GossipPool {
-    /// Starts a process that the others refuse. It sees them all the same. Returns false if they accept it.
+    /// Starts a process that the other members reject, although it can still see them. Returns false if they accept it.
     private mutating func startRefused(_ member: Int, at now: Instant) -> Bool {
         let others = watchers(of: member, in: circle(of: member)).filter { $0 != member }
         guard let contact = random.pick(from: others.filter { isGossiping($0) }) else { return false }
@@ -418,8 +419,8 @@ extension GossipPool {
             }
         }
 
-        // Two living members with one name let the others vote. The new one loses, and its gossip ends for good (serf's
-        // `resolveNodeConflict`).
+        // If two live members have the same name, the others vote. The new member loses, and its gossip shuts down
+        // permanently (serf's `resolveNodeConflict`).
         if isSuspected {
             scheduleClaim(of: member, at: now)
         }
@@ -427,7 +428,7 @@ extension GossipPool {
         return true
     }
 
-    /// Returns true if an observer would accept another address for a member's name.
+    /// Returns true if an observer would accept a new address for a member's name.
     func acceptsNewAddress(of member: Int, seenBy observer: Int, at now: Instant) -> Bool {
         switch status(of: member, seenBy: observer) {
         case .none, .left:
@@ -455,7 +456,7 @@ extension GossipPool {
         reconcile(at: now)
     }
 
-    /// A member exchanges its state with another one at regular times, the first of which is random.
+    /// Schedules the member's next push/pull exchange. These happen at regular intervals, with a random initial offset.
     private mutating func scheduleClaim(of member: Int, at now: Instant) {
         let interval = GossipTimings.exchangeInterval(members: circle(of: member).members.count)
         let due = now + interval + random.duration(upTo: interval)

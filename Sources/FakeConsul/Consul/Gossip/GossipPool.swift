@@ -1,20 +1,22 @@
 // SPDX-License-Identifier: MIT
 
-/// The outcome of gossip in one pool (serf over memberlist): which member sees which other as alive, failed or left,
-/// and since when.
+/// A model of one gossip pool (serf over memberlist). It tracks which members see which others as alive, failed or
+/// left, and since when.
 ///
-/// No packets are simulated. The pool gets facts: a process started, froze or died, or links were cut. From these it
-/// derives which members can still talk to each other, and when the others notice, by memberlist's rules for probes and
-/// suspicions. A healthy pool schedules no events. The owner of the pool numbers the members.
+/// No packets are simulated. Instead, the pool is notified when a process starts, freezes or exits, and when links are
+/// cut. From these inputs it derives which members can still communicate, and when the others notice, using
+/// memberlist's rules for probes and suspicions. A healthy pool schedules no events. Members are identified by numbers
+/// that the caller assigns.
 struct GossipPool: Sendable {
     struct News: Equatable, Sendable {
         let observer, subject: Int
         let status: Member.Status
-        /// True if the observer saw the subject as alive all along, and now learns its new tags.
+        /// True if the subject stayed alive in the observer's view, and only its tags have changed.
         var isUpdate = false
     }
 
-    /// One member's view of another that is not simply alive.
+    /// One member's view of another. It is only stored if the other member is not alive, or its status is about to
+    /// change.
     struct View: Sendable {
         var status: Member.Status
         var since: Instant
@@ -24,11 +26,11 @@ struct GossipPool: Sendable {
 
     struct Step: Sendable {
         enum Cause: Sendable {
-            /// The member does not answer probes. `from` is the time of the first failed probe, `observers` the number
-            /// of members that probe it.
+            /// The member does not respond to probes. `from` is the time of the first failed probe, and `observers` is
+            /// the number of members that probe it.
             case suspicion(from: Instant, observers: Int)
             case contact
-            /// The news came by gossip, from the member itself or from another one.
+            /// The status arrived by gossip, from the member itself or from another member.
             case word
         }
 
@@ -40,33 +42,35 @@ struct GossipPool: Sendable {
 
     struct Participant: Sendable {
         var condition = MachineCondition.dead
-        /// The member's circle. Members that have met, if only through others, share one. Nil until the first start.
+        /// The ID of the member's `MemberGroup`; nil until the member's first start.
         var circle: Int?
-        /// False after a restart until the member has joined again. Meanwhile it sees no other members.
+        /// False from a restart until the member has rejoined. During that time it sees no other members.
         var knowsCircle = true
         var entry: EventID?
-        /// True if the last join failed, because one side froze, ended or was cut off before it was complete.
+        /// True if the last join failed, because one side froze, exited or was partitioned before the join completed.
         var hasLostJoin = false
         var isLeaving = false
         var hasLeft = false
-        /// True while the others refuse the member, because they know its name with another address.
+        /// True while the other members reject this member, because they know its name with a different address.
         var isRefused = false
-        /// True for a member of a large pool whose views nobody reads. Two such members see each other as they are,
-        /// without delay and without news, so the cost of a pool doesn't grow with the square of its size.
+        /// True for an aggregated client: a member of a large pool whose views are never read. Two such members see
+        /// each other's actual status, without delay and without events, so that the cost of a pool doesn't grow
+        /// quadratically with its size.
         var isInCrowd = false
-        /// The member's component. Members of the same one can talk to each other, if only through others.
+        /// The member's connected component. Members of the same component can communicate, directly or through other
+        /// members.
         var component = 0
-        /// This member's views of others in its circle, except for those that are simply alive.
+        /// This member's views of the other members of its group. A member without an entry is seen as alive.
         var views: [Int: View] = [:]
     }
 
-    /// Members that have met, if only through others.
+    /// A set of members that have joined each other, directly or through other members.
     struct Circle: Sendable {
-        /// Sorted, as is `followed`.
+        /// All members of the group, sorted.
         var members: [Int]
-        /// The members that are not in the crowd.
+        /// The members that are simulated individually rather than aggregated, sorted.
         var followed: [Int]
-        /// True if all members that gossip can talk to each other.
+        /// True if all gossiping members of the group can communicate with each other.
         var isWhole = true
 
         mutating func merge(_ other: Circle) {
@@ -100,31 +104,31 @@ struct GossipPool: Sendable {
         case step(observer: Int, subject: Int)
         case entry(Int)
         case join(Int, contact: Int)
-        /// A refused member tells its address again.
+        /// A rejected member announces its address again.
         case claim(Int)
         case reap(observer: Int, subject: Int)
-        /// The pool reconciles all that has happened to members of the crowd since the last round.
+        /// The pool reconciles all changes to aggregated clients since the last round.
         case round
     }
 
     var timings: GossipTimings
-    /// How long a failed member is remembered, for members that advertise a time of their own.
+    /// How long a failed member is remembered, for members that advertise their own reconnect timeout.
     var reconnectTimeouts: [Int: Duration] = [:]
     var random: SeededRandom
     var participants: [Participant] = []
-    /// By the number that their members have as `circle`.
+    /// The groups, by ID.
     var circles: [Int: Circle] = [:]
     var silence = Silence()
     var queue = EventQueue<Event>()
-    /// The members that a member ignores, by its number.
+    /// The members that each member ignores, by member number.
     var strangers: [Int: Set<Int>] = [:]
-    /// The members that were frozen at the last reconciliation, and run again. Messages to them were not lost.
+    /// The members that were frozen at the last reconciliation and have since resumed. Messages to them were not lost.
     var resumedMembers: Set<Int> = []
-    /// The observers that still know a restarted member by its old tags, by the member's number.
+    /// For each restarted member, the observers that still have its old tags.
     var outdatedObservers: [Int: [Int]] = [:]
-    /// True while changes in the crowd wait for a round.
+    /// True while changes to aggregated clients are waiting for the next round.
     var needsRound = false
-    /// The number of times that the pool has looked at all its members. Tests hold it against the pool's size.
+    /// The number of full scans of all members. Tests compare it with the pool's size.
     var passes = 0
     private var news: [News] = []
 
@@ -133,7 +137,7 @@ struct GossipPool: Sendable {
         self.random = random
     }
 
-    // MARK: Questions
+    // MARK: Queries
 
     /// Returns how a member sees another, or itself.
     func status(of subject: Int, seenBy observer: Int) -> Member.Status {
@@ -171,7 +175,8 @@ struct GossipPool: Sendable {
         return members.count - participants[member].views.values.count { $0.status == .none }
     }
 
-    /// Returns true if a member sees all others alive. False can also mean that its view is about to change.
+    /// Returns true if a member sees all others as alive. It also returns false if the member's view is about to
+    /// change.
     func seesAll(_ member: Int) -> Bool {
         guard isGossiping(member), circles.count == 1, circle(of: member).isWhole else { return false }
         return participants[member].knowsCircle && participants[member].views.isEmpty && strangers.isEmpty
@@ -213,9 +218,10 @@ struct GossipPool: Sendable {
 extension GossipPool {
     /// The links over which gossip fails in at least one direction.
     struct Silence: Equatable, Sendable {
-        /// The zone of each member, by its number. Members of one zone have equal links to all others.
+        /// The zone of each member, by member number. Members of the same zone have identical links to all others.
         var zones: [Int] = []
-        /// The pairs of zones without gossip. A zone can be silent in itself.
+        /// The pairs of zones between which gossip fails. A pair of equal zones means that gossip fails within that
+        /// zone.
         var pairs: Set<MemberPair> = []
 
         func zone(of member: Int) -> Int {
@@ -257,7 +263,7 @@ extension GossipPool {
         participants[a].isInCrowd && participants[b].isInCrowd
     }
 
-    /// Returns the members of a circle whose view of this member is simulated, and those that it sees in the same way.
+    /// Returns the members of a group whose view of this member is simulated. The relation is symmetric.
     func watchers(of member: Int, in circle: Circle) -> [Int] {
         participants[member].isInCrowd ? circle.followed : circle.members
     }
@@ -294,13 +300,13 @@ extension GossipPool {
         news.append(News(observer: observer, subject: subject, status: status))
     }
 
-    /// Notes that a restarted member has other tags than its last process, such as a new node ID or release.
+    /// Records that a member has restarted with different tags, such as a new node ID or release.
     mutating func changedTags(of member: Int) {
         outdatedObservers[member] = circle(of: member).followed.filter { $0 != member }
     }
 
-    /// Tells observers the new tags of members that restarted too quickly to be seen as failed. All other observers
-    /// learn them when the member joins.
+    /// Notifies observers of the new tags of members that restarted too quickly to be seen as failed. All other
+    /// observers get the tags when the member joins.
     mutating func spreadTags() {
         for subject in outdatedObservers.keys.sorted() {
             var remaining: [Int] = []
@@ -382,7 +388,7 @@ extension GossipPool {
         } else if observer == subject, step.status == .left {
             hasLeft(subject, at: now)
         } else if step.status != .alive, canTalk(observer, subject) {
-            // A leaving member has no reason to object. Large pools don't check that anew for each of its observers.
+            // A leaving member does not refute its status. Large pools skip repeating this check for each observer.
             guard participants.count <= Self.mostCheckedAnew || !participants[subject].isLeaving else {
                 return
             }

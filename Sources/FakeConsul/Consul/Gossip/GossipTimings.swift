@@ -7,17 +7,17 @@ struct GossipTimings: Equatable, Sendable {
     var suspicionMultiplier: Int
     /// A suspicion without confirmations lasts this many times longer than one with enough of them.
     var suspicionMaxMultiplier = 6
-    /// How long after its failure a member still gets gossip, in case it is alive.
+    /// How long a failed member still receives gossip, in case it is alive.
     var gossipToTheDead: Duration
     /// The interval at which a member tries to reconnect to failed ones.
     var reconnectInterval = Duration.seconds(30)
-    /// How long after its failure a member can't return with another address.
+    /// How long after its failure a member is not allowed to return with a different address.
     var reclaimTime = Duration.seconds(30)
     /// How long a failed member is remembered.
     var reconnectTimeout = Duration.seconds(72 * 3600)
     /// How long a member that left is remembered.
     var tombstoneTimeout = Duration.seconds(24 * 3600)
-    /// The interval at which members look for others to forget.
+    /// The interval at which members reap failed and left members whose timeout has expired.
     var reapInterval = Duration.seconds(15)
     /// The longest time until all members of a component know of a failure that one has detected. Measured in
     /// small pools.
@@ -41,13 +41,13 @@ struct GossipTimings: Equatable, Sendable {
     /// but measurements never showed that.
     var longestFirstProbe: Duration { probeInterval * 3 }
 
-    /// Returns the interval at which a member exchanges its whole state with another one. It grows by 30 seconds with
-    /// each doubling beyond 32 members (memberlist's `pushPullScale`).
+    /// Returns the push/pull interval, at which a member exchanges its full state with another member. It grows by 30
+    /// seconds each time the pool size doubles beyond 32 members (memberlist's `pushPullScale`).
     static func exchangeInterval(members: Int) -> Duration {
         .seconds(30) * (1 + Int.bitWidth - ((max(1, members) - 1) / 32).leadingZeroBitCount)
     }
 
-    /// Returns how long gossip takes to spread if a member tells `nodes` others in each interval.
+    /// Returns how long gossip takes to spread if each member gossips to `nodes` others per interval.
     func gossipSpread(every interval: Duration, to nodes: Int, insteadOf standard: Duration) -> Duration {
         guard interval > .zero, nodes > 0, interval != standard || nodes != 3 else { return gossipSpread }
         let rounds = naturalLogarithm(4) / naturalLogarithm(Double(nodes) + 1)
@@ -57,8 +57,8 @@ struct GossipTimings: Equatable, Sendable {
 
     /// Returns how long a suspicion lasts before the member counts as failed.
     ///
-    /// Each confirmation from another member shortens it (Lifeguard; memberlist's `suspicion.go`). The minimum takes
-    /// `suspicionMultiplier - 2` confirmations, or none if the pool is too small for them.
+    /// Each confirmation from another member shortens it (Lifeguard; memberlist's `suspicion.go`). Reaching the minimum
+    /// takes `suspicionMultiplier - 2` confirmations, or none if the pool is too small to provide that many.
     ///
     /// - Parameters:
     ///   - probes: the time until each member that sees the suspect as alive first probes it, sorted; at least one.
@@ -85,7 +85,8 @@ struct GossipTimings: Equatable, Sendable {
         return known - 2 < wanted ? 0 : wanted
     }
 
-    /// Grows with the decimal logarithm of the pool's size (memberlist's `suspicionTimeout`).
+    /// Returns the minimum suspicion timeout, which grows with the decimal logarithm of the pool's size (memberlist's
+    /// `suspicionTimeout`).
     private func shortestSuspicion(known: Int) -> Duration {
         let scale = max(1, naturalLogarithm(Double(max(1, known))) / naturalLogarithm(10))
         return .nanoseconds(Int64(Double((probeInterval * suspicionMultiplier).nanoseconds) * scale))
@@ -102,7 +103,7 @@ struct GossipTimings: Equatable, Sendable {
     }
 }
 
-/// Uses only basic arithmetic, so the result is the same on every machine.
+/// Returns the natural logarithm. It uses only basic arithmetic, so the result is the same on every machine.
 func naturalLogarithm(_ value: Double) -> Double {
     precondition(value >= 1 && value.isFinite, "the logarithm of \(value) is not needed")
     let ln2 = 0.693_147_180_559_945_3
@@ -123,7 +124,7 @@ func naturalLogarithm(_ value: Double) -> Double {
 struct GossipDelay: Equatable, Sendable {
     let least, median, most: Duration
 
-    /// All in milliseconds.
+    /// Creates a delay from values in milliseconds.
     init(_ least: Int, _ median: Int, _ most: Int) {
         self.least = .milliseconds(least)
         self.median = .milliseconds(median)
@@ -149,15 +150,15 @@ struct GossipDelay: Equatable, Sendable {
     static let left = GossipDelay(240, 350, 510)
     /// From seeing that a member is leaving until seeing that it has left.
     static let leftAfterLeaving = GossipDelay(160, 200, 280)
-    /// Until others see a failed member as left, because one of them said so.
+    /// Until others see a failed member as left after a force-leave.
     static let forceLeave = GossipDelay(10, 80, 210)
-    /// The same for a member that is to be forgotten.
+    /// Like `forceLeave`, but with `prune`, which removes the member from the list.
     static let prune = GossipDelay(30, 150, 410)
-    /// Until a member that was cut off alone meets the others again, if their gossip reaches it.
+    /// Until a single isolated member reconnects with the others, if their gossip reaches it.
     static let reunion = GossipDelay(100, 1_700, 8_500)
-    /// Until separated groups meet again, while they still send gossip to each other.
+    /// Until partitioned groups reconnect, while they are still gossiping to each other.
     static let groupReunion = GossipDelay(120, 1_000, 4_600)
-    /// From the first contact of two separated members until both see each other alive.
+    /// From the first contact between two partitioned members until both see each other as alive.
     static let afterReconnect = GossipDelay(200, 600, 2_000)
     /// Until a message reaches a member.
     static let message = GossipDelay(1, 60, 250)

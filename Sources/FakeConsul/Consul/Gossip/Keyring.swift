@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-/// The keys of a pool's gossip, the primary one first. Members with different keys still hear each other.
+/// The gossip encryption keys of a pool, with the primary key first. In the simulation, members with different keys can
+/// still communicate.
 struct Keyring: Equatable, Sendable {
     private(set) var keys: [[UInt8]]
 
@@ -41,7 +42,7 @@ struct Keyring: Equatable, Sendable {
         return json.bytes
     }
 
-    /// Returns memberlist's error, or nil.
+    /// Performs an operation on the keyring. Returns memberlist's error message, or nil on success.
     mutating func carryOut(_ operation: KeyringOperation) -> String? {
         switch operation {
         case .list:
@@ -76,7 +77,7 @@ enum KeyringOperation: Equatable, Sendable {
     var isList: Bool { self == .list }
 }
 
-/// The answers of a pool's members (`consul agent/structs KeyringResponse`).
+/// The combined responses of a pool's members (`consul agent/structs KeyringResponse`).
 struct KeyringResponse: Equatable, Sendable, JSONWritable {
     var isWAN = false
     var datacenter: String
@@ -87,7 +88,7 @@ struct KeyringResponse: Equatable, Sendable, JSONWritable {
     /// Empty if all members succeeded.
     var error = ""
 
-    /// Adds a member's answer. Returns true if its keyring must be stored.
+    /// Performs the operation on a member's keyring and adds its response. Returns true if the keyring must be saved.
     mutating func gather(
         _ operation: KeyringOperation,
         from member: String,
@@ -117,7 +118,7 @@ struct KeyringResponse: Equatable, Sendable, JSONWritable {
         }
     }
 
-    /// The errors, in Consul's words (`keyringErrorsOrNil`).
+    /// The error messages, as Consul formats them (`keyringErrorsOrNil`).
     var problems: [String] {
         guard !error.isEmpty else { return [] }
         let pool = isWAN ? "WAN" : datacenter + " (LAN)"

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MIT
 
 extension Command {
-    /// The series for the time to apply the command (`consul agent/consul/fsm/commands_ce.go`).
+    /// Returns the series that measure how long it takes to apply the command (`consul
+    /// agent/consul/fsm/commands_ce.go`).
     func metrics(at index: LogIndex, in store: StateStore) -> [MetricsKey] {
         switch self {
         case .kv("reap", _):
@@ -53,7 +54,7 @@ extension Command {
         }
     }
 
-    /// The series for the time of the whole write if an agent, not a client, sends the command.
+    /// The series that measures the whole write if an agent, not a client, sends the command.
     var endpointMetric: MetricsKey? {
         switch self {
         case .register: MetricsKey(.catalogRegister)

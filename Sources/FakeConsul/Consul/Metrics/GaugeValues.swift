@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MIT
 
-/// A value that a server samples at regular intervals, such as the sums of its catalog.
+/// A value that a server samples at regular intervals, such as its catalog totals.
 ///
-/// No event happens at those times. Instead, `catchUp` is called before the source changes and before the sample is
-/// read. It takes a sample if one is due.
+/// No timer runs for it. Instead, `catchUp` is called before the source changes and before the sample is read. It takes
+/// a sample if one is due.
 struct PeriodicSample<Value> {
     private let interval: Duration
     private var due: Instant
@@ -49,16 +49,16 @@ struct LeaderGauge {
     }
 }
 
-/// The gauges of the mesh's certificates. Consul sets them to NaN when a server starts and when it stops leading, and a
-/// new leader to their values.
+/// The expiry gauges of the mesh's certificates. Consul sets them to NaN when a server starts and when it loses
+/// leadership. A new leader sets their real values.
 ///
-/// JSON has no NaN. So `/v1/agent/metrics` fails as long as it shows an interval that ended with one.
+/// JSON cannot represent NaN, so `/v1/agent/metrics` fails while it reports an interval that ended with NaN.
 struct ExpiryGauge {
     private var start: Instant
     /// The duration of a real server's first election, which the simulation may skip.
     private let election: Duration
     private var blankedAt: Instant
-    /// The time of the new leader's first values; nil if the server does not lead.
+    /// The time at which the new leader first sets the values; nil if the server is not the leader.
     private var valuesFrom: Instant?
 
     init(startedAt start: Instant, election: Duration) {
@@ -75,7 +75,7 @@ struct ExpiryGauge {
         }
     }
 
-    /// Lets clients see the process as newly started.
+    /// Resets the gauge, so that the process appears newly started to clients.
     mutating func restart(at now: Instant) {
         start = now
         blankedAt = now
@@ -88,7 +88,7 @@ struct ExpiryGauge {
         valuesFrom.map { $0 <= now } ?? false
     }
 
-    /// - Parameter keepsFirst: True if the leader's values go to another series, so that the NaN of the start stays.
+    /// - Parameter keepsFirst: True if the leader's values go to another series, so that the initial NaN remains.
     func breaksJSON(at now: Instant, keepsFirst: Bool) -> Bool {
         let first = Metrics.number(of: start)
         let current = Metrics.number(of: now)
@@ -131,7 +131,7 @@ struct RuntimeGauges {
 /// An agent's leaf certificate for a service, as gauges show it.
 struct LeafStatus {
     let service: String
-    /// The end of the certificate in seconds since 1970; nil if there is none yet.
+    /// The certificate's expiry in seconds since 1970; nil if there is no certificate yet.
     var notAfter: Int64?
     /// The time of the last attempt to get a certificate.
     var triedAt: Instant?

@@ -7,13 +7,13 @@ extension Metric {
         // Access control
         case aclResolveToken, aclUpsert, aclDelete, aclTokenClone, aclLogin, aclLogout, aclBlockedRegistration,
             aclBlockedDeregistration, aclCacheHit, aclCacheMiss
-        // Requests of clients
+        // Client requests
         case apiHTTP, clientAPI, clientAPISuccess, clientAPIError, clientAPIOldError, dnsDomainQuery, dnsQuery,
             dnsPTRQuery, dnsStaleQueries
         // The agent's cache
         case cacheBypass, cacheEvictExpired, cacheFetchSuccess, cacheFetchError, cacheHit, cacheMissNew, cacheMissBlock,
             cacheTypeFetchSuccess, cacheTypeFetchError
-        // Look-ups of services
+        // Service lookups
         case catalogQuery, catalogQueryTag, catalogQueryTags, catalogNotFound, healthQuery, healthQueryTags,
             healthNotFound
         // Calls to servers
@@ -21,14 +21,14 @@ extension Metric {
             rpcRequestError, rpcQuery, rpcCrossDatacenter, rpcConsistentRead, rpcLimitExceeded, rpcLimitLogDropped,
             rpcServerCall, grpcClientConnections, grpcClientRequests, grpcServerConnections, grpcServerRequests,
             grpcServerStreams
-        // Operations of servers
+        // Server operations
         case catalogRegister, catalogDeregister, configEntry, discoveryChainGet, federationState, intentionApply,
             kvsApply, peering, preparedQuery, sessionApply, sessionRenew, sessionInvalidate, txnApply, txnRead
-        // Applying entries of the log
+        // Applying log entries
         case fsmACL, fsmACLRecord, fsmAutopilot, fsmAuthority, fsmLeaf, fsmConfigEntry, fsmCoordinates, fsmDeregister,
             fsmFederationState, fsmIntention, fsmKVS, fsmPeering, fsmPeeringSecrets, fsmPersist, fsmPreparedQuery,
             fsmRegister, fsmSession, fsmSystemMetadata, fsmTombstone, fsmTransaction
-        // The leader's work
+        // Leader routines
         case leaderBarrier, leaderReapTombstones, leaderReconcile, leaderReconcileMember
         // Gossip
         case memberlistGossip, memberlistProbe, memberlistPushPull, memberlistBroadcasts, memberlistDegraded,
@@ -42,7 +42,7 @@ extension Metric {
             raftAppendEntriesStore, raftAppendEntriesProcess, raftProcessHeartbeat, raftRequestVote, raftRPCType,
             raftRPCDecode, raftRPCEnqueue, raftRPCRespond, raftHeartbeat, raftHeartbeatByName, raftReplication,
             raftReplicationByName, raftReplicated, raftReplicatedByName, raftMainSaturation, raftFSMSaturation
-        // The log's file
+        // The log store
         case boltSize, boltRead, boltStore, boltCapacity, boltTime, boltReads, boltStatistics, walStatistics,
             logVerifier
         // Other
@@ -57,7 +57,7 @@ extension Metric {
         return file.enumerated().map { Metric($1.value, slot: $0) }
     }()
 
-    /// Reads an entry of `metrics.json`: a counter, or a summary in milliseconds unless its text says otherwise.
+    /// Reads an entry of `metrics.json`: a counter, or a summary in milliseconds unless its help text says otherwise.
     private convenience init(_ json: JSONValue, slot: Int) {
         let texts = { (list: String) in json[list]?.elements.map(\.text) ?? [] }
         let kind: Kind = json["summary"] == nil ? .counter : .summary

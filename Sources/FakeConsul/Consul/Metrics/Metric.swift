@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
-/// A metric of Consul. Some releases lack it: see `missingMetrics`.
+/// A Consul metric. Not every release has every metric: see `missingMetrics`.
 ///
-/// `Metric.all` is the whole table: `metrics.json` describes what is counted and measured, `Gauge+Table` the gauges.
+/// `Metric.all` lists them all. `metrics.json` defines the counters and summaries, and `Gauge+Table` the gauges.
 package final class Metric: Sendable {
     package enum Kind: String, Sendable {
         case counter, gauge, summary
@@ -13,18 +13,18 @@ package final class Metric: Sendable {
         case agents, clients, servers, leader
     }
 
-    /// The point at which an agent starts to show the metric.
+    /// The point at which an agent starts to report the metric.
     package enum Beginning: String, Sendable {
-        /// At once. Until the metric has a value, a series without labels shows zero.
+        /// At startup. Until the metric has a value, a series without labels shows zero.
         case start
-        /// At once on servers, never on client agents.
+        /// At startup on servers, never on client agents.
         case serverStart
         /// With its first value.
         case use
     }
 
     package let kind: Kind
-    /// The name after `telemetry.metrics_prefix`. A star is a placeholder for a word, as in `fsm.config_entry.*`.
+    /// The name after `telemetry.metrics_prefix`. It may contain a wildcard, as in `fsm.config_entry.*`.
     package let name: String
     package let help: String
     /// The names of the labels, sorted. Only `reason` may come last, because some series lack it.
@@ -66,14 +66,14 @@ package final class Metric: Sendable {
         self.slot = slot
     }
 
-    /// Every name that is known in advance, without the prefix. Stars are replaced by their known words.
+    /// Every name that is known in advance, without the prefix. Wildcards are replaced by their known values.
     package var names: [String] { (words.isEmpty ? [name] : words.map { named($0) }).flatMap(emitted) }
 
     func emitted(as name: String) -> [String] {
         hasOldName ? [name, "consul." + name] : [name]
     }
 
-    /// The names as Prometheus shows them. Those of the process itself, such as `go_goroutines`, have no prefix.
+    /// Returns the names in Prometheus. Those of process metrics, such as `go_goroutines`, have no prefix.
     package func prometheusNames(prefix: String = "consul") -> [String] {
         isOfProcess ? [name] : names.map { MetricsPrometheus.flat("\(prefix)_\($0)") }
     }
@@ -95,7 +95,7 @@ struct GaugeReading {
     /// The same as `MetricsKey.values`.
     var values: [String] = []
     let value: Double
-    /// The time at which Consul last set the gauge; nil if it does so all the time.
+    /// The time at which Consul last set the gauge; nil if it updates the gauge continuously.
     var updated: Instant?
 }
 

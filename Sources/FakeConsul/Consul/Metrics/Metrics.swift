@@ -77,7 +77,7 @@ struct Metrics {
         }
     }
 
-    /// - Parameter values: The word for the star in the name, if there is one, and then the values of the labels.
+    /// - Parameter values: The value for the wildcard in the name, if there is one, followed by the label values.
     mutating func count(
         _ event: Metric.Event,
         _ values: [String],
@@ -111,7 +111,8 @@ struct Metrics {
         }
     }
 
-    /// Records the milliseconds since `start`: the virtual time, and the time that the work takes a real agent.
+    /// Records the milliseconds since `start`: the elapsed virtual time plus the time that a real agent needs for the
+    /// work.
     mutating func measure(_ event: Metric.Event, since start: Instant, at now: Instant) {
         guard isObserved else { return }
         let series = series(event, at: now)
@@ -126,7 +127,7 @@ struct Metrics {
         add(milliseconds(since: start, at: now, work: work ?? series.work), to: series, at: now)
     }
 
-    /// Raises the series of periodic work to the count that it has at a certain time, now or a little earlier.
+    /// Raises a series of periodic work to its count at the given time, which is now or slightly earlier.
     mutating func raise(_ key: MetricsKey, to count: Int, value: Double, at time: Instant) {
         guard count > 0,
             let series = series(key, at: time),
@@ -168,7 +169,8 @@ struct Metrics {
 
     var all: [MetricsSeries] { plain.compactMap { $0 } + labelled.values }
 
-    /// Leaves the `Metric` alone if it can: all threads share it, so its reference count is slow.
+    /// Returns an event's series. It avoids touching the `Metric`, which all threads share, because contended reference
+    /// counting is slow.
     private mutating func series(_ event: Metric.Event, at now: Instant) -> MetricsSeries {
         plain[event.rawValue] ?? series(event.metric, at: now)
     }

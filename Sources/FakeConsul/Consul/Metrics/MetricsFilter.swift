@@ -12,7 +12,7 @@ struct MetricsFilter: Sendable, Equatable {
     /// Longest prefix first.
     private var rules: [Rule] = []
     private let standard: Bool
-    /// The beginnings of the names that the agent does not have at all.
+    /// The name prefixes of metrics that the agent does not have at all.
     private let missing: [String]
 
     init(
@@ -65,11 +65,11 @@ struct MetricsEvent: Sendable {
     let value: Double
 }
 
-/// The format in which a server keeps its log. Each has metrics of its own.
+/// The storage format of a server's Raft log. Each format has its own metrics.
 enum LogFormat: Sendable {
     case boltDB, wal
 
-    /// An empty file that marks a data directory whose log began as BoltDB. Such a log keeps its format for ever.
+    /// An empty file that marks a data directory whose log was created as BoltDB. Such a log never changes its format.
     static let mark = "raft/boltdb"
 }
 
@@ -79,7 +79,7 @@ extension AgentConfiguration {
         return raft.logStore.backend == "wal" || isDefault && simulation.release.has(.writeAheadLog) ? .wal : .boltDB
     }
 
-    /// The beginnings of the names of metrics that agents of this release, or with this format of the log, do not have.
+    /// The name prefixes of metrics that do not exist in this release, or with this log format.
     var missingMetrics: [String] {
         let release = simulation.release
         return (raft.logStore.backend == "boltdb" ? ["raft.wal."] : [])

@@ -17,7 +17,7 @@ struct MetricsPrometheus {
         self.prefix = Self.flat(prefix)
     }
 
-    /// The names in order, the series without labels first.
+    /// The exposition text, sorted by name. Series without labels come first.
     var text: String {
         var text = ""
         for (name, family) in families.sorted(by: { $0.key.precedesInBytes($1.key) }) {
@@ -36,7 +36,7 @@ struct MetricsPrometheus {
         return text
     }
 
-    /// Adds the series at zero that Consul declares at its start. Most have no labels.
+    /// Adds the zero-valued series that Consul declares at startup. Most have no labels.
     mutating func declare(_ metric: Metric, labels: [String] = []) {
         let names = metric.startWords.isEmpty ? [metric.name] : metric.startWords.map { metric.named($0) }
         for name in names {
@@ -60,7 +60,7 @@ struct MetricsPrometheus {
         }
     }
 
-    /// - Parameter hostname: Comes before the name; empty for none.
+    /// - Parameter hostname: A prefix for the name; empty for none.
     mutating func add(_ reading: GaugeReading, of metric: Metric, hostname: String) {
         let key = MetricsKey(metric, reading.values)
         let host = hostname.isEmpty ? "" : hostname + "."
@@ -89,7 +89,7 @@ struct MetricsPrometheus {
         put(prefix + "_" + Self.flat(name), metric.kind, metric.help, labels, lines)
     }
 
-    /// Adds a series, in place of an earlier one with the same labels.
+    /// Adds a series, replacing an earlier one with the same labels.
     mutating func put(
         _ name: String,
         _ kind: Metric.Kind,
@@ -149,7 +149,7 @@ struct MetricsSummary: JSONWritable {
     var hostname = ""
     var gauges: [(key: MetricsKey, value: Double)] = []
     var series: [(key: MetricsKey, values: MetricsAggregate)] = []
-    /// True if a value was NaN at the interval's end, so that JSON cannot show it.
+    /// True if a value was NaN at the end of the interval, which JSON cannot represent.
     var hasNaN = false
 
     func write(to json: inout JSONWriter) {

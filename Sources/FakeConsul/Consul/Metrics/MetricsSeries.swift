@@ -3,13 +3,13 @@
 /// One series of a counter or a summary. It has totals since the agent's start for Prometheus, and values of ten-second
 /// intervals for JSON.
 ///
-/// A class, so that counting finds it once and changes it in place.
+/// It is a class, so that an update needs only one lookup and mutates it in place.
 final class MetricsSeries {
     /// The maximum number of samples kept to compute quantiles.
     static let windowCapacity = 256
 
     let key: MetricsKey
-    /// The same as in the key's metric.
+    /// A copy of `key.metric.typicalMilliseconds`.
     let work: Double
     private let isSummary: Bool
     var isAllowed: Bool
@@ -67,7 +67,7 @@ final class MetricsSeries {
 
 struct MetricsKey: QuicklyHashed, Sendable {
     let metric: Metric
-    /// The word for the star in the metric's name, if there is one, and then the values of the labels.
+    /// The value for the wildcard in the metric's name, if there is one, followed by the label values.
     let values: [String]
     /// Computed once, because the key of a route is looked up with every request.
     let digest: UInt64

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-/// Something that a real agent does all the time, such as gossip. The simulation skips it, so an idle cluster costs
-/// nothing. When metrics are requested, each series gets the count that it would have by then.
+/// Background work of a real agent, such as gossip. The simulation skips it, so an idle cluster costs nothing. When
+/// metrics are requested, each series gets the count that it would have by then.
 struct PeriodicWork: Sendable {
     enum Pace: Sendable {
         /// Once per interval during an activity.
@@ -20,7 +20,7 @@ struct PeriodicWork: Sendable {
     let pace: Pace
     /// True if there is a series for each other server of the Raft group.
     var isForEachPeer = false
-    /// The format of the log's file that this is about. Servers in dev mode have no file.
+    /// The log format that this work applies to. Servers in dev mode have no log file.
     var format: LogFormat?
     /// Nil for the typical value of the metric.
     var value: Double?
@@ -160,7 +160,7 @@ struct PeriodicWork: Sendable {
         ] + fileStatistics() + wal()
 }
 
-/// An ongoing activity of an agent, which sets the pace of its periodic work.
+/// An ongoing activity of an agent, which determines the rate of its periodic work.
 enum Activity: Int, CaseIterable, Sendable {
     case running
     case serving

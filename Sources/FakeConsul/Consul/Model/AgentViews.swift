@@ -52,8 +52,8 @@ struct AgentHealthView: JSONWritable, Sendable {
         )
     )
 
-    /// Writes a check as Consul's client library has it: without type, interval and timeout, but with every field of an
-    /// empty definition.
+    /// Writes a check in the format of Consul's client library: without type, interval and timeout, but with every
+    /// field of an empty definition.
     private func write(_ check: HealthCheck, to json: inout JSONWriter) {
         json.object { json in
             json.member("Node", check.node)

@@ -10,7 +10,7 @@ struct AutopilotConfiguration: Hashable, Sendable {
     var maxTrailingLogs: UInt64 = 250
     /// The minimum number of voters to keep when dead servers are removed.
     var minQuorum: UInt64 = 0
-    /// How long a server must be healthy before it gets a vote.
+    /// The time for which a server must be healthy before it is promoted to voter.
     var serverStabilizationTime = Duration.seconds(10)
     // Used only by Consul Enterprise.
     var redundancyZoneTag = ""

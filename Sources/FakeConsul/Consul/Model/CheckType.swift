@@ -8,7 +8,7 @@
     /// The initial status; empty for critical.
     var status = ""
     var notes = ""
-    /// What to probe and when. `type.http` is short for `type.probe.http`.
+    /// The probe target and timing. `type.http` is short for `type.probe.http`.
     var probe = HealthCheckDefinition()
     var successBeforePassing = 0, failuresBeforeWarning = 0, failuresBeforeCritical = 0
     /// The maximum number of output bytes to keep; zero for the agent's limit.
@@ -34,8 +34,8 @@
             ].allSatisfy(\.isEmpty)
     }
 
-    /// The kind of check that Consul runs, or nil if the definition is incomplete. If it names several kinds, Consul's
-    /// order of precedence applies. That of the check's `Type` field differs.
+    /// The kind of check that Consul runs, or nil if the definition is incomplete. If it specifies several kinds,
+    /// Consul's order of precedence applies. The check's `Type` field uses a different order.
     var kind: Kind? {
         if probe.ttl > .zero {
             return .ttl

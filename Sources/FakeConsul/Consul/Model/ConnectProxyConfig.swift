@@ -6,7 +6,7 @@ struct ConnectProxyConfig: PlainGoStruct, Equatable, Sendable {
     var destinationServiceName = "", destinationServiceID = ""
     var localServiceAddress = ""
     var localServicePort = 0
-    /// Named ports of the service. Only the catalog takes them: agents need Consul Enterprise for that.
+    /// Named ports of the service. Only the catalog accepts them; agents require Consul Enterprise.
     var localServicePorts: [ServicePort] = []
     var localServiceSocketPath = ""
     /// `transparent`, `direct` or empty.
@@ -70,7 +70,7 @@ struct ConnectProxyConfig: PlainGoStruct, Equatable, Sendable {
     }
 
     mutating func fields(_ io: inout some BinaryFields) {
-        // Few services are proxies; the others take one byte.
+        // Few services are proxies, so an empty configuration is stored as a single byte.
         var isEmpty = self == ConnectProxyConfig()
         io(&isEmpty)
         if !isEmpty {
@@ -94,7 +94,7 @@ struct TransparentProxyConfig: PlainGoStruct, Equatable, Sendable {
     var outboundListenerPort = 0
     var dialedDirectly = false
 
-    // In Go, pointers that are nil if nothing is set.
+    // In Go, this struct and `AccessLogsConfig` are pointers that are nil if nothing is set.
 
     static let shape = JSONStruct.plain("structs.TransparentProxyConfig")
     var isOmitted: Bool { self == Self() }
@@ -201,7 +201,7 @@ struct Upstream: PlainGoStruct, Equatable, Sendable {
     var destinationType = ""
     var destinationNamespace = "", destinationPartition = "", destinationPeer = ""
     var destinationName = ""
-    /// The name of a port of the destination. Only the catalog takes it.
+    /// The name of a port of the destination. Only the catalog accepts it.
     var destinationPort = ""
     var datacenter = ""
     var localBindAddress = ""

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// The facts that the official binary of a release reports about itself.
+/// The build information that the official binary of a release reports.
 struct ConsulBuild: Sendable {
     private let release: ConsulRelease
     let revision: String
@@ -40,7 +40,7 @@ struct ConsulBuild: Sendable {
 extension ConsulRelease {
     var build: ConsulBuild { .of(self) }
 
-    /// The output of `consul version`, without the final line end.
+    /// The output of `consul version`, without the final newline.
     package var versionText: String {
         "Consul v\(self)\nRevision \(build.revision), simulated by fake-consul \(ProjectVersion.number)\n"
             + "Build Date \(build.date)\n"

@@ -2,8 +2,8 @@
 
 /// An error response with the status and the exact body that Consul sends.
 ///
-/// Handlers throw it. An error that a server returns to an agent over RPC has status 500, and each hop puts
-/// `rpc error making call: ` in front of its text (`consul agent/pool`).
+/// Handlers throw it. An error that a server returns to an agent over RPC has status 500, and each hop prefixes its
+/// message with `rpc error making call:` (`consul agent/pool`).
 struct ConsulError: Error, Equatable, Sendable {
     var status: HTTPStatus
     var message: String
@@ -59,7 +59,7 @@ func refuse(if isWrong: Bool, _ error: @autoclosure () -> ConsulError) throws(Co
     }
 }
 
-/// Returns the value. If it cannot be had, throws the error for the message that says why.
+/// Returns the value. If evaluating it throws, converts the error's message to a `ConsulError` and throws that.
 func attempt<Value>(
     _ value: @autoclosure () throws(FormatError) -> Value,
     _ refusal: (String) -> ConsulError = { .internal($0) }

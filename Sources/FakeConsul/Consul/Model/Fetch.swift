@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MIT
 
-/// A GET request of a server for a document outside the simulation, such as the key set of an auth method.
+/// A GET request from a server for a document outside the simulation, such as the key set of an auth method.
 struct FetchRequest: Hashable, Sendable, BinaryRecord {
     var url = ""
-    /// The CA certificates to trust, in PEM. Empty for those of the machine.
+    /// The CA certificates to trust, in PEM. Empty for the system's trust store.
     var caCertificates = ""
 
     mutating func fields(_ io: inout some BinaryFields) {
@@ -13,7 +13,7 @@ struct FetchRequest: Hashable, Sendable, BinaryRecord {
 
 /// The response to a `FetchRequest`, or the reason why there is none.
 struct FetchResult: Equatable, Sendable, BinaryRecord {
-    /// The error of Go's HTTP client if no response began; nil otherwise.
+    /// The error of Go's HTTP client if no response was received; nil otherwise.
     var requestError: String?
     /// The error if the body is incomplete or too large; nil otherwise.
     var bodyError: String?
@@ -25,7 +25,7 @@ struct FetchResult: Equatable, Sendable, BinaryRecord {
     var isOK: Bool { status.prefix { $0 != " " } == "200" }
     var text: String { String(decoding: body, as: UTF8.self) }
 
-    /// Returns the result of a request to a host where nothing listens.
+    /// Returns the result of a request whose connection is refused.
     static func refused(_ request: FetchRequest) -> FetchResult {
         FetchResult(requestError: ClientURL.refusedConnection(to: request.url))
     }

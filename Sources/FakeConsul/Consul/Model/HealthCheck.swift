@@ -58,7 +58,7 @@ struct HealthCheck: PlainGoStruct, Sendable {
         field.indexes(&indexes)
     }
 
-    /// Written out, because checks are the largest part of health responses: a visitor takes a third longer.
+    /// Writes the fields by hand, because checks dominate health responses and a visitor takes a third longer.
     func write(to json: inout JSONWriter) {
         json.object { json in
             json.member("Node", node)
@@ -112,7 +112,7 @@ struct HealthCheckDefinition: PlainGoStruct, Equatable, Sendable {
     var grpc = ""
     var grpcUsesTLS = false
     var aliasNode = "", aliasService = ""
-    /// For checks of the type `session`, the name of the sessions that the check follows.
+    /// For `session` checks, the name of the sessions that the check tracks.
     var sessionName = ""
     var ttl = Duration.zero
 
@@ -127,8 +127,8 @@ struct HealthCheckDefinition: PlainGoStruct, Equatable, Sendable {
         unknownFields: .ignored
     )
 
-    /// Intervals, timeouts and sizes come first, as in Consul. Its encoder writes these durations as text, but the TTL
-    /// as a number.
+    /// Intervals, timeouts and sizes come first, as in Consul. Its encoder writes these durations as strings, but the
+    /// TTL as a number.
     mutating func members(_ field: inout some FieldVisitor) {
         field("Interval", &interval, .omitEmpty)
         field("OutputMaxSize", &outputMaxSize, .omitEmpty)
@@ -205,7 +205,7 @@ struct HealthCheckDefinition: PlainGoStruct, Equatable, Sendable {
     }
 }
 
-/// The status of a check. Not an enum, because the catalog accepts any text.
+/// The status of a check. Not an enum, because the catalog accepts any string.
 struct HealthStatus: Hashable, Sendable {
     let name: String
 

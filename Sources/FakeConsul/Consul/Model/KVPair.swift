@@ -43,8 +43,8 @@ struct KVPair: BinaryRecord, JSONWritable, Hashable, Sendable {
     }
 }
 
-/// A key of the KV store. As in Consul, it can be any bytes and compares by bytes, so two Unicode spellings of the same
-/// text are different keys.
+/// A key of the KV store. As in Consul, it can be any bytes and compares by bytes, so canonically equivalent Unicode
+/// strings are different keys.
 struct KVKey: BinaryCodable, Hashable, Comparable, Sendable, ExpressibleByStringLiteral {
     let bytes: [UInt8]
 
@@ -64,7 +64,7 @@ struct KVKey: BinaryCodable, Hashable, Comparable, Sendable, ExpressibleByString
 
     var isEmpty: Bool { bytes.isEmpty }
 
-    /// The key as text. Invalid UTF-8 becomes U+FFFD, as in Go's JSON.
+    /// The key as a string. Invalid UTF-8 becomes U+FFFD, as in Go's JSON.
     var text: String { GoText.string(bytes) }
 
     /// Returns the first `length` bytes, or the whole key if it is shorter.

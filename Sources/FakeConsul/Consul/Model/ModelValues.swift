@@ -49,7 +49,7 @@ extension JSONValue: GoValue {
     }
 }
 
-/// A named text.
+/// A named Go string type.
 protocol GoName: GoValue, BinaryName {
     static var typeName: String { get }
 }
@@ -87,7 +87,7 @@ extension HealthStatus: GoName {
     static var typeName: String { "string" }
 }
 
-/// An enumeration of texts. Unknown ones count as absent.
+/// An enum with string values. Unknown values are treated as absent.
 protocol GoChoice: GoValue, RawRepresentable<String> {}
 
 extension GoChoice {
@@ -143,7 +143,7 @@ extension JSONObjectReader {
     }
 }
 
-/// Stored as text.
+/// Stored as a JSON string.
 extension JSONValue: BinaryCodable {
     func write(to writer: inout BinaryWriter) {
         writer.value(orderedJSON)

@@ -2,7 +2,7 @@
 
 /// A machine in the catalog (`consul agent/structs Node`).
 struct Node: PlainGoStruct, Sendable {
-    /// A UUID. It may be empty for nodes that were registered by hand.
+    /// A UUID. It may be empty for nodes that were registered manually.
     var id = ""
     var name = ""
     var address = ""
@@ -15,7 +15,7 @@ struct Node: PlainGoStruct, Sendable {
     var peerName = ""
     var indexes = RaftIndexes()
 
-    /// Compares the nodes without their locality, peer and indexes. Names are compared without case.
+    /// Compares the nodes without their locality, peer and indexes. Names are compared case-insensitively.
     func isSame(as other: Node) -> Bool {
         id.hasSameBytes(as: other.id) && name.isSameName(as: other.name) && address.hasSameBytes(as: other.address)
             && datacenter.hasSameBytes(as: other.datacenter) && taggedAddresses == other.taggedAddresses

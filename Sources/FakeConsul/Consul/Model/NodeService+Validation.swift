@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
 extension NodeService {
-    /// Returns the catalog's validation errors in Consul's words and order
-    /// (`consul agent/structs NodeService.Validate`).
+    /// Returns the catalog's validation errors, with Consul's messages in Consul's order (`consul agent/structs
+    /// NodeService.Validate`).
     func refusals(_ release: ConsulRelease) -> [String] {
         var refusals: [String] = []
         if release.has(.zoneNeedsRegion), let locality, locality.region.isEmpty, !locality.zone.isEmpty {
@@ -31,7 +31,7 @@ extension NodeService {
     }
 
     /// Returns the validation errors for a registration with an agent. An agent can assign a missing port, so that is
-    /// no error here (`ValidateForAgent`).
+    /// not an error here (`ValidateForAgent`).
     func refusalsForAgent(_ release: ConsulRelease) -> [String] {
         var refusals: [String] = []
         if kind == .connectProxy {

@@ -45,7 +45,7 @@ struct NodeService: PlainGoStruct, Sendable {
 
     var hasNamedPorts: Bool { ports?.isEmpty == false }
 
-    /// The port for clients that name none.
+    /// The port for clients that don't request a named port.
     var defaultPort: Int { ports?.first(where: \.isDefault)?.port ?? port }
 
     /// The named ports as Consul compares them: their order and the default don't matter.
@@ -116,7 +116,7 @@ struct ServiceAddress: PlainGoStruct, Equatable, Sendable {
 struct ServicePort: PlainGoStruct, Equatable, Sendable {
     var name = ""
     var port = 0
-    /// True for the port of clients that name none.
+    /// True if this is the port for clients that don't request a named port.
     var isDefault = false
 
     static let shape = JSONStruct.plain("structs.ServicePort")
@@ -186,7 +186,7 @@ extension ServiceConnect: PlainGoStruct {
     }
 }
 
-/// The kind of a service. Not an enum, because the catalog accepts any text.
+/// The kind of a service. Not an enum, because the catalog accepts any string.
 struct ServiceKind: Hashable, Sendable {
     let name: String
 
@@ -202,7 +202,8 @@ struct ServiceKind: Hashable, Sendable {
     static let ingressGateway = ServiceKind("ingress-gateway")
     static let apiGateway = ServiceKind("api-gateway")
     static let destination = ServiceKind("destination")
-    /// Not a kind of registration. Consul lists service names under it that have a proxy or are Connect-native.
+    /// Not a kind that can be registered. Consul indexes under it the names of services that have a proxy or are
+    /// Connect-native.
     static let connectEnabled = ServiceKind("connect-enabled")
 
     var isGateway: Bool {

@@ -6,7 +6,7 @@ struct PreparedQuery: GoStruct, Equatable, Sendable {
     /// A UUID that the leader generates.
     var id = ""
     var name = ""
-    /// The session whose end deletes the query; empty for none.
+    /// The session whose invalidation deletes the query; empty for none.
     var session = ""
     /// The token that filters the results instead of the client's token; empty for none.
     var token = ""
@@ -40,7 +40,7 @@ struct PreparedQuery: GoStruct, Equatable, Sendable {
 
     var isTemplate: Bool { !template.type.isEmpty }
 
-    /// The name that ACL rules apply to; nil if everybody who knows the query's ID may use it.
+    /// The name that ACL rules apply to; nil if any client that knows the query's ID may use it.
     var aclName: String? { name.isEmpty && !isTemplate ? nil : name }
 
     static let shape = JSONStruct.plain("structs.PreparedQuery")
@@ -93,9 +93,9 @@ struct ServiceQuery: GoStruct, Equatable, Sendable {
     /// The peer that exported the service; empty for this cluster.
     var peer = ""
 
-    /// The datacenters and peers to ask if no instance is left here.
+    /// The datacenters and peers to query if there are no healthy local instances.
     struct Failover: GoStruct, Equatable, Sendable {
-        /// The number of nearest datacenters to ask.
+        /// The number of nearest datacenters to query.
         var nearest = 0
         var datacenters: [String]?
         var targets: [Target]?
@@ -144,7 +144,7 @@ struct ServiceQuery: GoStruct, Equatable, Sendable {
     }
 
     /// Replaces every string of the query with the closure's result, in the order of Consul's fields. The closure also
-    /// gets Consul's name for the string's place (`consul agent/consul/prepared_query/walk.go`).
+    /// receives the field's path, as Consul spells it (`consul agent/consul/prepared_query/walk.go`).
     mutating func mapTexts<Failure: Error>(
         _ change: (_ place: String, _ text: String) throws(Failure) -> String
     ) throws(Failure) {

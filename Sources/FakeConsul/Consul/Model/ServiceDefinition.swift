@@ -37,7 +37,7 @@ extension ServiceDefinition {
     /// Returns the sidecar's registration with everything that it inherits from its service, or nil if there is no
     /// sidecar (`consul agent/sidecar_service.go`).
     ///
-    /// - Throws: what Consul says behind `Invalid SidecarService: `.
+    /// - Throws: a bad request error with Consul's `Invalid SidecarService: ` message.
     func sidecarRegistration(
         token: String,
         _ release: ConsulRelease

@@ -106,7 +106,7 @@ struct AgentServiceView: Filterable, JSONWritable, Sendable {
     /// A hash of the service's definition. Only the response for a single service has it.
     var contentHash = ""
 
-    /// An agent shows the default of several ports as the service's port.
+    /// Creates the view. If the service has several ports, an agent shows the default one as its port.
     init(service: NodeService, datacenter: String) {
         self.service = service
         self.service.port = service.defaultPort

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MIT
 
-/// A session, which holds locks for a client. It ends when its node or a check fails, or when its TTL expires.
+/// A session, which holds locks for a client. It is invalidated when its node or a check fails, or when its TTL
+/// expires.
 struct Session: GoStruct, Hashable, Sendable {
-    /// The handling of a session's keys when it ends.
+    /// The action on a session's keys when the session is invalidated.
     enum Behavior: String, GoChoice, Hashable, Sendable {
         case release, delete
 
@@ -21,7 +22,7 @@ struct Session: GoStruct, Hashable, Sendable {
         }
     }
 
-    /// The longest lock-delay. Longer ones are reduced to it.
+    /// The maximum lock-delay. Longer values are clamped to it.
     static let maxLockDelay = Duration.seconds(60)
     static let maxTTL = Duration.seconds(86_400)
 
@@ -35,7 +36,7 @@ struct Session: GoStruct, Hashable, Sendable {
     /// Nil becomes null in JSON, not an empty list.
     var nodeChecks: [String]?
     var serviceChecks: [ServiceCheck]?
-    /// The node checks under their name before Consul 1.7.
+    /// The node checks, under the field name that Consul used before 1.7.
     var checks: [String]?
     var createIndex: UInt64 = 0, modifyIndex: UInt64 = 0
 

@@ -15,11 +15,11 @@ struct ProbeRequest: Hashable, Sendable {
         case http(HTTPProbe)
         /// Passes if `host:port` accepts a connection.
         case tcp(address: String, tls: ProbeTLS? = nil)
-        /// Passes if `host:port` answers an empty datagram. Like Consul, it waits without a timeout.
+        /// Passes if `host:port` replies to an empty datagram. Like Consul, it waits without a timeout.
         case udp(address: String)
         /// Passes if the command exits with 0. 1 is a warning, and any other code is critical.
         case script(arguments: [String])
-        /// Passes if an HTTP/2 server at `host:port` answers a PING.
+        /// Passes if an HTTP/2 server at `host:port` acknowledges a PING.
         case h2Ping(address: String, tls: ProbeTLS? = nil)
         /// Passes if the gRPC health service at `host:port[/service]` reports SERVING.
         case grpc(target: String, tls: ProbeTLS? = nil)
@@ -41,9 +41,9 @@ struct HTTPProbe: Hashable, Sendable {
     var method = ""
     var headers: [HTTPProbeHeader] = []
     var body = ""
-    /// True to judge a redirect itself instead of following it.
+    /// True to evaluate a redirect response instead of following it.
     var disablesRedirects = false
-    /// For URLs that begin with `https`.
+    /// The TLS settings for `https` URLs.
     var tls = ProbeTLS()
 }
 
@@ -54,7 +54,7 @@ struct ProbeTLS: Hashable, Sendable {
     var serverName = ""
     /// True to present the agent's certificate and trust its CAs (`enable_agent_tls_for_checks`).
     var usesAgentTLS = false
-    /// The only CA certificates to trust, in PEM; empty for the usual ones.
+    /// The only CA certificates to trust, in PEM; empty for the default ones.
     var caCertificates = ""
 }
 
@@ -63,13 +63,13 @@ struct HTTPProbeHeader: Hashable, Sendable {
     var values: [String]
 }
 
-/// The result of a probe: the check's status, and its output in Consul's words.
+/// The result of a probe: the check's status, and its output as Consul formats it.
 struct ProbeResult: Hashable, Sendable {
     var status: HealthStatus
     var output: String
 }
 
-/// Identifies one run of a command of `consul exec`.
+/// Identifies one run of a `consul exec` command.
 struct CommandID: Hashable, Sendable {
     let number: UInt64
 }
@@ -77,23 +77,23 @@ struct CommandID: Hashable, Sendable {
 /// A command that `consul exec` sends to an agent.
 enum RemoteCommand: Equatable, Sendable {
     case program([String])
-    /// A line for the shell.
+    /// A shell command line.
     case line(String)
     /// The content of a script, which the shell runs from a file.
     case script([UInt8])
 }
 
-/// An order from the core to the shell about a command.
+/// An instruction from the core to the shell about a remote command.
 enum CommandOrder: Equatable, Sendable {
     case run(RemoteCommand)
-    /// Asks for the next output, because the last one is stored.
+    /// Requests the next chunk of output, once the previous one has been stored.
     case goOn
     case kill
 }
 
-/// A report from the shell to the core about a command.
+/// An event of a remote command, which the shell reports to the core.
 enum CommandNews: Equatable, Sendable {
-    /// The next output, which is never empty. More follows after `CommandOrder.goOn`.
+    /// The next chunk of output, which is never empty. More follows after `RemoteCommandAction.readMore`.
     case output([UInt8])
     /// The exit status, after all output; -1 after a signal.
     case exit(Int32)
@@ -101,7 +101,7 @@ enum CommandNews: Equatable, Sendable {
     case failed(String)
 }
 
-/// A request that an agent passes on to a server outside the simulation.
+/// A request that an agent forwards to a server outside the simulation.
 struct RelayRequest: Sendable {
     let url: ClientURL
     let method: HTTPMethod
@@ -111,7 +111,7 @@ struct RelayRequest: Sendable {
     let headers: HTTPHeaders
     let body: [UInt8]
 
-    /// The request as HTTP/1.1. The headers are sorted by name, as Go does it.
+    /// The request as HTTP/1.1. The headers are sorted by name, as in Go.
     var bytes: [UInt8] {
         var lines = ["\(method.name) \(url.requestTarget) HTTP/1.1", "Host: \(host)"]
         for field in headers.fields.sorted(by: { $0.name.name.precedesInBytes($1.name.name) }) {
@@ -128,7 +128,7 @@ struct RelayRequest: Sendable {
 }
 
 extension HTTPHeaders {
-    /// The headers that a reverse proxy passes on: all except the hop-by-hop headers and those that `Connection` names.
+    /// The headers that a reverse proxy forwards: all except the hop-by-hop headers and those listed in `Connection`.
     var passedOn: HTTPHeaders {
         let named = all(.connection).flatMap { $0.split(separator: ",") }.map { $0.trimmingASCIISpaces() }
         let kept = fields.filter { field in
@@ -137,15 +137,15 @@ extension HTTPHeaders {
         return HTTPHeaders(kept)
     }
 
-    /// The hop-by-hop headers of Go's `httputil.ReverseProxy`, and the length, which is written anew.
+    /// The hop-by-hop headers of Go's `httputil.ReverseProxy`, and `Content-Length`, which is recomputed.
     private static let hopByHopNames = [
         "Connection", "Proxy-Connection", "Keep-Alive", "Proxy-Authenticate", "Proxy-Authorization", "Te", "Trailer",
         "Transfer-Encoding", "Upgrade", "Content-Length",
     ]
 }
 
-/// A query to a DNS resolver outside the simulation. The shell returns the answer with the same number, or nil if there
-/// is none in time.
+/// A query to a DNS resolver outside the simulation. The shell returns the response with the same number, or nil on a
+/// timeout.
 struct ResolverCall: Sendable {
     let number: UInt64
     /// `host:port`

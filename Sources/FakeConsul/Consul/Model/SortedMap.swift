@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-/// A map with text keys, sorted by bytes like the maps in Go's JSON. Keys are equal only if their bytes are. Swift's
-/// `==` would also match different Unicode spellings, which are two keys in Consul.
+/// A map with string keys, sorted by bytes like the maps in Go's JSON. Keys are equal only if their bytes are. Swift's
+/// `==` would also match canonically equivalent Unicode strings, which are two keys in Consul.
 struct SortedMap<Value: Sendable>: Sendable {
     private(set) var pairs: [(key: String, value: Value)] = []
 

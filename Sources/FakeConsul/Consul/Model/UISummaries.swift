@@ -62,9 +62,9 @@ struct ServiceListing: JSONWritable, Sendable {
     }
 }
 
-/// The health of all nodes, services and checks in numbers (`consul agent/structs CatalogSummary`).
+/// Health counts for all nodes, services and checks (`consul agent/structs CatalogSummary`).
 struct CatalogSummary: JSONWritable, Sendable {
-    /// The counts for one name. Each item counts by its worst status.
+    /// The counts for one name. Each item is counted under its worst status.
     struct Health: JSONWritable, Sendable {
         var name = ""
         var total = 0

@@ -32,7 +32,7 @@ struct UserEvent: JSONWritable, Equatable, Sendable {
         return high ^ low
     }
 
-    /// Consul's error if it refuses to fire the event, or nil.
+    /// Consul's error if the event is invalid, or nil.
     var refusal: String? {
         if name.isEmpty {
             return "User event missing name"
@@ -88,7 +88,7 @@ struct UserEvent: JSONWritable, Equatable, Sendable {
         return nil
     }
 
-    /// The size of the event in MessagePack. Empty filters and an empty payload are left out.
+    /// The size of the event in MessagePack. Empty filters and an empty payload are omitted.
     private var packedSize: Int {
         let filters = [
             ("nf", nodeFilter),

@@ -67,7 +67,7 @@ extension Catalog {
     }
 
     /// Returns the index of a service's instances (`maxIndexAndWatchChForService`). If there are none, this is the
-    /// index at which any service was last removed, so that indexes never go back. If none was ever removed, it is the
+    /// index at which any service was last removed, so that indexes never decrease. If none was ever removed, it is the
     /// index of the tables.
     func index(ofService name: String, exists: Bool, withChecks: Bool) -> UInt64 {
         if !exists, indexes.serviceExtinction > 0 {
@@ -177,7 +177,7 @@ extension Catalog {
     }
 
     /// Returns the Connect instances of a service with their nodes and checks: proxies, native instances and
-    /// terminating gateways. The index is the highest one of the services that they are registered as.
+    /// terminating gateways. The index is the highest among the services that they are registered under.
     func checkConnectServiceNodes(_ name: String, watch: inout WatchSet) -> Health {
         watch.insert(.connectInstances(name.lowercased()))
         let gateways = gatewayInstances(of: name, kind: .terminatingGateway, watch: &watch)
@@ -197,7 +197,7 @@ extension Catalog {
         return Health(index: index, value: health(of: records))
     }
 
-    /// Returns those of a service's instances that have the tags, and the index of all of them.
+    /// Returns a service's instances that have the given tags. The index covers all of its instances.
     func result(for name: String, _ all: [InstanceHealth], withTags tags: [String]?) -> Health {
         let found = tags.map { tags in all.filter { $0.service.hasTags(tags) } } ?? all
         return Health(index: index(ofService: name, exists: !all.isEmpty, withChecks: true), value: found)
@@ -282,7 +282,7 @@ struct ServiceTags: JSONWritable {
         }
     }
 
-    /// Consul returns the tags in random order. Here they have the order of the instances.
+    /// Consul returns the tags in random order. Here they follow the order of the instances.
     func write(to json: inout JSONWriter) {
         json.object { json in
             for (name, tags) in tags.sorted(by: { $0.key < $1.key }) {

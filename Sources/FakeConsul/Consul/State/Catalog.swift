@@ -91,7 +91,7 @@ struct Catalog {
         setOtherKeys(of: record, to: stored)
     }
 
-    /// Adds the service's name, and the name that it serves in the mesh, to the names by kind.
+    /// Adds the service's name, and the name that it serves in the mesh, to `kindNames`.
     mutating func noteNames(of service: NodeService, index: UInt64) {
         kindNames.insert(service.name, kind: service.kind, index: index)
         if let name = service.connectName, !name.isEmpty {
@@ -174,8 +174,8 @@ struct Catalog {
         }
     }
 
-    /// Returns the only node whose ID starts with this text (`/v1/catalog/node/` also accepts IDs). As in Consul, a
-    /// text of odd length loses its last character.
+    /// Returns the only node whose ID starts with this prefix (`/v1/catalog/node/` also accepts IDs). As in Consul, the
+    /// last character of an odd-length prefix is ignored.
     func uniqueNode(idPrefix text: String) -> (node: Stored<Node>?, isAmbiguous: Bool) {
         let even = text.utf8.count % 2 == 0 ? text : String(decoding: text.utf8.dropLast(), as: UTF8.self)
         guard let prefix = CatalogKey.uuid(even) else { return (nil, false) }
@@ -185,7 +185,7 @@ struct Catalog {
     }
 }
 
-/// Only the main tables are stored. Reading them rebuilds the tables with other keys.
+/// Only the primary tables are stored. Decoding rebuilds the secondary indexes.
 extension Catalog: BinaryCodable {
     func write(to writer: inout BinaryWriter) {
         writer.values(of: nodes)
@@ -240,7 +240,7 @@ enum CatalogKey {
         bytes.append(contentsOf: text.lowercased().utf8)
     }
 
-    /// Returns the bytes of a UUID or of the beginning of one, or nil if the text is neither.
+    /// Returns the bytes of a UUID or UUID prefix, or nil if the string is neither.
     static func uuid(_ text: String) -> KVKey? {
         (try? UUIDText.prefix(text)).map(KVKey.init)
     }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
 extension StateStore {
-    /// Creates or updates a check (`ensureCheckTxn`). An unchanged check keeps its indexes. A critical check ends the
-    /// sessions that depend on it, even if it is unchanged.
+    /// Creates or updates a check (`ensureCheckTxn`). An unchanged check keeps its indexes. A critical check
+    /// invalidates the sessions that depend on it, even if it is unchanged.
     func ensureCheck(_ check: HealthCheck, index: UInt64) throws(StateRefusal) {
         var check = check
         let existing = catalog.check(check.id, onNode: check.node)?.value
@@ -26,8 +26,8 @@ extension StateStore {
         touchCheck(check)
     }
 
-    /// Deletes a check and ends the sessions that depend on it (`deleteCheckTxn`). Does nothing if there is no such
-    /// check.
+    /// Deletes a check and invalidates the sessions that depend on it (`deleteCheckTxn`). Does nothing if there is no
+    /// such check.
     func deleteCheck(_ id: String, onNode node: String, index: UInt64) {
         guard let check = catalog.deleteCheck(id, onNode: node, index: index) else { return }
         touchServices(of: check)
@@ -35,8 +35,8 @@ extension StateStore {
         invalidateSessions(ofCheck: check.id, onNode: check.node, index: index)
     }
 
-    /// Updates the checks that follow a session: those of the type `session` with its name and node. They keep their
-    /// own indexes (`updateSessionCheck`). Returns the changed ones.
+    /// Updates the checks that track a session: those of type `session` with its name and node. They keep their own
+    /// indexes (`updateSessionCheck`). Returns the changed checks.
     @discardableResult
     func updateChecks(
         following session: Session,
@@ -79,7 +79,7 @@ extension StateStore {
     }
 }
 
-/// The part that imported catalogs share: records and indexes.
+/// The changes to records and indexes, which imported catalogs use as well.
 extension Catalog {
     /// Creates or updates a check, and copies its service's name and tags to it. Returns false if it is unchanged.
     mutating func ensure(
@@ -134,7 +134,7 @@ extension Catalog {
         return check
     }
 
-    /// Raises the indexes of the check's service or, for a check of a node, of all services on it.
+    /// Raises the indexes of the check's service or, for a node check, of all services on the node.
     private mutating func moveServices(
         of check: HealthCheck,
         _ record: Stored<ServiceRecord>?,
@@ -148,13 +148,13 @@ extension Catalog {
         guard let service = record?.value.service else { return }
 
         indexes.moveKind(service.kind, to: index)
-        // The service may have got another name since.
+        // The service may have been renamed since the check was registered.
         if service.name != check.serviceName {
             indexes.moveStreams(of: service, to: index)
         }
     }
 
-    /// Returns the instances whose health includes a check: its own, or all on the node.
+    /// Returns the instances that a check affects: the one it belongs to or, for a node check, all on the node.
     func services(with check: HealthCheck) -> [Stored<ServiceRecord>] {
         if check.serviceID.isEmpty {
             return services(onNode: check.node)

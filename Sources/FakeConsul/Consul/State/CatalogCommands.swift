@@ -21,8 +21,7 @@ struct RegisterCommand: BinaryRecord, Sendable {
     }
 }
 
-/// Deletes a service with its checks if there is a service ID, else a check if there is a check ID, else the whole
-/// node.
+/// Deletes a service with its checks if `serviceID` is set, a check if `checkID` is set, and otherwise the whole node.
 struct DeregisterCommand: BinaryRecord, Sendable {
     var node = "", serviceID = "", checkID = ""
     /// The peering that the object was imported through. Empty for the cluster's own catalog.
@@ -128,7 +127,7 @@ extension StateStore {
         }
     }
 
-    /// Adds the failed step to an error, in Consul's words.
+    /// Prefixes an error with the step that failed, as Consul does.
     private func wrapping(
         _ context: String,
         _ body: () throws(StateRefusal) -> Void
@@ -140,8 +139,8 @@ extension StateStore {
         }
     }
 
-    /// Creates or updates a node (`ensureNodeTxn`). If its ID is known under another name, the old node is deleted with
-    /// everything on it. Fails if the name belongs to another node that is alive.
+    /// Creates or updates a node (`ensureNodeTxn`). If its ID is registered under another name, the old node is deleted
+    /// with everything on it. Fails if the name belongs to another node that is alive.
     func ensureNode(_ node: Node, index: UInt64) throws(StateRefusal) {
         let existing = try renamed(node, index: index) ?? catalog.node(named: node.name)?.value
         if let existing, node.isSame(as: existing) {

@@ -14,8 +14,8 @@ struct CatalogIndexes: BinaryRecord {
     private var service = SortedTree<KVKey, UInt64>()
     private var node = SortedTree<KVKey, UInt64>()
     private var kind = SortedTree<KVKey, UInt64>()
-    /// The index of a service's last change that its own index does not show: an instance or a check got another
-    /// service, or a Connect instance changed. Only the streaming backend reports it, and a restart forgets it.
+    /// The index of a service's last change that its own index doesn't reflect: an instance or a check moved to another
+    /// service, or a Connect instance changed. Only the streaming backend reports it, and it is not persisted.
     private var stream = SortedTree<KVKey, UInt64>()
 
     var newest: UInt64 { max(nodes, services, checks) }
@@ -71,7 +71,7 @@ struct CatalogIndexes: BinaryRecord {
         Self.move(&self.kind, kind.indexName, to: index)
     }
 
-    /// Raises the streams' indexes of an instance's service, and of the service that it represents in the mesh.
+    /// Raises the stream indexes of an instance's service, and of the service that it represents in the mesh.
     mutating func moveStreams(of service: NodeService, to index: UInt64) {
         Self.move(&stream, service.name, to: index)
         if let name = service.connectName {
@@ -117,7 +117,7 @@ struct CatalogIndexes: BinaryRecord {
         io(&service, &node, &kind)
     }
 
-    // Conversion to and from Consul's table `index`. Names start with `peer.~:` for the cluster's own indexes, and with
+    // Conversion to and from Consul's `index` table. Names start with `peer.~:` for the cluster's own indexes, and with
     // `peer.NAME:` for those of a peer's catalog.
 
     /// - Parameter peer: the peer that exported the catalog, or nil for the cluster's own.

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: MIT
 
-/// A change to the state store, as a log entry contains it. New IDs and times are already in it, so that all servers
-/// apply it with the same result.
+/// A change to the state store, as contained in a log entry. It already includes any generated IDs and timestamps, so
+/// that all servers apply it with the same result.
 indirect enum Command: Sendable, BinaryCodable {
     /// A change to the KV store. The verb is that of a transaction, or `reap` to remove the tombstones up to the pair's
     /// modify index, which the leader proposes when their TTL has expired.
     case kv(_ verb: String, KVPair)
     case session(RecordChange<Session>)
-    /// Operations that are applied together or not at all.
+    /// Operations that are applied atomically.
     case transaction([TransactionOperation])
     case register(RegisterCommand)
     case deregister(DeregisterCommand)
     /// If it is conditional, it applies only if the current configuration has the same modify index.
     case autopilot(AutopilotConfiguration, isConditional: Bool)
-    /// Changes to the Connect CA, which are applied together or not at all.
+    /// Changes to the Connect CA, which are applied atomically.
     case connect([ConnectCommand])
     case peering(PeeringCommand)
     case acl(ACLCommand)
@@ -24,7 +24,7 @@ indirect enum Command: Sendable, BinaryCodable {
     case intention(IntentionCommand)
     case manualVIPs(ManualVIPsCommand)
 
-    // MARK: The form in the write-ahead log: a byte for the kind, then the parts
+    // MARK: Encoding in the write-ahead log: a byte for the kind, then the associated values
 
     func write(to writer: inout BinaryWriter) {
         switch self {

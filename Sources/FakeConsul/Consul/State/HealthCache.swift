@@ -21,7 +21,7 @@ final class InstanceHealth: JSONWritable {
         CheckServiceNode(node: node.value, service: service, checks: checks.map(\.value))
     }
 
-    /// The instance as Consul's streaming backend returns it: protocol buffers lose empty maps.
+    /// The instance as Consul's streaming backend returns it. Protocol Buffers turn empty maps into nil.
     private(set) lazy var streamed: InstanceHealth = {
         var node = node.value
         var record = record.value
@@ -38,7 +38,7 @@ final class InstanceHealth: JSONWritable {
         return InstanceHealth(node: Stored(node), record: Stored(record), checks: checks)
     }()
 
-    /// The order of the streaming backend: by the bytes of the node's name and the service's ID.
+    /// Compares in the streaming backend's order: bytewise by node name, then by service ID.
     func precedesInStream(_ other: InstanceHealth) -> Bool {
         let name = node.value.name
         let otherName = other.node.value.name
@@ -48,7 +48,7 @@ final class InstanceHealth: JSONWritable {
         return name.precedesInBytes(otherName)
     }
 
-    /// The JSON for each release that agents have asked for: compact, or with the indentation of a list element.
+    /// The cached JSON for each requested release: compact, or indented as a list element.
     private var written: [(release: ConsulRelease, pretty: Bool, json: [UInt8])] = []
 
     fileprivate func json(pretty: Bool, _ release: ConsulRelease) -> [UInt8] {
@@ -76,12 +76,12 @@ final class InstanceHealth: JSONWritable {
 
 /// A cache for the health of recently read services.
 ///
-/// It belongs to a store. A change removes the affected services, and the next read builds them again.
+/// Each store has its own cache. A change evicts the affected services, and the next read rebuilds them.
 final class HealthCache {
     private var services: [String: [InstanceHealth]] = [:]
     /// The sorted IDs of the passing instances, for some of these services.
     var passingIDs: [String: [String]] = [:]
-    /// Nil until somebody asks for a count.
+    /// Nil until the first call to `passingCount`.
     private var counts: PassingCounts?
 
     /// Enough for the services that a test watches. A read of every service must not keep them all in memory.
@@ -97,7 +97,7 @@ final class HealthCache {
         services[service] = instances
     }
 
-    /// Returns the number of a service's instances whose checks all pass. It takes time only for changed nodes.
+    /// Returns the number of a service's instances whose checks all pass. Only changed nodes are recounted.
     func passingCount(of service: String, in catalog: Catalog) -> Int {
         if counts == nil {
             counts = PassingCounts(changedNodes: Set(catalog.nodes.map(\.key)))
@@ -106,7 +106,7 @@ final class HealthCache {
         return counts?.totals[CatalogKey.of(service)] ?? 0
     }
 
-    /// Removes what a change makes outdated.
+    /// Evicts the entries that a change to this key makes stale.
     func forget(_ key: WatchKey) {
         switch key {
         case .service(let name):
@@ -128,7 +128,7 @@ final class HealthCache {
     }
 }
 
-/// The number of passing instances of each service. Nodes and services have their keys in the catalog.
+/// The number of passing instances of each service. Nodes and services are identified by their catalog keys.
 private struct PassingCounts {
     var changedNodes: Set<KVKey>
     /// The service of each passing instance, by node.

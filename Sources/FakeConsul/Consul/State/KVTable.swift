@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MIT
 
-/// The KV store with its tombstones and locks (`consul agent/consul/state/kvs.go`, `graveyard.go`, `delay.go`). Copies
-/// are free and don't see later changes.
+/// The KV store with its tombstones and locks (`consul agent/consul/state/kvs.go`, `graveyard.go`, `delay.go`). It is a
+/// copy-on-write value, so copies are cheap.
 struct KVTable {
     private(set) var pairs = SortedTree<KVKey, KVPair>()
-    /// Tombstones of deleted keys. They keep the index of a prefix from going back when its newest key is deleted.
+    /// Tombstones of deleted keys. They keep the index of a prefix from decreasing when its newest key is deleted.
     private(set) var tombstones = SortedTree<KVKey, UInt64>()
     var pairsIndex: UInt64 = 0
     /// The index of the last deletion that left a tombstone.
@@ -101,7 +101,7 @@ struct KVTable {
         held[session.lowercased()]?.sorted() ?? []
     }
 
-    /// Returns the keys with the sessions that hold them, sorted by session. Only some if there are more than `most`.
+    /// Returns the locked keys with the sessions that hold them, sorted by session. Includes at most `limit` sessions.
     func holders(upTo most: Int) -> [(key: KVKey, session: String)] {
         held.keys.sorted().prefix(most).flatMap { session in keys(heldBy: session).map { ($0, session) } }
     }
@@ -121,8 +121,9 @@ struct KVTable {
         return newest == 0 ? maxIndex : newest
     }
 
-    /// Returns the keys below a prefix. With a separator, each key is cut after the first separator behind the prefix,
-    /// and duplicates are left out. Skipping the rest of such a group takes one step, even for a million keys.
+    /// Returns the keys below a prefix. With a separator, each key is truncated after the first separator that follows
+    /// the prefix, and duplicates are omitted. Skipping the rest of such a group takes one step, even for a million
+    /// keys.
     func keys(withPrefix prefix: KVKey, separator: [UInt8]) -> [KVKey] {
         if separator.isEmpty {
             return pairs.entries(withPrefix: prefix).map(\.key)
@@ -144,7 +145,7 @@ struct KVTable {
         return keys
     }
 
-    /// Does the same for a sorted list of keys.
+    /// Truncates and deduplicates a sorted list of keys in the same way as `keys(withPrefix:separator:)`.
     static func names(of keys: [KVKey], behind prefix: KVKey, separator: [UInt8]) -> [KVKey] {
         guard !separator.isEmpty else { return keys }
 

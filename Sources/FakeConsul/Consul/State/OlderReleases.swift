@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MIT
 
-// A release drops the fields that it doesn't know when it decodes a request, an entry or a snapshot. The structs and
-// schemas declare which change brought each field, so nothing here names one.
+// A release drops unknown fields when it decodes a request, an entry or a snapshot. The structs and schemas declare
+// which change introduced each field, so this file doesn't refer to individual fields.
 
 extension Command {
-    /// Returns the command as an agent of a release reads it.
+    /// Returns the command as an agent of the given release decodes it.
     func known(to release: ConsulRelease) -> Command {
         switch self {
         case .register(var command):
@@ -58,7 +58,7 @@ extension TransactionOperation {
 }
 
 extension StateSnapshot {
-    /// Drops what a server of a release doesn't understand of a snapshot.
+    /// Drops the fields that a server of the given release doesn't support.
     mutating func cut(to release: ConsulRelease) {
         func cut<Record: GoValue>(_ table: inout RecordTable<Record>) {
             for record in table.all {
@@ -75,7 +75,7 @@ extension StateSnapshot {
             configEntries.restore(entry.known(to: release))
         }
 
-        // Most instances lose nothing, and stay shared with the snapshot.
+        // Most instances have no field to drop, and remain shared with the snapshot.
         for (_, stored) in catalog.services {
             var record = stored.value
             if record.service.cut(to: release) {

@@ -182,10 +182,11 @@ extension StateStore {
     }
 }
 
-/// A validated template: a query whose texts contain expressions (`consul agent/consul/prepared_query/template.go`).
+/// A validated template: a query whose string fields contain expressions (`consul
+/// agent/consul/prepared_query/template.go`).
 final class QueryTemplate: Sendable {
     private let query: PreparedQuery
-    /// The parsed texts of the service query, by Consul's names for their fields.
+    /// The parsed string fields of the service query, keyed by Consul's field names.
     private let trees: [String: HILTemplate]
     private let regexp: RegularExpression?
 
@@ -217,7 +218,7 @@ final class QueryTemplate: Sendable {
         _ = try render(query.name, segment: "")
     }
 
-    /// Renders the query for a name that an agent in this segment asked for.
+    /// Renders the query for a name requested by an agent in the given segment.
     func render(_ name: String, segment: String) throws(StateRefusal) -> PreparedQuery {
         let matches = regexp?.firstMatch(in: name) ?? []
         var scope = HILScope()

@@ -4,7 +4,7 @@
 protocol Keyed: BinaryCodable, Sendable {
     /// The key by which the table sorts its records.
     var key: KVKey { get }
-    /// More keys for lookups. No other record may have them.
+    /// Additional keys for lookups. They must be unique within the table.
     var otherKeys: [KVKey] { get }
 }
 
@@ -12,7 +12,7 @@ extension Keyed {
     var otherKeys: [KVKey] { [] }
 }
 
-/// One of Consul's tables, with the index of its last change. Copies are free and don't see later changes.
+/// One of Consul's tables, with the index of its last change. It is a copy-on-write value, so copies are cheap.
 struct RecordTable<Record: Keyed> {
     private var records = CatalogTable<Record>()
     private var recordsByOtherKey = CatalogTable<Record>()
@@ -64,7 +64,7 @@ struct RecordTable<Record: Keyed> {
         move(to: index)
     }
 
-    /// Returns the removed record, or nil if there is none. Then the index stays the same, too.
+    /// Removes a record and returns it. If there is none, returns nil and leaves the index unchanged.
     @discardableResult
     mutating func remove(_ key: KVKey, index: UInt64) -> Record? {
         guard let record = records.remove(key)?.value else { return nil }
@@ -76,7 +76,7 @@ struct RecordTable<Record: Keyed> {
     }
 }
 
-/// A table is stored as its index and records. Reading them makes the other keys again.
+/// A table is stored as its index and records. Decoding rebuilds the secondary keys.
 extension RecordTable: BinaryCodable {
     func write(to writer: inout BinaryWriter) {
         writer.value(index)

@@ -73,7 +73,7 @@ extension StateStore {
                 throw StateRefusal("Missing check '\(check)' registration")
             }
 
-            // A check that follows a session is critical until that session exists.
+            // A check that tracks a session is critical until that session exists.
             let followsSession = stored.type == "session" && release.has(.checksFollowSessions)
             if stored.status == .critical && !followsSession {
                 throw StateRefusal("Check '\(check)' is in critical state")
@@ -89,7 +89,7 @@ extension StateStore {
     }
 
     /// Deletes a session, and releases or deletes its keys. Its prepared queries are deleted, too. The checks that
-    /// follow it become critical, which can end more sessions.
+    /// track it become critical, which can invalidate further sessions.
     func deleteSession(_ id: String, index: UInt64) {
         var ended = [id]
         while let id = ended.popLast() {

@@ -95,7 +95,7 @@ extension StateStore {
         return write(pair, insteadOf: existing, index: index)
     }
 
-    /// Releases or deletes the keys of an ended session, depending on its behavior, and starts their lock-delay.
+    /// Releases or deletes the keys of an invalidated session, depending on its behavior, and starts their lock-delay.
     func releaseKeys(from session: Session, index: UInt64) {
         let delay = min(session.lockDelay, Session.maxLockDelay)
         for key in kv.keys(heldBy: session.id) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-/// One operation of a transaction. The verb is the client's text. An unknown verb fails like any other operation.
+/// One operation of a transaction. The verb is the string that the client sent. An unknown verb makes the operation
+/// fail.
 indirect enum TransactionOperation: Sendable, BinaryCodable {
     /// The pair also contains the modify index or session that some verbs compare with.
     case kv(verb: String, KVPair)
@@ -28,7 +29,7 @@ indirect enum TransactionOperation: Sendable, BinaryCodable {
     }
 }
 
-/// The result of a transaction: items if all operations succeeded, else the failures.
+/// The result of a transaction: the items if all operations succeeded, otherwise the failures.
 struct TransactionResult: Sendable {
     enum Item: Sendable {
         case kv(KVPair)
@@ -126,7 +127,7 @@ extension StateStore {
         return []
     }
 
-    /// Runs a verb that returns the pair as it is afterwards.
+    /// Performs an operation whose result is the pair's new state.
     private func changeOrCheck(
         _ verb: String,
         _ pair: KVPair,
@@ -213,7 +214,7 @@ extension StateStore {
             "node \(GoQuote.quote(node.name))",
             stored: catalog.node(named: node.name)?.value.indexes.modify,
             expected: node.indexes.modify,
-            // A node is looked up by ID if the client sent one, else by name.
+            // A node is looked up by ID if the client sent one, otherwise by name.
             read: {
                 (node.id.isEmpty ? catalog.node(named: node.name) : catalog.node(id: node.id))?.value
             },
@@ -263,7 +264,7 @@ extension StateStore {
         )
     }
 
-    /// How each verb's error begins if a check has no node or no ID.
+    /// The error prefix for each verb if a check has no node or no ID.
     private static let failedLookups = [
         "get": "failed check lookup",
         "set": "failed health check lookup",
@@ -292,7 +293,7 @@ extension StateStore {
         case "cas" where stored != (expected == 0 ? nil : expected):
             throw StateRefusal("failed to set \(place), index is stale")
         case "cas" where kind != "Service":
-            // Here Consul loses the error.
+            // Consul discards the error here.
             try? set()
             return read()
         case "set", "cas":

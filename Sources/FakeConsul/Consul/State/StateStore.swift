@@ -8,12 +8,12 @@
     var release: ConsulRelease
     /// The range of the services' virtual IPs, from the server's configuration.
     var virtualRange = VirtualIPs.standardRange
-    /// Unchecked, because several tables can change at the same time.
+    /// Exclusivity is unchecked, because mutations of different tables can overlap.
     @exclusivity(unchecked) var tables = StateSnapshot()
     let healthCache = HealthCache()
     let authorizers = AuthorizerCache()
     private var touched: [WatchKey] = []
-    /// True until a snapshot replaces the state. A store that has applied all entries is equal to others that have.
+    /// True until the state is restored from a snapshot. Stores that have applied every entry themselves are identical.
     private(set) var isOriginal = true
 
     init(_ release: ConsulRelease = .standard) {
@@ -71,7 +71,7 @@
 
     /// The state after an entry, for servers that apply the entry later.
     final class Step {
-        /// A copy of all tables costs more than a write to the KV store, which changes only one.
+        /// Copying all tables costs more than a KV write itself, so KV writes keep only the KV table.
         enum Tables {
             case kv(KVTable)
             indirect case all(StateSnapshot)
@@ -92,7 +92,7 @@
         }
     }
 
-    /// Takes over the state of another store, which was equal before the entry. From then on, they share memory.
+    /// Adopts the state of another store that was identical before the entry. The two stores then share memory.
     func adopt(_ step: Step, index: UInt64, at time: Instant) -> CommandResult {
         step.touched.forEach(touch)
         switch step.tables {
@@ -154,7 +154,7 @@
     }
 }
 
-/// The tables that reads use most. Debug builds copy what a key path leads to.
+/// Direct accessors for the most frequently read tables, because debug builds copy values accessed through key paths.
 extension StateStore {
     var kv: KVTable {
         @inline(__always) _read { yield tables.kv }
@@ -177,10 +177,10 @@ extension StateStore {
     }
 }
 
-/// The state store's reason for rejecting a change, in Consul's words.
+/// The state store's reason for rejecting a change. The message is Consul's.
 typealias StateRefusal = FormatError
 
-/// The tables of a state store after a certain log entry. Taking a snapshot is free, because it shares all unchanged
+/// The tables of a state store after a given log entry. Taking a snapshot is cheap, because it shares all unchanged
 /// data with the store.
 ///
 /// Snapshots have no lock-delays. As in Consul, only the leader knows them.
@@ -241,7 +241,7 @@ enum WatchKey: Hashable, Sendable {
 
     enum Table: Hashable, Sendable {
         case kv, nodes, services, checks, sessions, coordinates, gatewayServices
-        /// Nodes and checks by a second key.
+        /// The secondary indexes of nodes and checks.
         case nodesByMeta, checksByNode, checksByService, checksByStatus
         case preparedQueries, federationStates, configEntries
         case caRoots, caConfiguration, peerings, imported

@@ -7,13 +7,13 @@ final class AutoTLS {
     /// Separate from the certificates of services, which clients can read.
     private let leaves: LeafCertificates
     private var failures = 0
-    /// The index of the last certificate that the agent has put to use.
+    /// The index of the certificate that the agent currently uses.
     private var usedIndex: UInt64 = 0
 
-    /// The longest pause between two attempts.
+    /// The maximum delay between attempts.
     private static let maxPause = Duration.seconds(600)
 
-    /// Starts the work if the agent's configuration asks for it.
+    /// Starts requesting certificates if the agent's configuration enables it.
     static func start(of agent: Agent, in cluster: Cluster) {
         guard agent.configuration.isGivenCertificates else { return }
 
@@ -80,7 +80,8 @@ final class AutoTLS {
         leaves.adopt(IssuedCertificate(leaf, id: id, chain: []), for: request.key)
     }
 
-    /// Waits until the agent has joined. Consul calls the addresses of `retry_join` directly, so this is no failure.
+    /// Waits until the agent has joined. This does not count as a failure, because Consul would call the `retry_join`
+    /// addresses directly.
     private func awaitServer(pause: Duration) {
         guard agent.servers.isEmpty else { return refresh() }
         cluster.later(pause, at: agent) { [unowned self] in
@@ -118,11 +119,11 @@ final class AutoTLS {
             )
         }
 
-        // The pause keeps a certificate that is always due, or a rate limit, from stopping the clock.
+        // Without this delay, a certificate that is always due or a rate limit would keep virtual time from advancing.
         cluster.later(.seconds(1), at: agent) { [unowned self] in refresh() }
     }
 
-    /// Retries at once after the first failure, then after 1, 2, 4 and more seconds, with up to 25% of jitter.
+    /// Retries immediately after the first failure, then with exponential backoff from one second and up to 25% jitter.
     private func failed(_ error: ConsulError) {
         let method = agent.configuration.autoConfig.isEnabled ? "AutoConfig.InitialConfiguration" : "AutoEncrypt.Sign"
         let message = agent.autoTLSCertificate == nil ? "\(method) RPC failed" : "error in handling cache update event"

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MIT
 
-/// In a secondary datacenter, the primary's root signs an intermediate certificate for the authority. The authority
-/// follows changes of that root.
+/// The CA of a secondary datacenter. It signs with an intermediate certificate from the primary's root, and watches
+/// that root for rotations.
 extension CertificateAuthority {
-    /// The pause before a retry, if the primary datacenter cannot be asked for changes.
+    /// The delay before a retry if watching the primary's roots fails.
     private static let retryDelay = Duration.seconds(5)
 
     func followPrimary() {
@@ -83,7 +83,7 @@ extension CertificateAuthority {
         }
     }
 
-    /// Returns the steps to change the configuration. The root stays the primary's.
+    /// Returns the commands that update the configuration. The CA keeps using the primary's root.
     func secondaryUpdate(to next: CAConfiguration) throws(CryptoError) -> [ConnectCommand] {
         let provider = try ConsulCAProvider(next, isPrimary: false, leader.identity.release)
         guard connect.providerState(provider.id) != nil else {

@@ -3,9 +3,10 @@
 /// The certificate authority of the service mesh. Each datacenter's leader runs it
 /// (`consul agent/consul/leader_connect_ca.go CAManager`).
 ///
-/// In the primary datacenter it creates the root. `CertificateAuthority+Secondary` follows that root elsewhere.
+/// In the primary datacenter it creates the root. Secondary datacenters use that root; see
+/// `CertificateAuthority+Secondary`.
 final class CertificateAuthority: LeaderDuty {
-    /// Consul's errors contain these names.
+    /// The state of the CA. The raw values appear in Consul's error messages.
     enum Phase: String {
         case uninitialized = "UNINITIALIZED"
         case initializing = "INITIALIZING"
@@ -20,13 +21,13 @@ final class CertificateAuthority: LeaderDuty {
     unowned let leader: any Leader
     unowned let primary: any PrimaryMesh
     private(set) var phase = Phase.uninitialized
-    /// The last serial number that was assigned. The log entry that uses it may still be on its way.
+    /// The last serial number that was assigned. The log entry that uses it may not be committed yet.
     private var lastSerial: UInt64 = 0
-    /// The earliest time for the next signature, and the rate limit from which it follows (`CSRMaxPerSecond`).
+    /// The earliest time for the next signature, and the rate limit that it was computed with (`CSRMaxPerSecond`).
     private var nextSigning: (time: Instant, rate: Double)?
-    /// The number of failed initializations in a row.
+    /// The number of consecutive failed initializations.
     private var failures = 0
-    /// The next pruning of roots; nil if there is none to prune.
+    /// The timer that prunes old roots; nil if there are none to prune.
     private var pruning: EventID?
 
     init(of leader: any Leader, under primary: any PrimaryMesh) {
@@ -104,7 +105,7 @@ final class CertificateAuthority: LeaderDuty {
         return configuration
     }
 
-    /// Returns the steps that the primary datacenter's authority still needs.
+    /// Returns the commands that are still needed to initialize the CA of the primary datacenter.
     private func rootSteps(_ configuration: CAConfiguration) throws(CryptoError) -> [ConnectCommand] {
         let provider = try ConsulCAProvider(configuration, isPrimary: true)
         var steps: [ConnectCommand] = []
@@ -203,7 +204,7 @@ final class CertificateAuthority: LeaderDuty {
         }
     }
 
-    /// Returns a serial number that was never used. The first follows the log's index, as in Consul.
+    /// Returns an unused serial number. As in Consul, the first one is derived from the Raft index.
     func takeSerial() -> UInt64 {
         let stored = connect.lastSerial
         lastSerial = max(lastSerial, stored == 0 ? leader.store.appliedIndex &+ 1 : stored) &+ 1
@@ -221,9 +222,9 @@ final class CertificateAuthority: LeaderDuty {
         return turn - now
     }
 
-    // MARK: Changes of the configuration
+    // MARK: Configuration updates
 
-    /// Returns the steps to change the configuration, which may bring a new root (`CAManager UpdateConfiguration`).
+    /// Returns the commands that update the configuration, which may rotate the root (`CAManager UpdateConfiguration`).
     func prepareUpdate(
         to next: CAConfiguration,
         from current: CAConfiguration
@@ -234,7 +235,7 @@ final class CertificateAuthority: LeaderDuty {
         return steps
     }
 
-    /// Ends an update. If it was not accepted, the authority is in the same phase as before.
+    /// Completes an update. If it was rejected, the CA returns to its previous phase.
     func finishUpdate(isAccepted: Bool, before: Phase) {
         phase = isAccepted ? .initialized : before
         schedulePruning()
@@ -297,7 +298,7 @@ final class CertificateAuthority: LeaderDuty {
 
     // MARK: Old roots
 
-    /// Schedules a pruning at the next full hour of the leadership, if any root was rotated out.
+    /// Schedules pruning if any root was rotated out. It runs hourly, counted from the start of the leadership.
     private func schedulePruning() {
         guard pruning == nil, connect.roots.contains(where: { $0.rotatedOutAt != nil }) else { return }
 
@@ -310,7 +311,7 @@ final class CertificateAuthority: LeaderDuty {
         }
     }
 
-    /// Removes roots that no leaf can depend on any more: twice a leaf's lifetime after they were rotated out.
+    /// Removes roots that were rotated out more than two leaf TTLs ago, because no leaf can still depend on them.
     private func pruneRoots() {
         guard let settings = try? CAProviderSettings(connect.configuration?.config) else { return }
         let limit = leader.clock - settings.leafCertTTL * 2

@@ -70,7 +70,7 @@ enum ConnectCAEndpoint: Endpoint {
         }
     }
 
-    // MARK: What an agent provides to its services
+    // MARK: Agent endpoints
 
     /// Returns the root certificates, always from the agent's cache.
     private static func agentRoots(_ call: Call) throws(ConsulError) -> Operation {
@@ -104,7 +104,7 @@ enum ConnectCAEndpoint: Endpoint {
 }
 
 extension Call {
-    /// Throws if the agent is a server without Connect, which refuses before it asks the leader.
+    /// Throws if the agent is a server with Connect disabled. Such a server rejects the request without forwarding it.
     func refuseWithoutConnect() throws(ConsulError) {
         if agent.identity.isServer, !agent.configuration.connect.isEnabled {
             throw .connectNotEnabled
@@ -133,7 +133,7 @@ func withServerErrors<Value>(_ work: () throws(CryptoError) -> Value) throws(Con
     }
 }
 
-/// A call for a leaf certificate (`leafcert.Manager internalGet`).
+/// A request for a leaf certificate (`leafcert.Manager internalGet`).
 final class LeafRequest {
     let service: String
     /// The certificate's index must be greater than `minIndex`.
@@ -153,7 +153,7 @@ final class LeafRequest {
 
     var key: KVKey { KVKey(service) }
 
-    /// Answers once the agent has a result, for calls that do not block.
+    /// Runs a non-blocking request, and calls `done` once the agent has a result.
     func perform(_ view: AgentView, _ done: @escaping Completion<Reply>) {
         var again = view
         do throws(ConsulError) {
@@ -180,7 +180,7 @@ final class LeafRequest {
         let leaves = view.leaves
         view.watch.insert(.leaf(agent: view.agent.number, service: key))
 
-        // Only the end of a refresh runs the call again.
+        // The request only runs again after a refresh has finished.
         if !isFirst {
             mustRevalidate = false
         }

@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: MIT
 
-/// Consul's own certificate authority (`consul agent/connect/ca/provider_consul.go`). It is pure: callers pass the
+/// Consul's built-in certificate authority (`consul agent/connect/ca/provider_consul.go`). It is pure: callers pass the
 /// time, random numbers and serial numbers.
 struct ConsulCAProvider: Sendable {
     let settings: CAProviderSettings
     let clusterID: String
     let isPrimary: Bool
 
-    /// Certificates other than roots start this many seconds in the past, because clocks differ.
+    /// The number of seconds by which certificates other than roots are backdated, to allow for clock drift.
     private static let drift: Int64 = 60
 
     var id: String { CAProviderState.id(of: settings, isPrimary: isPrimary) }
 
     // MARK: Roots
 
-    /// Creates the private key and root certificate of a new provider, or takes those in the settings.
+    /// Generates the private key and root certificate of a new provider, unless the settings supply them.
     func generateRoot(
         _ state: CAProviderState,
         serial: UInt64,
@@ -98,14 +98,14 @@ struct ConsulCAProvider: Sendable {
         return template
     }
 
-    /// `pri-1b2c3d4e.consul.ca.11111111.consul` (`connect.CACN`).
+    /// Returns a common name such as `pri-1b2c3d4e.consul.ca.11111111.consul` (`connect.CACN`).
     private func commonName(uid: String) -> String {
         let cluster = String(decoding: clusterID.utf8.prefix(8), as: UTF8.self)
         return "\(isPrimary ? "pri" : "sec")-\(uid).consul.ca.\(cluster).consul"
     }
 
-    /// Returns an ID of up to eight characters that tells authorities apart (`connect.CompactUID`). As in Consul, the
-    /// number may be negative, and its sign is removed only after the text is cut.
+    /// Returns an ID of up to eight characters that distinguishes CAs (`connect.CompactUID`). As in Consul, the number
+    /// may be negative, and its sign is removed only after the string is truncated.
     private static func compactUID(_ random: inout SeededRandom) -> String {
         let number = Int64(bitPattern: random.next())
         let digits = String(number, radix: 36).utf8.prefix(8).filter { $0 != UInt8(ascii: "-") }
@@ -223,7 +223,7 @@ struct ConsulCAProvider: Sendable {
 
     static let notInitialized = CryptoError("provider not initialized")
 
-    // MARK: In a secondary datacenter, which uses the root of the primary one
+    // MARK: Secondary datacenters, which use the primary's root
 
     /// Generates a new key, and the certificate request for the primary to sign (`GenerateIntermediateCSR`).
     func intermediateRequest(
@@ -309,8 +309,8 @@ extension ConsulCAProvider {
         self.init(settings: settings, clusterID: configuration.clusterID, isPrimary: isPrimary)
     }
 
-    /// Returns the error of a provider that uses a service outside Consul. The simulation has no such service, so this
-    /// is what Consul says when it cannot reach one (`consul agent/connect/ca/provider_vault.go`, `provider_aws.go`).
+    /// Returns the error for a provider that depends on an external service. The simulation has no such service, so
+    /// this is Consul's error for an unreachable one (`consul agent/connect/ca/provider_vault.go`, `provider_aws.go`).
     private static func refusal(
         _ configuration: CAConfiguration,
         _ release: ConsulRelease

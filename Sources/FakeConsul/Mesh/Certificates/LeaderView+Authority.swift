@@ -2,7 +2,7 @@
 
 /// Signs leaf certificates on the leader (`CAManager AuthorizeAndSignCertificate`, `SignCertificate`).
 extension LeaderView {
-    /// Signs a certificate request if the token permits it. Calls `issued` once the log has the certificate.
+    /// Signs a certificate request if the token permits it. Calls `issued` once the log entry is committed.
     func signLeaf(
         _ pem: String,
         issued: @escaping (IssuedCertificate) -> Void
@@ -144,8 +144,8 @@ extension LeaderView {
         return (provider, state, root)
     }
 
-    /// Returns the ID with the cluster's trust domain. Only agents may send another domain, because they ask before
-    /// they know it.
+    /// Returns the ID with the cluster's trust domain. Only agents may send another domain, because they request their
+    /// certificate before they know the domain.
     private func trusted(_ id: SpiffeID, by provider: ConsulCAProvider) throws(ConsulError) -> SpiffeID {
         let own = SpiffeID.signing(for: provider.clusterID)
         if case .agent(_, let partition, let datacenter, let node) = id {
@@ -215,8 +215,7 @@ struct IssuedCertificate: JSONWritable {
     }
 }
 
-/// Changes the configuration of the certificate authority, which may bring a new root
-/// (`CAManager UpdateConfiguration`).
+/// Updates the configuration of the certificate authority, which may rotate the root (`CAManager UpdateConfiguration`).
 extension LeaderView {
     mutating func updateAuthority(_ asked: CAConfiguration) throws(ConsulError) -> Prepared {
         guard let server = agent.server, let authority = agent.authority else { throw .noClusterLeader }
@@ -227,7 +226,7 @@ extension LeaderView {
         }
         guard let stored = store.connect.configuration else { throw .authorityNotInitialized }
 
-        // Consul completes the stored configuration first, whatever becomes of the update.
+        // Consul first adds missing defaults to the stored configuration, even if the update then fails.
         let completed = authority.initialConfiguration
         if let completed {
             authority.propose([.setConfiguration(completed)])
@@ -246,7 +245,7 @@ extension LeaderView {
             return .reply(.empty)
         }
 
-        // The steps below draw from the leader's randomness. No ID may be drawn twice.
+        // The steps below use the leader's random number generator. Sync its state, so that no ID is generated twice.
         server.random = random
         let next = asked
         let steps = try withServerErrors { () throws(CryptoError) in

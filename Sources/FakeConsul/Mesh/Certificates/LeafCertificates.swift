@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// The leaf certificates that an agent holds for services: issues, caches and renews them
-/// (`consul agent/leafcert/generate.go`).
+/// Requests, caches and renews the leaf certificates of an agent's services (`consul agent/leafcert/generate.go`).
 final class LeafCertificates {
     struct Entry {
         /// Nil until the first certificate is issued.
@@ -11,7 +10,7 @@ final class LeafCertificates {
         var lastError: ConsulError?
         /// The number of the current refresh; nil if there is none.
         var refresh: UInt64?
-        /// The wait of the current refresh, if its certificate is not due for renewal yet.
+        /// Set while the current refresh is waiting for the certificate's renewal time.
         fileprivate var wait: Wait?
         /// The time at which the certificate must be renewed, because the root changed.
         fileprivate var forcedExpiry: Instant?
@@ -19,7 +18,7 @@ final class LeafCertificates {
         fileprivate var rateLimitErrors = 0
         fileprivate var lastRateLimit: LeafStatus.RateLimit?
         fileprivate var askedAt: Instant
-        /// The time of the last request to the leader, and the label for its failure.
+        /// The time of the last request to the leader, and its metric label if it failed.
         fileprivate var attempt: (time: Instant, failure: String?)?
 
         var index: UInt64 { certificate?.index ?? 0 }
@@ -33,11 +32,11 @@ final class LeafCertificates {
         var event: EventID
     }
 
-    /// Entries that nobody has requested for this long are dropped.
+    /// The time after which an unused entry expires.
     private static let timeToLive = Duration.seconds(72 * 3600)
-    /// The maximum number of entries. The entry requested longest ago is evicted first.
+    /// The maximum number of entries. The least recently used entry is evicted first.
     private static let capacity = 4096
-    /// After a change of the root, agents renew their leaves within this time, each after a random delay.
+    /// After a root rotation, agents renew their leaves within this window, each after a random delay.
     private static let rotationWindow = Duration.seconds(30)
 
     private unowned let agent: Agent
@@ -72,7 +71,7 @@ final class LeafCertificates {
 
     subscript(key: KVKey) -> Entry? { entries[key] }
 
-    /// Returns the entry for a request that arrives now. Creates it if necessary.
+    /// Returns the entry for a key and marks it as recently used. Creates the entry if necessary.
     func asked(for key: KVKey, at now: Instant) -> Entry {
         var entry = entries[key] ?? Entry(askedAt: now)
         if now - entry.askedAt > Self.timeToLive, entry.refresh == nil {
@@ -88,7 +87,7 @@ final class LeafCertificates {
         return entry
     }
 
-    /// Takes over a certificate that was issued earlier.
+    /// Adds a previously issued certificate to the cache.
     func adopt(_ certificate: IssuedCertificate, for key: KVKey) {
         entries[key] = Entry(certificate: certificate, fetchedAt: now, askedAt: now)
     }
@@ -116,7 +115,7 @@ final class LeafCertificates {
 
     // MARK: Refreshing
 
-    /// Checks a certificate and renews it if necessary. If it is still good and `revalidates` is false, the refresh
+    /// Checks a certificate and renews it if necessary. If it is still valid and `revalidates` is false, the refresh
     /// waits until the renewal is due.
     func refresh(_ request: LeafRequest, revalidates: Bool) {
         lastRefresh += 1
@@ -187,7 +186,7 @@ final class LeafCertificates {
         return soft + cluster.random.leaves.duration(upTo: hard - soft)
     }
 
-    /// Ends a refresh: with a new certificate, with an error, or with the old certificate.
+    /// Completes a refresh with a new certificate, an error, or neither if the old certificate stays in use.
     private func finishRefresh(
         of key: KVKey,
         issued: IssuedCertificate? = nil,
@@ -243,7 +242,7 @@ final class LeafCertificates {
         entries[key]?.wait = wait
     }
 
-    /// The keys of the entries whose refresh waits, sorted.
+    /// The sorted keys of the entries that are waiting for their renewal time.
     private var waiting: [KVKey] { entries.filter { $0.value.wait != nil }.keys.sorted() }
 
     /// Watches for a change of the roots while any leaf waits for its renewal.
@@ -280,7 +279,7 @@ final class LeafCertificates {
 
     // MARK: Issuing
 
-    /// Creates a key, and has the leader sign a certificate for it.
+    /// Generates a key and sends a signing request for it to the leader.
     private func issue(_ request: LeafRequest, _ roots: TrustedRoots) {
         self.roots = roots.roots
         var id = SpiffeID.service(
@@ -336,7 +335,8 @@ final class LeafCertificates {
         }
     }
 
-    /// Handles a refusal by the leader. If it is only a rate limit, the agent keeps its certificate and retries later.
+    /// Handles a failed signing request. If it was only rate limited, the agent keeps its certificate and retries
+    /// later.
     private func refused(_ error: ConsulError, _ key: KVKey) {
         let isLimited = error == .signingRateLimited
         entries[key]?.attempt = (now, isLimited ? "rate_limited" : "signing_error")
@@ -369,7 +369,7 @@ extension ConsulError {
 }
 
 extension Agent {
-    /// Nil until a service has asked for a certificate.
+    /// The agent's leaf certificates; nil until the first one is requested.
     var leaves: LeafCertificates? { self.leafCertificates as? LeafCertificates }
 }
 
@@ -386,20 +386,20 @@ extension AgentView {
 
 /// The roots that the service mesh trusts, as agents request them (`ConnectCA.Roots`).
 extension Cluster {
-    /// Reads a datacenter's roots for an agent itself. Waits until their index is greater than `minIndex`, unless that
-    /// is 0.
+    /// Reads a datacenter's roots on behalf of an agent. Blocks until their index is greater than `minIndex`, unless
+    /// that is 0.
     func readRoots(
         in datacenter: String,
         from agent: Agent,
         minIndex: UInt64,
         _ completed: @escaping Completion<(TrustedRoots, UInt64)>
     ) {
-        // Consul's agents read the roots through their cache, which has them.
+        // Consul's agents read the roots from their cache, so this counts as a hit.
         if minIndex == 0 {
             agent.metrics.count(.cacheHit, ["connect-ca-root"], at: now)
         }
 
-        // The number keeps the query from being shared with another read, because each must find its own result.
+        // The number prevents this query from being merged with another read. Each caller needs its own result.
         let purpose = "ConnectCA.Roots \(requests.internalCount)"
         read(
             from: agent,

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MIT
 
-/// The mesh of the primary datacenter, as a leader of a secondary one sees it.
+/// The mesh operations that the leader of a secondary datacenter calls in the primary datacenter.
 protocol PrimaryMesh: AnyObject {
-    /// Reads the roots. Waits until their index is greater than `index`, unless that is 0.
+    /// Reads the roots. Blocks until their index is greater than `index`, unless that is 0.
     func readRoots(beyond index: UInt64, _ completed: @escaping Completion<(TrustedRoots, UInt64)>)
-    /// Signs a request for an intermediate certificate. Both are in PEM.
+    /// Signs a request for an intermediate certificate. Both are PEM-encoded.
     func signIntermediate(_ request: String, _ completed: @escaping Completion<String>)
     func readFederationStates(_ completed: @escaping Completion<[FederationState]>)
     func write(_ state: FederationState, _ completed: @escaping Completion<Void>)
@@ -56,7 +56,7 @@ extension Leadership: PrimaryMesh {
         )
     }
 
-    /// Has the leader of the primary datacenter carry out a write.
+    /// Sends a write to the leader of the primary datacenter.
     private func write(
         toPrimary purpose: String,
         _ prepare: @escaping Write.Preparation,

@@ -15,7 +15,7 @@ struct BoundGateway {
         var routes: [ConfigRecord] = []
     }
 
-    /// Starts with listeners that have no routes and certificates yet.
+    /// Creates a gateway whose listeners have no routes or certificates yet.
     init(gateway: ConfigEntry, earlier: ConfigEntry?) {
         self.gateway = gateway
         bound = earlier ?? ConfigEntry(.boundAPIGateway, name: gateway.name)
@@ -24,7 +24,7 @@ struct BoundGateway {
         services = Self.services(of: bound)
     }
 
-    /// Starts with the current routes and certificates. Returns nil if the gateway's listeners have changed since they
+    /// Creates a gateway with its current routes and certificates. Returns nil if its listeners have changed since they
     /// were bound.
     init?(gateway: ConfigEntry, bound: ConfigEntry) {
         self.init(gateway: gateway, earlier: bound)
@@ -42,7 +42,7 @@ struct BoundGateway {
         return SortedMap(map.pairs.map { (key: $0.key, value: $0.value.records) })
     }
 
-    /// Returns the command that stores the bindings, unless the earlier entry has them.
+    /// Returns the command that stores the bindings, or none if the existing entry already has them.
     func update(_ earlier: ConfigEntry?) -> [ConfigEntryCommand] {
         var entry = bound
         entry.body["Listeners"] = .list(listeners.map { .record($0.record) })
@@ -266,7 +266,7 @@ extension ConfigEntry {
 
     var routedProtocol: String { kind == .httpRoute ? "http" : "tcp" }
 
-    /// The services that a route leads to, in the route's order. They can repeat.
+    /// The services that a route targets, in the route's order. The list may contain duplicates.
     var routedServices: [String] {
         let services =
             kind == .httpRoute ? body.records("Rules").flatMap { $0.records("Services") } : body.records("Services")

@@ -17,7 +17,7 @@ enum FederationStateEndpoint: Endpoint {
         }
     }
 
-    /// Returns the state of the datacenter in the path. `?dc` chooses the datacenter that answers.
+    /// Returns the state of the datacenter in the path. `?dc` selects the datacenter that serves the request.
     private static func one(_ call: Call) throws(ConsulError) -> Operation {
         let name = try call.name(orRefuse: "Missing datacenter name")
         let options = try call.queryOptions()
@@ -48,7 +48,7 @@ enum FederationStateEndpoint: Endpoint {
             for state in view.store.federationStates.list(watch: &view.watch) where !state.meshGateways.isEmpty {
                 let seen = try view.visible(state.meshGateways)
                 hidesSome = hidesSome || seen.hidesSome
-                // A datacenter without visible gateways is left out.
+                // A datacenter without visible gateways is omitted.
                 if !seen.elements.isEmpty {
                     shown[state.datacenter] = seen.elements
                 }
@@ -163,7 +163,7 @@ final class FederationExchange: LeaderDuty {
         }
     }
 
-    /// Copies the states of all datacenters from the primary one.
+    /// Replicates the states of all datacenters from the primary datacenter.
     private func copyStates() {
         guard !leader.isInPrimaryDatacenter else { return }
 

@@ -173,7 +173,8 @@ extension [GatewayCondition] {
         contains { $0.isAbout(condition) && $0.status == condition.status }
     }
 
-    /// Returns the command that stores these conditions, unless the entry has them. New ones get the current time.
+    /// Returns the command that stores these conditions, or none if the entry already has them. New conditions get the
+    /// current time.
     func update(_ entry: ConfigEntry, at now: Instant) -> [ConfigEntryCommand] {
         let known = entry.conditions.sorted(by: GatewayCondition.precedes)
         var next = sorted(by: GatewayCondition.precedes)

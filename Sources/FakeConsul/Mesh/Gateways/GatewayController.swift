@@ -3,8 +3,8 @@
 /// The leader's controller for API gateways. It binds routes to listeners, and updates the status of gateways and
 /// routes (`consul agent/consul/gateways`).
 ///
-/// For each entry that was changed or deleted, it returns the commands to propose. Applying them changes other entries,
-/// which it then looks at in turn. This ends when there is nothing left to change.
+/// For each changed or deleted entry, it returns the commands to propose. Applying them changes other entries, which it
+/// reconciles in turn, until nothing changes.
 struct GatewayController {
     let store: StateStore
     let now: Instant
@@ -158,12 +158,12 @@ extension ConfigEntry {
     }
 }
 
-/// Updates the API gateways after changes of the entries that affect them.
+/// Reconciles the API gateways when an entry that affects them changes.
 final class GatewayUpdates: LeaderDuty {
     private unowned let leader: any Leader
     /// Changed entries that the gateway controller has not processed yet, in order and without duplicates.
     private var waiting: [(kind: ConfigKind, name: String)] = []
-    /// True while the commands for an entry go through the log.
+    /// True while the commands for an entry are being committed.
     private var isBusy = false
 
     init(of leader: any Leader) {
@@ -186,7 +186,7 @@ final class GatewayUpdates: LeaderDuty {
             return
         }
 
-        // A refused write changes nothing. The controller would only propose its own again, without end.
+        // A rejected write changes nothing. Reconciling would only make the controller retry its own write forever.
         if case .refused = result {
             return
         }
@@ -201,7 +201,7 @@ final class GatewayUpdates: LeaderDuty {
         }
     }
 
-    /// Processes entries until one requires writes. The rest continues when these are committed.
+    /// Processes entries until one requires writes. The remaining entries wait until those writes are committed.
     private func processNext() {
         while !isBusy, !waiting.isEmpty {
             let (kind, name) = waiting.removeFirst()
@@ -212,7 +212,7 @@ final class GatewayUpdates: LeaderDuty {
         }
     }
 
-    /// Proposes the commands one after the other. Stops if one fails.
+    /// Proposes the commands one at a time. Stops at the first failure.
     private func propose(_ commands: ArraySlice<ConfigEntryCommand>) {
         guard let command = commands.first else { return }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// What the intentions say about connections.
+/// Endpoints that evaluate intentions for a connection.
 extension IntentionEndpoint {
     static func match(_ call: Call) throws(ConsulError) -> Operation {
         let options = try call.queryOptions()
@@ -53,7 +53,7 @@ extension IntentionEndpoint {
         }
     }
 
-    /// Returns whether a connection is allowed. An intention with permissions for single requests counts as a denial.
+    /// Returns whether a connection is allowed. An intention with L7 permissions counts as a denial.
     static func check(_ call: Call) throws(ConsulError) -> Operation {
         var options = try call.queryOptions()
         options.minIndex = 0
@@ -93,7 +93,7 @@ extension IntentionEndpoint {
         }
     }
 
-    // MARK: For an agent's own services
+    // MARK: Agent endpoints
 
     /// Decides whether a service may accept a connection, given the client's certificate.
     static func authorize(_ call: Call) throws(ConsulError) -> Operation {
@@ -151,7 +151,7 @@ extension IntentionEndpoint {
         }
     }
 
-    /// Returns the answer. An intention with permissions for single requests counts as a denial.
+    /// Returns the authorization response. An intention with L7 permissions counts as a denial.
     private static func decision(_ match: Intention?, default fallback: (Bool, String)) -> Reply {
         let decision =
             match.map { intention in

@@ -118,7 +118,7 @@ extension IntentionEndpoint {
         return found
     }
 
-    /// Throws the error of Consul's table if the ID is not a UUID.
+    /// Throws the lookup error of Consul's state store if the ID is not a UUID.
     private static func requireID(_ id: String) throws(ConsulError) {
         do throws(FormatError) {
             _ = try UUIDText.tableKey(id)

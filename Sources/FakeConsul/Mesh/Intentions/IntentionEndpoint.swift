@@ -12,7 +12,8 @@ enum IntentionEndpoint: Endpoint {
         Route("/v1/connect/intentions/", (.get, legacy), (.put, updateLegacy), (.delete, deleteLegacy)),
     ]
 
-    /// Returns the refusal if Connect is disabled, else nil. Any server answers with it, not only the leader.
+    /// Returns an operation that fails if Connect is disabled, otherwise nil. Any server can return this error, not
+    /// only the leader.
     static func refusal(_ call: Call, stampsErrors: Bool = false) -> Operation? {
         guard !call.agent.configuration.connect.isEnabled else { return nil }
         let options = QueryOptions(datacenter: call.datacenter)
@@ -41,7 +42,7 @@ enum IntentionEndpoint: Endpoint {
         }
     }
 
-    // MARK: Identified by the names of both services
+    // MARK: By source and destination
 
     static func exact(_ call: Call) throws(ConsulError) -> Operation {
         try call.refuseNamespaces()
@@ -78,7 +79,7 @@ enum IntentionEndpoint: Endpoint {
 
     static let notFound = "Intention not found"
 
-    /// Returns a read of one intention. It can block, although its answers have no index header.
+    /// Returns a read of one intention. It can block, although its responses have no index header.
     static func single(
         _ options: QueryOptions,
         isReworded: @escaping (String) -> Bool,

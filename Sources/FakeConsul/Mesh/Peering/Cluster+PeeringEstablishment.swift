@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
 extension LeaderView {
-    /// Establishes a peering. The cluster that was given the token dials
-    /// (`consul agent/rpc/peering/service.go Establish`).
+    /// Establishes a peering. The cluster that received the token dials the other one (`consul
+    /// agent/rpc/peering/service.go Establish`).
     mutating func establishPeering(
         with name: String,
         meta: StringMap?,
@@ -68,13 +68,13 @@ extension LeaderView {
 }
 
 extension Cluster {
-    /// `establishmentTimeout`, and the pause between two attempts, to which jitter adds up to a quarter.
+    /// Consul's `establishmentTimeout`, and the delay between attempts. Jitter adds up to 25% to the delay.
     fileprivate static let establishmentTime = Duration.seconds(3)
     private static let retryPause = Duration.milliseconds(150)
-    /// The time in which a leader dials its peer. Long enough for clients to see the peering as "establishing" first.
+    /// The time that a leader takes to dial its peer. It is long enough for clients to see the state "establishing".
     fileprivate static let dialTime = Duration.milliseconds(100)
 
-    /// Writes a peering, or ends its establishment with the error.
+    /// Writes a peering. If the write fails, completes the establish request with the error.
     fileprivate func write(
         _ peering: Peering,
         _ secrets: PeeringSecretsChange?,
@@ -138,8 +138,8 @@ extension Cluster {
         }
     }
 
-    /// Runs a write on the leader of another cluster, through the server at `address`. `complete` gets nil if it
-    /// succeeded, otherwise the error as gRPC reports it.
+    /// Runs a write on the leader of another cluster, through the server at `address`. `complete` receives nil on
+    /// success, otherwise the error as gRPC reports it.
     func askPeer(
         at address: String,
         from leader: Agent,
@@ -154,7 +154,7 @@ extension Cluster {
 
         guard let target = peerServer(at: address, askedBy: leader) else {
             guard requests.meetsProcesses else { return complete(refusal) }
-            // Once the processes have met, the next attempt finds the server.
+            // Once the processes are connected, the next attempt finds the server.
             let number = requests.awaitReport(at: leader.number) { _ in complete(refusal) }
             return effects.append(.meet(number, agent: leader.number, address: address, .peering))
         }
@@ -174,7 +174,7 @@ extension Cluster {
         }
     }
 
-    /// Has a known server of another cluster carry out a write.
+    /// Sends a write to a known server of another cluster.
     func askPeer(
         _ target: Agent,
         from leader: Agent,
@@ -213,7 +213,8 @@ extension Cluster {
 }
 
 extension LeaderView {
-    /// Gives out a stream secret for the secret of a token that this cluster generated (`peerstream ExchangeSecret`).
+    /// Issues a stream secret in exchange for the secret of a token that this cluster generated (`peerstream
+    /// ExchangeSecret`).
     fileprivate mutating func exchangePeeringSecret(
         _ id: String,
         _ secret: String,

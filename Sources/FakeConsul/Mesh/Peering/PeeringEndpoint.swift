@@ -168,8 +168,8 @@ extension Call {
     }
 }
 
-/// The services that cluster peers share, as the configuration entries say (`consul agent/config_endpoint.go`). As for
-/// peerings, the agent asks over gRPC.
+/// The services that are shared with cluster peers, according to the configuration entries (`consul
+/// agent/config_endpoint.go`). As with peerings, the agent forwards these requests over gRPC.
 enum ExportedServicesEndpoint: Endpoint {
     static let routes = [
         Route("/v1/exported-services", (.get, exported)).since(.exportedServices),
@@ -196,7 +196,7 @@ enum ExportedServicesEndpoint: Endpoint {
         }
     }
 
-    /// Ignores `?dc`, and answers in spite of invalid parameters.
+    /// Returns a read that ignores `?dc`, and runs even if query parameters are invalid.
     private static func read(
         _ call: Call,
         since: Change,

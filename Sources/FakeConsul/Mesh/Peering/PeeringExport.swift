@@ -10,12 +10,12 @@ enum PeeringResource: Sendable {
     case serverAddresses([String])
 }
 
-/// The exports of a stream: what the leader has sent, and what it still has to send
+/// The export state of a stream: the resources that the leader has sent, and those that it still has to send
 /// (`peerstream/subscription_state.go`).
 struct PeeringExport {
-    /// The services that the peer knows of; nil before the first message.
+    /// The service names that were last queued for the peer; nil before the first message.
     private(set) var services: [String]?
-    /// What the peer was told of each service, and the service's index then; nil if it had no instances.
+    /// The instances last sent for each service, with the service's index at that time (nil if it had no instances).
     private var told: [KVKey: (index: UInt64?, bytes: [UInt8])] = [:]
     private var serverAddresses: [String]?
     private var hasSentNames = false
@@ -23,14 +23,15 @@ struct PeeringExport {
     /// True while resources are in transit. The next ones are sent after they have arrived.
     var isSending = false
 
-    /// The export for a new stream, which sends everything again. It keeps the names only to show them.
+    /// The initial state for a new stream, which sends everything again. It keeps the service names only for status
+    /// reports.
     var anew: PeeringExport {
         var export = PeeringExport()
         export.services = services
         return export
     }
 
-    /// Queues the servers' addresses for the end that dials, if they have changed. An empty list is not sent.
+    /// Queues the server addresses for the dialing peer if they have changed. An empty list is not sent.
     mutating func look(atServers addresses: [String]) {
         guard !addresses.isEmpty, !areSame(serverAddresses, addresses) else { return }
         serverAddresses = addresses
@@ -128,8 +129,8 @@ extension StateStore {
         return exports
     }
 
-    /// Returns the names that an entry's name stands for, and raises the index to theirs. A wildcard exports all
-    /// typical services. Consul's own service is never exported.
+    /// Expands a service name from the config entry, and raises `index` to that of the result. A wildcard exports all
+    /// typical services. The `consul` service is never exported.
     private func names(exportedAs name: String, _ index: inout UInt64) -> [String] {
         guard name == "*" else { return name == Self.ownService ? [] : [name] }
         let all = catalog.kindNames.names(of: .typical)
@@ -139,8 +140,8 @@ extension StateStore {
 
     private static let ownService = "consul"
 
-    /// Returns the services that intentions open to peers, with the sorted names of these. Consul calls them imported
-    /// (`importedServicesForPartitionTxn`).
+    /// Returns the services whose intentions have peers as sources, each with the sorted names of those peers. Consul
+    /// calls them imported (`importedServicesForPartitionTxn`).
     func importedServices(watch: inout WatchSet) -> CatalogResult<SortedMap<[String]>> {
         var imports = CatalogResult<SortedMap<[String]>>(index: 0, value: [:])
         for entry in configEntries.list(.serviceIntentions, watch: &watch) {
@@ -171,7 +172,7 @@ extension StateStore {
 }
 
 extension Node {
-    /// The node as peers receive it. Empty maps are lost on the way.
+    /// The node as peers receive it. Empty maps become nil in transit.
     fileprivate var exported: Node {
         var node = self
         node.indexes = RaftIndexes()
@@ -239,7 +240,7 @@ package struct PeeredServiceFilter {
         filter = try CompiledFilter(text, for: ofImports ? Entry.importSchema : Entry.filterSchema)
     }
 
-    /// - Parameter services: the services in the answer of `/v1/exported-services` or `/v1/imported-services`.
+    /// - Parameter services: The services in the response of `/v1/exported-services` or `/v1/imported-services`.
     package func apply(to services: [JSONValue]) -> [JSONValue] {
         services.filter { filter.matches(Entry(json: $0)) }
     }

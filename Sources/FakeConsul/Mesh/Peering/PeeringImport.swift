@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// Writes what another cluster exports to the catalog (`peerstream/replication.go`).
+/// Writes the resources that another cluster exports to the local catalog (`peerstream/replication.go`).
 final class PeeringImport {
     private let id: String
     private let dialedAt: Instant
@@ -30,7 +30,7 @@ final class PeeringImport {
         self.completed = completed
     }
 
-    /// Writes one command after the other. A loop instead of recursion, because a write may complete at once.
+    /// Proposes the commands one at a time. It loops instead of recursing, because a write may complete synchronously.
     func proceed() {
         while true {
             guard let server = leader.server,
@@ -68,7 +68,7 @@ final class PeeringImport {
         }
     }
 
-    /// Returns the next command for the log, or nil at the end.
+    /// Returns the next command to propose, or nil if the import is complete.
     private func next(for peering: Peering, in store: StateStore) -> Command? {
         let peer = peering.name
         while true {
@@ -138,7 +138,7 @@ struct ImportDifference {
         Dictionary(grouping: instances) { KVKey($0.node.name) }
     }
 
-    /// Registers what is new or changed on one node: the node itself, its instances and their checks.
+    /// Registers the new or changed records of one node: the node itself, its instances and their checks.
     private mutating func register(_ told: [CheckServiceNode], over before: [CheckServiceNode]) {
         guard let node = told.first?.node else { return }
 

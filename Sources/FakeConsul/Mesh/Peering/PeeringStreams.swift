@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-/// A leader's streams to the leaders of other clusters. The leader that dials opens a stream and checks it with
-/// heartbeats. It ends when either side deletes the peering (`consul agent/consul/leader_peering.go`).
+/// A leader's streams to the leaders of other clusters. The dialing leader opens a stream and monitors it with
+/// heartbeats. The stream closes when either side deletes the peering (`consul agent/consul/leader_peering.go`).
 final class PeeringStreams: LeaderDuty {
     private static let longestPause = Duration.seconds(64)
     private static let redialPause = Duration.seconds(2)
@@ -9,7 +9,7 @@ final class PeeringStreams: LeaderDuty {
     unowned let leader: Leadership
     /// The streams, by the local IDs of their peerings.
     private(set) var streams: [String: PeeringStream] = [:]
-    /// The services that each peer last said it exports, by the local ID of the peering.
+    /// The service names that each peer last reported as exported, by local peering ID.
     private var importedServices: [String: [String]] = [:]
     private var isExportScheduled = false
 
@@ -19,7 +19,7 @@ final class PeeringStreams: LeaderDuty {
 
     /// Opens streams and finishes deletions.
     func begin() {
-        // A peer may have opened a stream before.
+        // A peer may already have opened a stream.
         isExportScheduled = false
         exportLater()
 
@@ -32,8 +32,8 @@ final class PeeringStreams: LeaderDuty {
         }
     }
 
-    /// A peering that is marked for deletion is deleted in the background. If the other end has terminated the peering,
-    /// the imported data is removed.
+    /// Deletes peerings that are marked for deletion in the background. If the peer has terminated a peering, removes
+    /// the imported data.
     func applied(_ command: Command, _ result: CommandResult) {
         var ended: Peering?
         switch command {
@@ -50,7 +50,7 @@ final class PeeringStreams: LeaderDuty {
         }
     }
 
-    /// Notifies the other ends that this leadership has ended. Those that cannot be reached find out later.
+    /// Notifies the peers that this server is no longer the leader. Unreachable peers detect it later.
     func end() {
         if streams.isEmpty {
             return
@@ -145,7 +145,7 @@ final class PeeringStreams: LeaderDuty {
         leader.later(pause) { [unowned self] in open(id, tries: tries + 1) }
     }
 
-    /// Replaces the previous stream. Its data is still shown until the new stream has sent its own.
+    /// Replaces the previous stream. Reads show the previous stream's status until the new stream has sent data.
     fileprivate func add(_ stream: PeeringStream, of id: String) {
         var stream = stream
         if let before = streams[id] {
@@ -159,7 +159,7 @@ final class PeeringStreams: LeaderDuty {
 
     // MARK: Heartbeats
 
-    /// Checks the stream after each heartbeat interval. Only the end that dialled does this.
+    /// Checks the stream after each heartbeat interval. Only the dialing side does this.
     private func beat(_ id: String, dialedAt: Instant) {
         leader.later(PeeringStream.heartbeat) { [unowned self] in
             check(id)
@@ -169,7 +169,7 @@ final class PeeringStreams: LeaderDuty {
         }
     }
 
-    /// Marks a stream as broken if its other end cannot be reached, or is no longer the same leader.
+    /// Marks a stream as broken if the remote server is unreachable, has restarted or is no longer the leader.
     private func check(_ id: String) {
         guard let stream = streams[id], stream.brokenAt == nil, let remote = stream.remote else { return }
         let peerings = remote.incarnation == stream.remoteIncarnation ? remote.peerings : nil
@@ -179,7 +179,7 @@ final class PeeringStreams: LeaderDuty {
         }
     }
 
-    /// Marks a stream as broken, and dials again soon if this end dialled it.
+    /// Marks a stream as broken. The dialing side reconnects after a short delay.
     private func markBroken(_ id: String) {
         guard let stream = streams[id], stream.brokenAt == nil else { return }
 
@@ -218,7 +218,7 @@ final class PeeringStreams: LeaderDuty {
         }
     }
 
-    /// Tells the other cluster that the peering has ended.
+    /// Notifies the other cluster that the peering is terminated.
     private func endRemotely(_ stream: PeeringStream) {
         let cluster = leader.cluster
         let agent = leader.agent
@@ -247,7 +247,7 @@ final class PeeringStreams: LeaderDuty {
         }
     }
 
-    /// Sends what the other end of a stream does not know yet (`peerstream/subscription_manager.go`).
+    /// Sends the changes that the peer has not received yet (`peerstream/subscription_manager.go`).
     private func export(through id: String) {
         guard streams[id]?.brokenAt == nil,
             let peering = leader.store.peerings[id: id],
@@ -324,7 +324,7 @@ extension Agent {
 }
 
 extension LeaderView {
-    /// Accepts a stream from the cluster that dials (`peerstream StreamResources`).
+    /// Accepts a stream from the dialing cluster (`peerstream StreamResources`).
     fileprivate func acceptStream(
         _ id: String,
         _ secret: String,
@@ -385,7 +385,7 @@ extension LeaderView {
         }
     }
 
-    /// Marks a peering for deletion, unless it is already.
+    /// Marks a peering for deletion, unless it is already marked.
     func deletePeering(_ name: String) throws(ConsulError) -> Prepared {
         try authorizer().require(.write, .peering)
         guard let existing = store.peerings[name],
@@ -408,7 +408,7 @@ extension LeaderView {
 
 /// A stream to the leader of another cluster, as seen by this cluster's leader (`peerstream.MutableStatus`).
 struct PeeringStream {
-    /// The other end: the leading agent, its process, and the ID of the peering there. Nil until one could be dialled.
+    /// The peer's leader, its incarnation, and the peering's ID in that cluster. `remote` is nil until a dial succeeds.
     private(set) weak var remote: Agent?
     let remoteIncarnation: Int
     let remoteID: String

@@ -11,7 +11,7 @@ struct PeeringToken: Sendable {
     var datacenter = ""
     var partition = "default"
 
-    /// The token as text: JSON in base64.
+    /// The token's string form: base64-encoded JSON.
     var encoded: String {
         var json = JSONWriter()
         json.object { json in
@@ -69,7 +69,7 @@ extension PeeringToken {
         datacenter = named?.datacenter ?? ""
     }
 
-    /// `consul agent/rpc/peering/validate.go`.
+    /// Validates the token as Consul does (`consul agent/rpc/peering/validate.go`).
     private func validate() throws(ConsulError) {
         for pem in caPems ?? [] {
             do throws(CryptoError) {
@@ -112,8 +112,8 @@ extension PeeringToken {
 }
 
 extension LeaderView {
-    /// Returns a token for another cluster, which it needs to establish a peering
-    /// (`consul agent/rpc/peering/service.go GenerateToken`).
+    /// Generates the token that another cluster needs to establish a peering (`consul agent/rpc/peering/service.go
+    /// GenerateToken`).
     mutating func generatePeeringToken(
         for name: String,
         meta: StringMap?,
@@ -169,7 +169,7 @@ extension LeaderView {
         }
     }
 
-    /// `server.dc1.peering.<trust domain>`.
+    /// Returns the TLS server name for peering: `server.dc1.peering.<trust domain>`.
     func peeringServerName() throws(ConsulError) -> String {
         guard let domain = store.connect.trustDomain else {
             throw .internal("failed to fetch roots: CA has not finished initializing")
@@ -186,8 +186,7 @@ extension LeaderView {
         newID { $0.peerings.isTaken($1) }
     }
 
-    /// Returns the gRPC addresses of the servers, for the other cluster: WAN addresses if set, and TLS ports if there
-    /// are any.
+    /// Returns the gRPC addresses at which peers reach the servers. WAN addresses and TLS ports are preferred.
     static func serverAddresses(_ store: StateStore) throws(ConsulError) -> [String] {
         var watch = WatchSet(isRecording: false)
         let nodes = store.catalog.serviceNodes("consul", watch: &watch).value.compactMap {

@@ -5,7 +5,7 @@
 struct ServiceTopology {
     struct Side {
         var instances: [InstanceHealth] = []
-        /// The reason why each service is listed, by the bytes of its name.
+        /// The reason why each service is listed, by service name.
         var sources: [KVKey: Source] = [:]
         var decisions: [KVKey: IntentionDecision] = [:]
     }
@@ -43,7 +43,7 @@ struct ServiceTopology {
     private var protocolName = ""
     var upstreams = Side()
     var downstreams = Side()
-    /// True if the token may not read all neighbours.
+    /// True if ACLs hide some upstreams or downstreams from the token.
     var isFiltered = false
 
     /// - Throws: Consul's error for an API gateway without a `bound-api-gateway` entry.
@@ -245,7 +245,7 @@ struct ServiceTopology {
             watch.insert(.table(.virtualIPs))
             move(to: store.catalog.mesh.manualVIPs.index)
             names += store.catalog.virtualIPs.names.map { name in
-                // Consul takes a name with a dot for `PORT.SERVICE`.
+                // Consul interprets a name with a dot as `PORT.SERVICE`.
                 let parts = name.split(separator: ".", maxSplits: 1, omittingEmptySubsequences: false)
                 let hasPort = store.release.has(.portAddresses) && parts.count == 2 && !parts.contains("")
                 return hasPort ? String(parts[1]) : name
@@ -277,8 +277,8 @@ extension NodeService {
 }
 
 extension StateStore {
-    /// Returns the services whose requests can end at this one, including itself. It follows the references between
-    /// routers, splitters and resolvers backwards (`discoveryChainSourcesTxn`).
+    /// Returns the services whose traffic can be routed to this one, including itself. It follows the references
+    /// between routers, splitters and resolvers backwards (`discoveryChainSourcesTxn`).
     func servicesRouted(to destination: String, watch: inout WatchSet) -> [String] {
         watch.insert(.table(.configEntries))
         var found = [destination]

@@ -11,7 +11,7 @@ enum UIMeshEndpoint: Endpoint {
 
     // MARK: Gateways
 
-    /// Returns the services behind a gateway, with their addresses there.
+    /// Returns the services behind a gateway, with their gateway addresses.
     private static func gatewayServices(_ call: Call) throws(ConsulError) -> Operation {
         try call.refuseNamespaces()
         let options = try call.queryOptions()
@@ -70,7 +70,7 @@ enum UIMeshEndpoint: Endpoint {
                 )
 
                 index = max(index, view.store.configEntries.index)
-                // Consul removes duplicates by ID. So of the intentions without an ID, only the first remains.
+                // Consul deduplicates by ID, so only the first intention without an ID remains.
                 found += intentions.filter { seen.insert(KVKey($0.id)).inserted }
             }
 
@@ -150,7 +150,7 @@ enum UIMeshEndpoint: Endpoint {
     }
 }
 
-/// A service behind a gateway, with one of its instances; nil if there are none.
+/// A service behind a gateway, with one of its instances. The instance is nil if the service has none.
 private struct GatewayBackend: Guarded {
     let mapping: GatewayService
     let instance: InstanceHealth?

@@ -2,7 +2,7 @@
 
 import LibC
 
-/// An HTTP client that blocks until the agent has answered. Only for the command line.
+/// A blocking HTTP client for the agent's API. Only for the command line.
 package struct AgentClient {
     package struct TLS {
         package var caFile = ""
@@ -19,18 +19,18 @@ package struct AgentClient {
     /// `host:port`, or the path of a Unix socket.
     private let address: String
     private let isUnix: Bool
-    /// The path in front of every target, for an agent behind a reverse proxy.
+    /// The path prefix for every request, for an agent behind a reverse proxy.
     private var prefix: String
     private let headers: [(name: String, value: String)]
     private let tls: (context: TLSContext, serverName: String)?
     private let proxy: HTTPProxy?
 
     /// - Parameters:
-    ///   - address: `host:port`, optionally after `http://` or `https://` and then followed by a path. Or `unix://` and
-    ///     the path of a socket. As in Consul's own client, the path stands in front of every target as it is.
+    ///   - address: `host:port`, optionally with an `http://` or `https://` scheme and a path, or `unix://` and a
+    ///     socket path. As in Consul's own client, the path is prepended to every request target unchanged.
     ///   - usesTLS: true to use HTTPS even if the address does not say so.
-    ///   - tls: the certificates for HTTPS. Files that cannot be read are refused even if the address needs none.
-    ///   - variable: returns an environment variable that can name a proxy. If nil, no proxy is used.
+    ///   - tls: the certificates for HTTPS. Unreadable files are an error even if the address does not need them.
+    ///   - variable: looks up the proxy environment variables. If nil, no proxy is used.
     package init(
         address: String,
         headers: [(name: String, value: String)] = [],
@@ -68,7 +68,7 @@ package struct AgentClient {
         proxy = try .configured(for: Self.withPort(host, isSecure: isSecure), usesTLS: isSecure, variable)
     }
 
-    /// The same client for a target that an agent has redirected to: without the path in front.
+    /// A copy of this client without the path prefix, for following redirects.
     package var redirected: AgentClient {
         var client = self
         client.prefix = ""
@@ -87,12 +87,12 @@ package struct AgentClient {
         return hasPort ? address : address + (isSecure ? ":443" : ":80")
     }
 
-    /// Sends a request over a connection of its own.
+    /// Sends a request over a new connection.
     ///
     /// - Parameters:
-    ///   - patience: the timeout of each wait for the agent.
-    ///   - limit: the maximum size of the answer's body in bytes.
-    ///   - take: receives each piece of the body as it arrives, and returns false to hang up. If nil, the answer
+    ///   - timeout: the maximum time to wait for more data from the agent.
+    ///   - limit: the maximum size of the response body in bytes.
+    ///   - onChunk: receives each chunk of the body as it arrives, and returns false to hang up. If nil, the response
     ///     contains the body.
     package func send(
         _ method: String,
@@ -215,7 +215,7 @@ package struct AgentClient {
     }
 }
 
-/// Sends a request over a connection and waits for the answer, on an event loop of its own.
+/// Sends a request over a connection and waits for the response, on a private event loop.
 private final class AgentExchange {
     private let loop = EventLoop()
     private let address: String
@@ -265,7 +265,7 @@ private final class AgentExchange {
         return try result?.get() ?? HTTPAnswer(nil)
     }
 
-    /// Starts the timeout for the next news.
+    /// Restarts the inactivity timeout.
     private func wait() {
         if let timer {
             loop.cancel(timer)
@@ -303,7 +303,7 @@ private final class AgentExchange {
             case .head(let found):
                 head = found
             case .body(let bytes):
-                // The closure gets the body of a successful answer, but never the text of an error.
+                // The closure gets the body of a successful response, but never an error message.
                 if let take, head?.code == 200 {
                     if !take(bytes[...]) {
                         end(.success(answer))

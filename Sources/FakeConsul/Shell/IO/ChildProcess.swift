@@ -4,10 +4,10 @@ import LibC
 
 package struct ChildProcess {
     package let id: pid_t
-    /// The pipe with the command's output. The caller must close it. -1 if the command writes to our own output.
+    /// The pipe with the command's output, which the caller must close. -1 if the command inherits our output.
     let output: Int32
 
-    /// Starts a command in its own process group. Its input is empty, and both its outputs go to one pipe.
+    /// Starts a command in its own process group. Its stdin is empty, and its stdout and stderr go to one pipe.
     ///
     /// - Parameter environment: its environment variables, as `NAME=value`.
     init(_ arguments: [String], environment: [String] = Environment.all) throws(IOError) {
@@ -45,7 +45,7 @@ package struct ChildProcess {
         output = -1
     }
 
-    /// Returns the next part of the output: empty at its end, nil if there is none yet.
+    /// Returns the next chunk of output: empty at EOF, nil if none is available yet.
     func read(most count: Int) -> [UInt8]? {
         do throws(SystemError) {
             return try Sockets.bytes(most: count) { LibC.read(output, $0.baseAddress, $0.count) }
@@ -56,8 +56,8 @@ package struct ChildProcess {
 
     /// Returns the exit status, or nil while the command runs.
     ///
-    /// - Parameter status: converts the signal that ended the command to a status. By default, as in a shell: 128 plus
-    ///   the signal's number.
+    /// - Parameter status: converts the signal that terminated the command to a status. By default, as in a shell: 128
+    ///   plus the signal's number.
     package func collectStatus(afterSignal status: (Int32) -> Int32 = { 128 + $0 }) -> Int32? {
         var state: Int32 = 0
         guard waitpid(id, &state, WNOHANG) == id else { return nil }
@@ -67,7 +67,7 @@ package struct ChildProcess {
         return signal == 0 ? (state >> 8) & 0xff : status(signal)
     }
 
-    /// Waits for the command to end, and reports its exit status, or -1 after a signal. Most commands end when they
+    /// Waits for the command to exit, and reports its exit status, or -1 after a signal. Most commands exit when they
     /// close their output. For the others, this polls with increasing delays.
     func collect(
         on loop: EventLoop,
@@ -164,7 +164,7 @@ package struct ChildProcess {
     }
 }
 
-/// Runs another program until it ends, and collects its output.
+/// Runs another program to completion, and collects its output.
 package enum Tool {
     /// Runs a program.
     ///

@@ -2,14 +2,14 @@
 
 import LibC
 
-/// One client's connection. The core gets one request at a time and later ones wait, so answers are always in order.
+/// One HTTP client connection. The core gets one request at a time, so responses to pipelined requests are in order.
 final class Connection: ReadinessHandler {
-    /// How the connection ends once all output has been sent.
+    /// The way to close the connection once all output has been sent.
     private enum Ending {
         case none
         case close
-        /// Half-close, and close a little later. If the client is still sending, closing at once would cause a reset,
-        /// and the client could lose the answer (Go's `closeWriteAndWait`).
+        /// Half-close, and close a little later. If the client is still sending, closing immediately would cause a
+        /// reset, and the client could lose the response (Go's `closeWriteAndWait`).
         case linger
         /// Reset after a short delay. A reset discards data that the client's system has not received yet.
         case reset
@@ -17,14 +17,15 @@ final class Connection: ReadinessHandler {
 
     private enum Life {
         case open, lingering
-        /// The socket is broken and closed, but the request continues. The connection still counts for its client.
+        /// The socket is broken and closed, but the request continues. The connection still counts toward the client's
+        /// limit.
         case abandoned
         case closed
     }
 
     let slot: Int32
     let listener: ListenerID
-    /// True if the server flushes this connection at the end of the turn.
+    /// True if the server flushes this connection at the end of the loop iteration.
     var isActive = false
 
     /// The serial number of the request that the core is handling, or 0.
@@ -48,7 +49,7 @@ final class Connection: ReadinessHandler {
     private var hasBegun = false
     /// The next check of the read timeouts.
     private var readTimer: EventID?
-    /// The start of the wait for the client: for the rest of a request, or else for the next one.
+    /// The time since which the server has been waiting for the rest of a request, or for the next request.
     private var waitingSince: Instant
     private var isBetweenRequests = false
     private unowned let server: HTTPServer
@@ -62,7 +63,7 @@ final class Connection: ReadinessHandler {
     private var inputHasEnded = false
     /// True while requests wait for the output to drain.
     private var isHeldBack = false
-    /// True if the core knows that the client has hung up, and will still answer.
+    /// True if the core knows that the client has hung up, and will still respond.
     private var answersAfterHangUp = false
     private var streamIsOpen = false
     private var streamHasLength = false
@@ -74,9 +75,9 @@ final class Connection: ReadinessHandler {
     private static let outputHighWater = 256 << 10
     /// A stream is cut off if its client reads so slowly that this much output is unsent.
     private static let streamHighWater = 4 << 20
-    /// The amount of input to read ahead while a request is being answered.
+    /// The number of bytes to read ahead while a request is being handled.
     private static let readAhead = 64 << 10
-    /// The amount of input that one connection may read in a turn.
+    /// The number of bytes that one connection may read per loop iteration.
     private static let readBudget = 512 << 10
     /// How long a closing connection waits for its client (Go's `rstAvoidanceDelay`).
     private static let lingerTime = Duration.milliseconds(500)
@@ -120,7 +121,7 @@ final class Connection: ReadinessHandler {
 
     var hasAnswerBegun: Bool { streamIsOpen }
 
-    /// True if the connection only has to send the rest of its last answer.
+    /// True if the connection only has to send the rest of its last response.
     var isEnding: Bool { life == .open && outstanding == 0 && ending != .none && unsent > 0 }
 
     private var unsent: Int { output.count - sent + (secure?.unsent ?? 0) }
@@ -149,8 +150,8 @@ final class Connection: ReadinessHandler {
         }
     }
 
-    /// Reads the available input and hands over complete requests. After a short read, the socket is usually empty. But
-    /// if the end of the input was reported, another read is needed to get it.
+    /// Reads the available input and dispatches complete requests. After a short read, the socket is usually empty. But
+    /// if the system has reported EOF, another read is needed to receive it.
     private func read() {
         var budget = Self.readBudget
         while canRead && life != .closed && life != .abandoned && wantsInput {
@@ -250,7 +251,8 @@ final class Connection: ReadinessHandler {
         close()
     }
 
-    /// Closes the connection if the client is late, or else checks again later. So requests need no timers.
+    /// Closes the connection if a read timeout has expired, or else checks again later. This avoids a timer per
+    /// request.
     private func enforce(_ timeouts: ReadTimeouts) {
         var delay = min(timeouts.head, timeouts.request, timeouts.idle)
         if outstanding == 0 && unsent == 0 {
@@ -274,9 +276,9 @@ final class Connection: ReadinessHandler {
         handOver()
     }
 
-    // MARK: Handing over
+    // MARK: Dispatching
 
-    /// Passes the next request to the core, and further ones as long as the core answers at once.
+    /// Passes the next request to the core, and further ones as long as the core responds immediately.
     private func handOver() {
         isHeldBack = false
         while outstanding == 0, life == .open, ending == .none {
@@ -319,7 +321,7 @@ final class Connection: ReadinessHandler {
         server.service.received(request, id: id, at: listener)
     }
 
-    /// Handles waiting requests at the end of a turn, and reports hang-ups.
+    /// Handles waiting requests at the end of a loop iteration, and reports hang-ups.
     func goOn() {
         guard life == .open else { return }
 
@@ -333,7 +335,8 @@ final class Connection: ReadinessHandler {
         }
     }
 
-    /// Reports a hang-up only after the core's turn, so a client that half-closes still gets any answer that is ready.
+    /// Reports a hang-up only after the core has run, so a client that half-closes still gets any response that is
+    /// ready.
     private func reportHangUp() {
         answersAfterHangUp = server.service.clientHungUp(id)
         if !answersAfterHangUp {
@@ -342,7 +345,7 @@ final class Connection: ReadinessHandler {
         }
     }
 
-    // MARK: Answering
+    // MARK: Responding
 
     private var writer: ResponseWriter { ResponseWriter(framing: framing, date: server.date) }
 
@@ -350,7 +353,7 @@ final class Connection: ReadinessHandler {
         finish(stays: writer.write(response, into: &output))
     }
 
-    /// Sends the head of a streamed answer. The body follows in pieces.
+    /// Sends the head of a streamed response. The body follows in chunks.
     func beginStream(_ response: Response) {
         if life == .abandoned {
             return close()
@@ -364,7 +367,7 @@ final class Connection: ReadinessHandler {
         server.activate(self)
     }
 
-    /// Returns false if the piece was dropped because the client reads too slowly.
+    /// Returns false if the chunk was dropped because the client reads too slowly.
     @discardableResult
     func sendPiece(_ bytes: [UInt8]) -> Bool {
         guard streamIsOpen, unsent < Self.streamHighWater else { return false }
@@ -380,7 +383,7 @@ final class Connection: ReadinessHandler {
         finish(stays: staysAfterStream)
     }
 
-    /// Ends a request with a hang-up instead of a normal answer. Some kinds still send the answer, or a part of it.
+    /// Ends a request with a hang-up instead of a normal response. Some modes still send all or part of the response.
     func hangUp(_ manner: HangUp, _ response: Response = Response()) {
         switch manner {
         case .reset:
@@ -419,7 +422,7 @@ final class Connection: ReadinessHandler {
         server.activate(self)
     }
 
-    // MARK: Sending and ending
+    // MARK: Sending and closing
 
     /// Sends as much output as the socket accepts. The rest follows once the client has read.
     func flush() {
@@ -465,7 +468,7 @@ final class Connection: ReadinessHandler {
         return true
     }
 
-    /// Continues with input that waited for the output to drain, or for other connections to have their turn.
+    /// Resumes input that was deferred until the output drained, or to let other connections run.
     private func resume() {
         goOn()
         if life == .open {
@@ -504,7 +507,7 @@ final class Connection: ReadinessHandler {
         close()
     }
 
-    /// Ends the connection at once, with a RST.
+    /// Closes the connection immediately, with a RST.
     func reset() {
         if life == .closed {
             return

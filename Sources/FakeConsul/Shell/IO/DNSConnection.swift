@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MIT
 
-/// A client's DNS connection over TCP. Each message follows its length in two bytes. The core gets one message at a
-/// time and later ones wait, so answers are in order.
+/// A client's DNS connection over TCP. Each message has a two-byte length prefix. The core gets one message at a time,
+/// so responses are in order.
 final class DNSConnection {
     let listener: ListenerID
     let client: String
-    /// True if the server flushes this connection at the end of the turn.
+    /// True if the server flushes this connection at the end of the loop iteration.
     var isActive = false
     private unowned let server: DNSServer
     /// Nil once closed.
@@ -16,7 +16,7 @@ final class DNSConnection {
     private var count = 0
     private var isAnswering = false
     private var inputHasEnded = false
-    /// The time at which the connection is closed if nothing happens before.
+    /// The time at which the connection is closed unless there is activity.
     private var deadline: Instant
 
     /// The timeout for the first message and for a client that does not read, and the timeout for later messages
@@ -82,7 +82,7 @@ final class DNSConnection {
         return input.count >= 2 + length ? length : nil
     }
 
-    /// Hands over the next message unless the core is still handling one.
+    /// Dispatches the next message unless the core is still handling one.
     func goOn() {
         stream?.isPaused = max(input.count, unsent) >= Self.highWater
         guard stream != nil,
@@ -101,14 +101,14 @@ final class DNSConnection {
         server.received(message, over: self)
     }
 
-    /// Closes the connection if the client has half-closed it and has got all answers.
+    /// Closes the connection if the client has half-closed it and all responses have been sent.
     private func endIfDone() {
         if inputHasEnded && unsent == 0 {
             close()
         }
     }
 
-    /// Answers the message that the core is handling. With nil, sends nothing.
+    /// Responds to the message that the core is handling. With nil, sends nothing.
     func respond(_ bytes: [UInt8]?) {
         if stream == nil {
             return
@@ -123,7 +123,7 @@ final class DNSConnection {
         server.activate(self)
     }
 
-    /// Sends the output of this turn. What the socket does not accept follows once the client has read.
+    /// Sends this loop iteration's output. Anything that the socket does not accept follows once the client has read.
     func flush() {
         if !output.isEmpty {
             stream?.send(output.takeAll())
@@ -144,7 +144,7 @@ final class DNSConnection {
         }
     }
 
-    /// Handles input that arrived while the output drained, in a turn of its own.
+    /// Handles input that arrived while the output drained, in the next loop iteration.
     private func resume() {
         stream?.onDrained = nil
         server.loop.later { [weak self] in
@@ -153,7 +153,7 @@ final class DNSConnection {
         }
     }
 
-    /// Ends the connection at once, with a RST.
+    /// Closes the connection immediately, with a RST.
     func reset() {
         stream?.resetsOnClose()
         close()

@@ -4,17 +4,17 @@ import LibC
 
 /// Manages DNS listeners, their connections and their pending queries on one event loop.
 final class DNSServer {
-    /// Handles a packet. It must be answered once with `respond`, at once or in a later turn.
+    /// Handles a packet. The handler must call `respond` exactly once, immediately or later.
     typealias Handler = (_ packet: [UInt8], RequestID, ListenerID, _ isTCP: Bool, _ client: String) -> Void
 
     let loop: EventLoop
     private let handle: Handler
     private var listeners: [ListenerID: (datagrams: DNSDatagrams, streams: Listener)] = [:]
     private var connections: [ObjectIdentifier: DNSConnection] = [:]
-    /// The clients that wait for an answer, by the serial numbers of their queries.
+    /// The clients that are waiting for a response, keyed by the serial number of their query.
     private var waiting: [UInt64: ReplyTarget] = [:]
     private var lastSerial: UInt64 = 0
-    /// UDP answers to send at the end of the turn, after the data directories have been written.
+    /// UDP responses to send at the end of the loop iteration, after the data directories have been flushed.
     private var outgoing: [(socket: DNSDatagrams, bytes: [UInt8], address: SocketAddress)] = []
     private var active: [DNSConnection] = []
 
@@ -109,7 +109,7 @@ final class DNSServer {
         loop.remove(self)
     }
 
-    // MARK: Questions
+    // MARK: Queries
 
     func received(_ bytes: [UInt8], from address: SocketAddress, at socket: DNSDatagrams) {
         guard waiting.count < Self.maxWaiting else { return }
@@ -128,7 +128,7 @@ final class DNSServer {
         return RequestID(slot: RequestID.dnsSlot, serial: lastSerial)
     }
 
-    /// Answers a query. With nil, sends nothing.
+    /// Responds to a query. With nil, sends nothing.
     func respond(_ id: RequestID, _ bytes: [UInt8]?) {
         switch waiting.removeValue(forKey: id.serial) {
         case .datagram(let socket, let address)?:
@@ -183,9 +183,9 @@ final class DNSDatagrams: ReadinessHandler {
     private unowned let server: DNSServer
     private var isClosed = false
 
-    /// The maximum number of packets to read in one turn, so that a flood does not starve other work.
+    /// The maximum number of packets to read per loop iteration, so that a flood does not starve other work.
     private static let maxPerTurn = 256
-    /// The size of the system's receive buffer, for a burst of some thousand queries.
+    /// The size of the socket's receive buffer, enough for a burst of a few thousand queries.
     private static let receiveRoom: Int32 = 1 << 20
 
     init(ip: String, port: UInt16, _ listener: ListenerID, _ server: DNSServer) throws(IOError) {
@@ -230,7 +230,7 @@ final class DNSDatagrams: ReadinessHandler {
                 if error.isWouldBlock || error.code == EBADF {
                     return
                 }
-                // Other errors only say that a client did not accept an earlier answer. Continue.
+                // Other errors only mean that a client did not accept an earlier response. Continue.
             }
         }
 

@@ -24,8 +24,8 @@ final class Dialer: ReadinessHandler {
     /// Starts to connect. Calls one of the closures once, possibly before this returns, unless it is cancelled.
     ///
     /// - Parameters:
-    ///   - connected: gets the descriptor, and owns it.
-    ///   - failed: gets Go's message: `dial tcp 127.0.0.1:1: connect: connection refused`.
+    ///   - connected: receives the descriptor, and takes ownership of it.
+    ///   - failed: receives Go's error message: `dial tcp 127.0.0.1:1: connect: connection refused`.
     func dial(
         _ kind: Sockets.Kind,
         _ target: String,
@@ -128,7 +128,7 @@ final class Dialer: ReadinessHandler {
 /// Resolves host names without blocking the event loop. The system's resolver blocks, so each lookup has its own
 /// thread.
 final class Resolver: @unchecked Sendable {
-    /// Go's message if there are none: `lookup db: no such host`.
+    /// The addresses, or Go's error if there are none: `lookup db: no such host`.
     typealias Addresses = Result<[SocketAddress], IOError>
 
     private let loop: EventLoop
@@ -139,7 +139,7 @@ final class Resolver: @unchecked Sendable {
         self.loop = loop
     }
 
-    /// Resolves a host name or a numeric address. Reports the answer on the loop, possibly before this returns.
+    /// Resolves a host name or a numeric address. Reports the result on the loop, possibly before this returns.
     func resolve(_ host: String, port: UInt16, _ tell: @escaping (Addresses) -> Void) {
         // Without a host, Go dials the local machine.
         if let address = SocketAddress(ip: host.isEmpty ? "127.0.0.1" : host, port: port) {
@@ -209,7 +209,7 @@ package struct HostPort {
         port = try Self.port(parts.port, network)
     }
 
-    /// Splits an address like Go's `net.SplitHostPort`. The port can be any text.
+    /// Splits an address like Go's `net.SplitHostPort`. The port can be any string.
     package static func split(_ text: String) throws(IOError) -> (host: String, port: String) {
         let bytes = Array(text.utf8)
         guard let colon = bytes.lastIndex(of: UInt8(ascii: ":")) else {

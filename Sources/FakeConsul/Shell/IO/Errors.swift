@@ -19,7 +19,7 @@ struct SystemError: Error {
         guard let text = strerror(code) else { return "errno \(code)" }
 
         var bytes = Array(String(cString: text).utf8)
-        // "I/O error" begins with an abbreviation, other texts with a word.
+        // Don't lowercase an abbreviation, as in "I/O error".
         if bytes.count > 1, bytes[1] &- 0x61 < 26 {
             bytes[0] = bytes[0].lowercasedASCII
         }
@@ -41,7 +41,7 @@ struct SystemError: Error {
 /// `open /data/node-id: permission denied`.
 package struct IOError: Error, Equatable, CustomStringConvertible {
     package let message: String
-    /// True if a server accepted the connection, but did not answer in time.
+    /// True if a server accepted the connection, but did not respond in time.
     var isTimeout = false
     package var description: String { message }
 

@@ -8,23 +8,23 @@ import LibC
 /// A loop has its own thread (`startThread`) or uses the caller's (`run`). It is a serial executor, so actors can run
 /// on it. Only `enqueue`, `perform` and `stop` may be called from other threads.
 package final class EventLoop: @unchecked Sendable {
-    /// Runs in every turn: before descriptors are handled, and after jobs and timers.
+    /// The simulation core. It runs in every iteration: before descriptors are handled, and after jobs and timers.
     protocol Core: AnyObject {
-        /// Advances the core to `now` and carries out its effects. Returns the time of the next call, or nil if none is
+        /// Advances the core to `now` and performs its effects. Returns the time of the next call, or nil if none is
         /// needed.
         func run(upTo now: Instant) -> Instant?
     }
 
-    /// A server or another object that takes part in every turn, after the core.
+    /// A server or another object that takes part in every iteration, after the core.
     protocol Participant: AnyObject {
         /// Passes waiting requests to the core. Returns true if there were any, so that the core runs again.
         func handOver() -> Bool
-        /// Sends or writes the output of this turn.
+        /// Sends or writes the output of this iteration.
         func flush()
     }
 
     package let clock = WallClock()
-    /// The time at which the current turn began.
+    /// The time at which the current iteration started.
     private(set) var now: Instant
     weak var core: (any Core)?
 
@@ -48,10 +48,10 @@ package final class EventLoop: @unchecked Sendable {
         let generation: UInt32
     }
 
-    /// The maximum number of times that the core runs in one turn before output is sent.
+    /// The maximum number of times that the core runs in one iteration before output is sent.
     private static let maxCoreRunsPerTurn = 64
-    /// The maximum time by which the core may be late when a request arrives: less than the request's way to us, so
-    /// that no wait seems too short to the client.
+    /// How far the core's time may lag when a request arrives. It is less than the request's network latency, so that
+    /// no wait looks too short to the client.
     private static let maxCoreDelay = Duration.microseconds(100)
 
     package init() {
@@ -67,7 +67,7 @@ package final class EventLoop: @unchecked Sendable {
 
     private static let wakeUpToken = UInt64.max
 
-    /// Watches a descriptor until `unwatch`. Returns false if the system refuses.
+    /// Watches a descriptor until `unwatch`. Returns false on failure.
     func watch(_ descriptor: Int32, _ handler: any ReadinessHandler) -> Bool {
         generation &+= 1
         let index = Int(descriptor)
@@ -103,8 +103,8 @@ package final class EventLoop: @unchecked Sendable {
         descriptor = -1
     }
 
-    /// Passes an event to its handler, unless the descriptor was closed in this turn. If its number is in use again,
-    /// the generation differs.
+    /// Passes an event to its handler, unless the descriptor was closed in this iteration. If its number has been
+    /// reused, the generation differs.
     private func dispatch(_ event: (token: UInt64, readiness: Readiness)) {
         if event.token == Self.wakeUpToken {
             return wakeUp.clear()
@@ -135,8 +135,8 @@ package final class EventLoop: @unchecked Sendable {
         timers.cancel(timer)
     }
 
-    /// Calls `action` in the next turn, which then starts without waiting. For work that was interrupted to let others
-    /// run.
+    /// Calls `action` in the next iteration, which then starts without waiting. Use it for work that yields to other
+    /// work.
     package func later(_ action: @escaping () -> Void) {
         leftovers.append(action)
     }
@@ -156,14 +156,14 @@ package final class EventLoop: @unchecked Sendable {
 
     // MARK: Running
 
-    /// Gives the loop a thread of its own, which ends with `stop`.
+    /// Runs the loop on a new thread, until `stop` is called.
     func startThread() {
         Threads.start { self.run() }
     }
 
     package func run() {
         jobs.thread = pthread_self()
-        // The core has not run yet, so the first turn must not wait.
+        // The core has not run yet, so the first iteration must not wait.
         later {}
 
         while !hasStopped {
@@ -173,13 +173,13 @@ package final class EventLoop: @unchecked Sendable {
         participants = []
         leftovers = []
 
-        // Callers may be waiting for jobs that were added before the end, so run them.
+        // Callers may be waiting for jobs that were added before the loop stopped, so run them.
         if jobs.end() {
             jobs.drain(run)
         }
     }
 
-    /// Ends `run`; may be called from any thread.
+    /// Makes `run` return. May be called from any thread.
     package func stop() {
         perform { self.hasStopped = true }
     }
@@ -191,7 +191,7 @@ package final class EventLoop: @unchecked Sendable {
         jobs.wokeUp()
         now = clock.now
 
-        // After a sleep the core's time is old, but requests arrive now.
+        // After a sleep the core's time is stale, so update it before requests are handled.
         if events > 0, now - coreTime >= Self.maxCoreDelay {
             runCore()
         }
@@ -221,7 +221,7 @@ package final class EventLoop: @unchecked Sendable {
             }
         }
 
-        // The core has not run since the last handover, so the next turn must not wait.
+        // The core has not run since the last requests were dispatched, so the next iteration must not wait.
         if coreHasWork {
             later {}
         }
@@ -252,7 +252,8 @@ package final class EventLoop: @unchecked Sendable {
         }
     }
 
-    /// Adds a job from any thread. Actors may outlive the loop, so jobs after its end run one by one on a new thread.
+    /// Adds a job from any thread. Actors may outlive the loop, so once it has stopped, jobs run serially on a new
+    /// thread.
     private func add(_ job: JobQueue.Job) {
         switch jobs.add(job) {
         case .awake, .draining: break
@@ -327,8 +328,8 @@ protocol ReadinessHandler: AnyObject {
     func ready(_ readiness: Readiness)
 }
 
-/// The real time. It starts with the system's date and then follows the monotonic clock, so it never goes back, even if
-/// somebody changes the date.
+/// The real time. It starts at the system time and then follows the monotonic clock, so it never goes back, even if the
+/// system time is changed.
 package struct WallClock: Sendable {
     private let base: Int64
 

@@ -2,14 +2,14 @@
 
 import LibC
 
-/// Reports TCP connection attempts from this machine that were refused or got no answer. Only Linux can do this.
+/// Reports TCP connection attempts from this machine that were refused or got no response. Linux only.
 ///
 /// An attempt is reported when the client closes its socket. In a flood, the system drops reports.
 final class FailedCalls: ReadinessHandler {
     struct Call: Equatable, Sendable {
         let clientPort: UInt16
         let ip: IPAddress
-        /// Zero if the client's `connect` was blocking. The system has forgotten the port then.
+        /// Zero if the client's `connect` was blocking, because the system has already cleared the port in that case.
         let port: UInt16
     }
 
@@ -45,7 +45,7 @@ final class FailedCalls: ReadinessHandler {
                     tell(call)
                 }
             } catch {
-                // The system says once that it has dropped reports.
+                // The system returns this error once after it has dropped reports.
                 if !error.isExhaustion {
                     return
                 }
@@ -78,7 +78,7 @@ extension FailedCalls.Call {
         port = UInt16(truncatingIfNeeded: number(22)).bigEndian
         ip = address(40)
 
-        // Listeners leave sockets without a port, too, but these have an address of their own.
+        // Listeners also leave sockets without a remote port, but those have a local address.
         if port == 0 && !address(24).isUnspecified {
             return nil
         }

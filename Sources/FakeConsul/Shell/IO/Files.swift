@@ -46,8 +46,8 @@ package enum Files {
         }
     }
 
-    /// Closes a file that `flock` has locked. A plain `close` is not enough: a child process that is just starting has
-    /// the file as well, and would keep the lock for a moment.
+    /// Closes a file that `flock` has locked. A plain `close` is not enough: a child process that is just starting
+    /// shares the descriptor, and would keep the lock for a moment.
     static func closeLocked(_ descriptor: Int32) {
         flock(descriptor, LOCK_UN)
         closeDescriptor(descriptor)
@@ -107,7 +107,7 @@ package enum Files {
 
     /// Replaces a file atomically: after a crash, it has either the old or the new content.
     ///
-    /// - Parameter syncs: true if this must also hold after a crash of the machine.
+    /// - Parameter syncs: true to sync to disk, so that this also holds after a machine crash.
     package static func replace(
         _ path: String,
         with bytes: [UInt8],

@@ -6,8 +6,8 @@ package struct HTTPProxy {
     /// The value of the header `Proxy-Authorization`; nil without a user.
     let authorization: String?
 
-    /// Returns the proxy that the environment names for requests to an address, or nil for none. The rules are those of
-    /// Go's `http.ProxyFromEnvironment`: `NO_PROXY` and this machine's own addresses are exempt.
+    /// Returns the proxy that the environment specifies for an address, or nil for none. Follows Go's
+    /// `http.ProxyFromEnvironment`: `NO_PROXY` and loopback addresses are exempt.
     ///
     /// - Parameters:
     ///   - target: `host:port`.
@@ -55,7 +55,7 @@ package struct HTTPProxy {
         }
     }
 
-    /// Returns true if `NO_PROXY` lists the host: as an address, in a network, or as a domain or one above it.
+    /// Returns true if `NO_PROXY` matches the host by address, network, domain or parent domain.
     private static func exempts(_ exceptions: String, _ target: HostPort, _ ip: IPAddress?) -> Bool {
         let host = target.host.lowercased()
         return exceptions.lowercased()

@@ -2,8 +2,8 @@
 
 import LibC
 
-/// Handles the requests of an `HTTPServer`. Each request gets one answer through the server, at once or in a later
-/// turn: with `respond`, as a stream, or as a hang-up.
+/// Handles the requests of an `HTTPServer`. Each request is completed exactly once, immediately or later: with
+/// `respond`, as a stream, or as a hang-up.
 protocol HTTPService: AnyObject {
     func bodyLimit(for head: RequestHead, at listener: ListenerID) -> Int
 
@@ -12,8 +12,8 @@ protocol HTTPService: AnyObject {
 
     func received(_ request: Request, id: RequestID, at listener: ListenerID)
 
-    /// Reports that the client has half-closed its connection or is gone. Returns true if the request will still be
-    /// answered. Otherwise, the connection is closed.
+    /// Reports that the client has half-closed its connection or is gone. Returns true if the request will still get a
+    /// response. Otherwise, the connection is closed.
     func clientHungUp(_ id: RequestID) -> Bool
 
     /// Returns the time for the `Date` header.
@@ -39,7 +39,7 @@ final class HTTPServer {
     private var connections: [Connection?] = []
     private var freeSlots: [Int32] = []
     private var lastSerial: UInt64 = 0
-    /// Connections with something to hand over or to send in this turn.
+    /// Connections with requests to dispatch or output to send in this loop iteration.
     private var active: [Connection] = []
     private var dateSecond = Int64.min
     private var dateText: [UInt8] = []
@@ -58,7 +58,7 @@ final class HTTPServer {
         /// Consul's `http_config.max_header_bytes`; zero is Go's default.
         var maxHeadBytes = 0
         var tls: TLSAcceptor?
-        /// Gets the connections in place of the server.
+        /// If set, receives the accepted connections instead of the server.
         var admit: ((_ accepted: Int32, _ client: SocketAddress) -> Void)?
     }
 
@@ -83,8 +83,8 @@ final class HTTPServer {
         listeners[id]?.isReachable = isReachable
     }
 
-    /// Closes a listener. Its connections stay open unless `resettingConnections` is true. The core is not told about
-    /// resets, because it has asked for them.
+    /// Closes a listener. Its connections stay open unless `resettingConnections` is true. The core is not notified of
+    /// resets, because it requested them.
     func close(_ id: ListenerID, resettingConnections: Bool) {
         listeners.removeValue(forKey: id)?.close()
         guard resettingConnections else { return }
@@ -100,7 +100,7 @@ final class HTTPServer {
         }
     }
 
-    /// The requests to agents that wait for an answer, oldest first.
+    /// The requests to agents that are waiting for a response, oldest first.
     var unanswered: [(request: Request, id: RequestID, listener: ListenerID)] {
         connections
             .compactMap { connection in
@@ -125,9 +125,9 @@ final class HTTPServer {
         loop.remove(self)
     }
 
-    // MARK: Answers
+    // MARK: Responses
 
-    /// The connection of a request that waits for its answer; nil if the client is gone.
+    /// The connection of a pending request, or nil if the client is gone.
     subscript(id: RequestID) -> Connection? {
         guard connections.indices.contains(Int(id.slot)),
             let connection = connections[Int(id.slot)]
@@ -137,8 +137,8 @@ final class HTTPServer {
         return connection.outstanding == id.serial ? connection : nil
     }
 
-    /// Returns the request of an agent's client that waits for an answer, if it may change the servers' state. An agent
-    /// changes its own services and checks without a server.
+    /// Returns a pending request to an agent, if it may change the servers' state. An agent changes its own services
+    /// and checks without a server.
     func pendingWrite(_ id: RequestID) -> Request? {
         guard let connection = self[id],
             connection.listener != .control,
@@ -164,7 +164,7 @@ final class HTTPServer {
         _ options: ListenOptions
     ) {
         let isAdmitted = options.limiter.admit(address.host)
-        // Over TLS, the client can only get the refusal after the handshake.
+        // Over TLS, the client can only receive the error after the handshake.
         guard isAdmitted || options.tls != nil else {
             _ = try? Sockets.send(descriptor, ConnectionLimiter.refusal)
             return closeDescriptor(descriptor)
@@ -201,7 +201,7 @@ final class HTTPServer {
         return lastSerial
     }
 
-    /// Includes a connection in the work at the end of this turn.
+    /// Schedules a connection for processing at the end of this loop iteration.
     func activate(_ connection: Connection) {
         if connection.isActive {
             return
@@ -210,7 +210,7 @@ final class HTTPServer {
         active.append(connection)
     }
 
-    /// The text of the `Date` header, made once a second.
+    /// The value of the `Date` header, cached for a second.
     var date: [UInt8] {
         let second = service.date(wallClock: loop.now).seconds
         if second != dateSecond {
@@ -224,7 +224,7 @@ final class HTTPServer {
 extension HTTPServer: EventLoop.Participant {
     func handOver() -> Bool {
         let before = lastSerial
-        // `goOn` may activate further connections. They are appended, so this loop reaches them too.
+        // `proceed` may activate further connections. They are appended, so this loop reaches them too.
         var index = 0
         while index < active.count {
             active[index].goOn()
@@ -242,8 +242,8 @@ extension HTTPServer: EventLoop.Participant {
     }
 }
 
-/// Answers every request with the same few bytes, through the same event loop, listeners and connections as an agent.
-/// It shows the highest throughput that an agent could reach. For `Benchmarks/` only.
+/// Responds to every request with the same few bytes, through the same event loop, listeners and connections as an
+/// agent. It shows the highest throughput that an agent could reach. For `Benchmarks/` only.
 @_spi(Benchmarks) public final class BareResponder: @unchecked Sendable {
     private let loop = EventLoop()
     private lazy var server = HTTPServer(loop: loop, service: self)

@@ -30,7 +30,7 @@ enum ListenAddress: Sendable {
                 Sockets.set($0, Int32(IPPROTO_IPV6), IPV6_V6ONLY, ip == "::" ? 0 : 1)
             }
 
-            // Accepted connections inherit these; the half minute is Consul's tcpKeepAliveListener.
+            // Accepted connections inherit these options. The 30 seconds match Consul's tcpKeepAliveListener.
             Sockets.set($0, Int32(IPPROTO_TCP), TCP_NODELAY)
             Sockets.set($0, SOL_SOCKET, SO_KEEPALIVE)
             Sockets.set($0, Int32(IPPROTO_TCP), Platform.keepAliveIdleOption, 30)
@@ -62,7 +62,7 @@ enum ListenAddress: Sendable {
         return descriptor
     }
 
-    /// Opens a socket at an address. `configure` can set its options before.
+    /// Opens a socket and binds it to an address. `configure` can set options before the socket is bound.
     static func bind(
         _ kind: Sockets.Kind,
         to address: SocketAddress,

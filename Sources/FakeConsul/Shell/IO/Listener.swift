@@ -7,13 +7,13 @@ final class Listener: ReadinessHandler {
     private let loop: EventLoop
     private let descriptor: Int32
     private let address: ListenAddress
-    /// Gets each connection, and owns its descriptor.
+    /// Receives each connection, and takes ownership of its descriptor.
     private let admit: (_ accepted: Int32, _ client: SocketAddress) -> Void
     private var isClosed = false
-    /// A connection to this listener that is never accepted; -1 while it is reachable.
+    /// A connection that fills the accept queue while the listener is unreachable; otherwise -1.
     private var filler: Int32 = -1
 
-    /// The maximum number of connections to accept in one turn, so that a burst does not starve other work.
+    /// The maximum number of connections to accept per loop iteration, so that a burst does not starve other work.
     private static let maxAcceptedPerTurn = 128
     /// The delay before accepting again when the process has run out of descriptors.
     private static let exhaustionPause = Duration.milliseconds(50)
@@ -40,8 +40,8 @@ final class Listener: ReadinessHandler {
     /// The actual port; zero for the path of a socket.
     var port: UInt16 { SocketAddress(boundTo: descriptor)?.port ?? 0 }
 
-    /// While this is false, connection attempts get no answer, as if the machine were unreachable. Those of clients
-    /// that still wait when it is true again succeed.
+    /// While this is false, connection attempts get no response, as if the machine were unreachable. Attempts that are
+    /// still pending when it becomes true again succeed.
     var isReachable = true {
         didSet {
             if isClosed || isReachable == oldValue {
@@ -60,7 +60,8 @@ final class Listener: ReadinessHandler {
                 acceptAll()
             } else if let own = SocketAddress(boundTo: descriptor) {
                 acceptAll()
-                // The system ignores all attempts while the queue is full, and this one has room for one connection.
+                // The system ignores all attempts while the accept queue is full, and a backlog of 0 holds one
+                // connection.
                 _ = listen(descriptor, 0)
                 filler = (try? Sockets.open(own.family, .stream)) ?? -1
                 _ = try? Sockets.connect(filler, to: own)
@@ -133,7 +134,7 @@ final class ConnectionLimiter {
     var maxPerClient: Int
     private var counts: [String: Int] = [:]
 
-    /// The answer to a client over the limit. It is sent before the request is read.
+    /// The response to a client over the limit. It is sent before the request is read.
     static let refusal: [UInt8] = {
         let words = "Your IP is issuing too many concurrent connections, please rate limit your calls\n"
         return Array(

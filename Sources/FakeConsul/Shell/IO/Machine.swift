@@ -28,8 +28,8 @@ package enum Machine {
 
     /// Loads the configuration from flags and from the files that they name.
     ///
-    /// - Parameter isToStart: whether an agent is going to start. Only then are certificates read.
-    /// - Returns: the configuration and its warnings. They include settings that a real Consul would refuse.
+    /// - Parameter willStart: true if an agent is going to start. Only then are certificates read.
+    /// - Returns: the configuration and its warnings, which include settings that a real Consul would reject.
     package static func load(
         _ flags: AgentFlags,
         isToStart: Bool = true
@@ -48,7 +48,7 @@ package enum Machine {
         return loaded
     }
 
-    /// Returns true if the warning is about a setting that a real Consul refuses.
+    /// Returns true if the warning is about a setting that a real Consul rejects.
     package static func isRefusal(_ warning: String) -> Bool {
         warning.hasPrefix(ConfigurationReport.refusal(""))
     }

@@ -2,15 +2,16 @@
 
 import LibC
 
-/// Compares the size of a simulation with the memory that the process may use. Without enough, the system would kill
-/// the process without a word.
+/// Checks that a simulation fits into the process's memory limit. Otherwise, the system would kill the process without
+/// an error message.
 package enum Memory {
-    /// Returns the bytes that a simulation needs at its start. `Benchmarks/README.md` has those of an agent.
+    /// Returns the number of bytes that a simulation needs at startup. See `Benchmarks/README.md` for the size of an
+    /// agent.
     package static func least(agents: Int, instancesAndClients: Double = 0) -> Int {
         Int(max(0, min(Double(agents) * 27_000 + instancesAndClients * 4_000, 1e15)))
     }
 
-    /// Returns advice if the process may not use so many bytes; nil if it may.
+    /// Returns an error message with advice if `bytes` exceeds the memory limit, or nil.
     package static func shortage(of bytes: Int) -> String? {
         // Small simulations start without reading any file.
         guard bytes > 10_000_000, bytes > limit.bytes else { return nil }
@@ -18,7 +19,7 @@ package enum Memory {
             + "\(limit.bytes / 1_000_000) MB. Simulate fewer agents, clients or instances, or \(limit.advice)"
     }
 
-    /// The lowest limit of the machine, the process and its control groups, and how to raise it.
+    /// The lowest memory limit among the machine, the process and its cgroups, and advice on how to raise it.
     static let limit: (bytes: Int, advice: String) = {
         let machine = sysconf(Int32(_SC_PHYS_PAGES)) * sysconf(Int32(_SC_PAGESIZE))
         var limits = [(bytes: machine > 0 ? machine : Int.max, advice: "use a machine with more memory")]
@@ -34,7 +35,7 @@ package enum Memory {
         return limits.min { $0.bytes < $1.bytes } ?? limits[0]
     }()
 
-    /// Returns the lowest limit of the process's control groups and their parents, in version 1 or 2.
+    /// Returns the lowest limit of the process's cgroups and their parents, for cgroup v1 or v2.
     static func groupLimit(reading read: (String) -> String?) -> Int {
         var lowest = Int.max
         for line in read("/proc/self/cgroup")?.split(separator: "\n") ?? [] {

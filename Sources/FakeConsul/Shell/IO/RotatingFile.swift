@@ -28,7 +28,7 @@ final class RotatingFile {
     ///
     /// - Parameters:
     ///   - path: a path that ends in a slash is a directory; a name without an extension gets `.log`.
-    ///   - standardName: the file's name in such a directory.
+    ///   - defaultName: the file name to use in such a directory.
     init(
         _ path: String,
         standardName: String = "consul.log",

@@ -59,7 +59,7 @@ struct SocketAddress: Sendable {
         withUnsafeMutableBytes(of: &address.sun_path) { $0.copyBytes(from: bytes) }
         self.init(address)
 
-        // An abstract name has no zero at its end. The address's length says where it ends.
+        // An abstract name is not null-terminated. The address's length determines where it ends.
         length = socklen_t((MemoryLayout<sockaddr_un>.offset(of: \.sun_path) ?? 2) + bytes.count)
     }
 

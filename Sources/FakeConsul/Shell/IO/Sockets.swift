@@ -151,7 +151,7 @@ enum Sockets {
 
     // MARK: Datagrams on unconnected sockets
 
-    /// Receives one datagram and its sender's address. Bytes that do not fit into `room` are lost.
+    /// Receives one datagram and its sender's address. Bytes that do not fit into `buffer` are lost.
     static func receive(
         _ descriptor: Int32,
         into room: UnsafeMutableRawBufferPointer,

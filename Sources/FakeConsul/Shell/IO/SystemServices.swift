@@ -2,13 +2,13 @@
 
 import LibC
 
-/// Sends lines to the system's log as datagrams (`enable_syslog`). Lines that it does not accept are lost.
+/// Sends lines to syslog as datagrams (`enable_syslog`). Lines that it does not accept are lost.
 final class Syslog {
     private let descriptor: Int32
     private let priority: Int
 
     static let paths = ["/dev/log", "/var/run/syslog", "/var/run/log"]
-    /// Consul's message after it has tried for a minute. Here, it comes at once.
+    /// The error that Consul reports after retrying for a minute. Here, it is reported immediately.
     static let failure = "Syslog setup did not succeed within timeout (1m0s)."
 
     private static let facilities = [

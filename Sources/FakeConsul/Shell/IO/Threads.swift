@@ -15,7 +15,8 @@ package enum Threads {
 
     /// Runs `work` with every item, on all cores, and returns the results in the order of the items.
     ///
-    /// - Parameter bytesEach: the memory that an item needs at least. Fewer cores work if four times that is scarce.
+    /// - Parameter bytesEach: the minimum memory per item. Fewer cores are used if four times that much is not
+    ///   available for each.
     package static func map<Item: Sendable, Result: Sendable>(
         _ items: [Item],
         bytesEach: Int = 0,
@@ -108,7 +109,7 @@ final class JobQueue: Sendable {
 
     enum Phase {
         case awake, asleep
-        /// The loop has ended. Its last jobs run one by one on a thread that nothing else waits for.
+        /// The loop has stopped. Its remaining jobs run serially on a detached thread.
         case ended, draining
     }
 
@@ -120,7 +121,8 @@ final class JobQueue: Sendable {
 
     private let locked = Locked(State())
 
-    /// Returns the phase before. The caller must wake a loop that was asleep, and call `drain` for one that had ended.
+    /// Adds a job and returns the previous phase. The caller must wake a loop that was asleep, and call `drain` if the
+    /// loop had stopped.
     func add(_ job: Job) -> Phase {
         locked { state in
             state.jobs.append(job)
@@ -165,7 +167,7 @@ final class JobQueue: Sendable {
         locked { $0.jobs.takeAll() }
     }
 
-    /// Returns true if there are no jobs. The next `add` then asks its caller to wake the loop.
+    /// Returns true if there are no jobs. In that case, the next caller of `add` must wake the loop.
     func mayFallAsleep() -> Bool {
         locked { state in
             state.phase = state.jobs.isEmpty ? .asleep : .awake

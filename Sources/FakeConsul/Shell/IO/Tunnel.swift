@@ -2,22 +2,22 @@
 
 import LibC
 
-/// Passes a client's connection on to a program, with its half-closes and resets.
+/// Forwards a client's connection to a program, including half-closes and resets.
 ///
-/// Nothing more is read from one side until the other has taken everything, so little memory is needed.
+/// Reading from one side pauses until the other has accepted everything, which bounds memory use.
 final class Tunnel {
     enum End: Equatable, Sendable {
         /// The side that closed the connection first.
         case closed(byClient: Bool)
         case reset(byClient: Bool)
-        /// The program cannot be reached, for Go's reason: `dial tcp 127.0.0.1:1: connect: connection refused`.
+        /// The program cannot be reached, with Go's error message: `dial tcp 127.0.0.1:1: connect: connection refused`.
         case unreachable(String)
     }
 
-    /// The time that a client's bytes take longer to arrive.
+    /// The latency added to the client's bytes.
     var delay = Duration.zero
 
-    /// While this is true, the connection stays open, and nothing is passed on.
+    /// While this is true, the connection stays open, but nothing is forwarded.
     var isPaused = false {
         didSet {
             if oldValue && !isPaused {
@@ -33,14 +33,14 @@ final class Tunnel {
     private var isDialing = false
     private var ended: ((End) -> Void)?
 
-    /// The maximum number of reads from one side in one turn, so that one connection does not hold up the others.
+    /// The maximum number of reads from one side per loop iteration, so that one connection does not starve the others.
     private static let maxReadsPerTurn = 8
 
     /// Takes ownership of the client's descriptor.
     ///
     /// - Parameters:
     ///   - target: the program's address, `host:port`.
-    ///   - ended: called once when the connection ends, but not after `reset`.
+    ///   - onClose: called once when the connection ends, but not after `reset`.
     init(_ descriptor: Int32, to target: String, on loop: EventLoop, ended: @escaping (End) -> Void) {
         self.loop = loop
         self.target = target
@@ -58,7 +58,7 @@ final class Tunnel {
     private func watch(_ descriptor: Int32, as side: Side) {
         side.descriptor = descriptor
         side.tunnel = self
-        // The first event follows at once, because the socket is writable.
+        // The first event follows immediately, because the socket is writable.
         if !loop.watch(descriptor, side) {
             end(.unreachable("epoll_ctl: \(SystemError.last.words)"))
         }
@@ -66,7 +66,7 @@ final class Tunnel {
 
     fileprivate func ready(_ side: Side, _ readiness: Readiness) {
         let isEnding = !readiness.isDisjoint(with: [.inputEnded, .failed])
-        // A client that has only ended its output still waits for the answer.
+        // A client that has only half-closed is still waiting for the response.
         if isPaused && side.isClient && readiness.contains(.failed) {
             return end(.closed(byClient: true))
         }
@@ -114,7 +114,7 @@ final class Tunnel {
 
             do throws(SystemError) {
                 let count = try Sockets.receive(source.descriptor, into: loop.scratch)
-                // After a short read, the socket is empty. But the end of the input takes another read.
+                // After a short read, the socket is empty. But detecting EOF takes another read.
                 source.canRead = count == loop.scratch.count || source.isEnding && count > 0
                 target.send(UnsafeRawBufferPointer(rebasing: loop.scratch[..<count]))
 
@@ -166,12 +166,12 @@ final class Tunnel {
 private final class Side: ReadinessHandler {
     let isClient: Bool
     var descriptor: Int32 = -1
-    /// Nil before the connection is open, and after its end.
+    /// Nil before the connection is open and after it has closed.
     var tunnel: Tunnel?
     var canRead = false
-    /// True if the end of the input was announced, and `hasEnded` once it was read.
+    /// `isEnding` is true once the system has reported EOF, and `hasEnded` once EOF has been read.
     var isEnding = false, hasEnded = false
-    /// Bytes that the socket has not taken yet.
+    /// Bytes that the socket has not accepted yet.
     private var rest: [UInt8] = []
 
     init(isClient: Bool) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-/// Writes the requests to the HTTP API and the status of their answers to the configured sinks (Consul Enterprise's
-/// `audit`). If a sink cannot be written, the agent logs the error once and no longer uses the sink.
+/// Writes HTTP API requests and their response statuses to the configured sinks (Consul Enterprise's `audit`). If
+/// writing to a sink fails, the agent logs the error once and stops using the sink.
 final class AuditLog: EventLoop.Participant {
     private unowned let host: Host
     private var sinks: [(name: String, file: RotatingFile)] = []
@@ -63,7 +63,7 @@ final class AuditLog: EventLoop.Participant {
         waiting.append(event.line(.start, at: host.now))
     }
 
-    /// Records the answer to a request, or the beginning of a streamed answer.
+    /// Records a response, or the start of a streamed response.
     func answered(_ id: RequestID, _ status: Int) {
         guard let event = open.removeValue(forKey: id) else { return }
         waiting.append(event.line(.complete, at: host.now, status: status))
@@ -73,7 +73,7 @@ final class AuditLog: EventLoop.Participant {
         open[id] = nil
     }
 
-    /// Returns the identity of a request's token, if the agent is a server and knows it. A client agent does not ask
+    /// Returns the identity of a request's token, if the agent is a server and knows it. A client agent does not query
     /// the servers, because logging must not change the simulation.
     private func identity(behind request: Request, at number: Int) -> AuditEvent.Identity {
         let agent = host.ownAgent(number)
@@ -106,8 +106,7 @@ final class AuditLog: EventLoop.Participant {
     }
 }
 
-/// An HTTP request in Consul Enterprise's audit log. It has two lines there: one when it arrives, one when it is
-/// answered.
+/// An HTTP request in Consul Enterprise's audit log, which has one line for the request and one for the response.
 struct AuditEvent {
     enum Stage: String {
         case start = "OperationStart"
@@ -131,7 +130,7 @@ struct AuditEvent {
     var endpoint: String
     var client, userAgent, host: String
 
-    /// Returns one line of JSON, with the status of the answer if there is one.
+    /// Returns one line of JSON, with the response status if there is one.
     func line(_ stage: Stage, at now: Instant, status: Int? = nil) -> [UInt8] {
         let created: JSONMembers = identity.createdAt.map { ["create_time": $0] } ?? [:]
         let request: JSONMembers = [

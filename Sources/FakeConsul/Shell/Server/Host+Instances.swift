@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// The sockets of service instances. Nobody but their callers needs them.
+/// Manages the sockets of service instances, which only their callers use.
 extension Host {
     /// Opens the listeners of all instances.
     func listenForCalls() throws(IOError) {
@@ -14,7 +14,7 @@ extension Host {
         }
     }
 
-    /// Opens the listener of an instance that has started, perhaps at a new address.
+    /// Opens the listener of an instance that has started, possibly at a new address.
     func listen(toInstance number: Int) {
         guard http != nil, let instance = world.cluster.instances[number] else { return }
 
@@ -28,7 +28,7 @@ extension Host {
         adjustConnections(to: number)
     }
 
-    /// Closes the listeners of all instances, because the next world may have others.
+    /// Closes the listeners of all instances, because the next world may have different instances.
     func closeInstances() {
         for number in sites.keys where number >= Instance.first {
             http?.close(ListenerID(agent: number, number: 0), resettingConnections: true)
@@ -54,7 +54,7 @@ extension Host {
         return site.doors[0]
     }
 
-    /// Says what to do about a listener that cannot be opened.
+    /// Returns the error message for a listener that cannot be opened, with a suggested fix.
     private static func explain(_ error: IOError, _ instance: Instance) -> String {
         let stanza = "simulation { instances \"\(instance.settings.service)\" { ... } }"
         let front = "the instance \(instance.name) cannot listen: \(error.message). "
@@ -70,10 +70,10 @@ extension Host {
 }
 
 extension InstancePlaces {
-    /// Claims addresses that no other simulation on this machine uses. If other machines or containers can reach the
+    /// Reserves addresses that no other simulation on this machine uses. If other machines or containers can reach the
     /// agents, they can reach the instances, too.
     ///
-    /// - Returns: the addresses, and the socket that keeps them; -1 if all are taken.
+    /// - Returns: the addresses, and the socket that reserves them (-1 if all are in use).
     static func claim(for plan: WorldPlan) -> (InstancePlaces, lock: Int32) {
         var places = InstancePlaces()
         let clients = plan.agents.first?.configuration.addresses.clients ?? []

@@ -5,7 +5,7 @@ struct AgentSite {
     var options = HTTPServer.ListenOptions()
     var doors: [AgentDoor] = []
     var closedBy: Set<ClosedListeners> = []
-    /// True if another attempt to open listeners is due.
+    /// True if a retry to open the listeners is scheduled.
     fileprivate var isRetrying = false
 
     fileprivate func addresses(for service: AgentDoor.Service) -> [String] {
@@ -19,7 +19,7 @@ struct AgentDoor {
     }
 
     let service: Service
-    /// The address with the actual port, so that the listener opens again on the same one.
+    /// The address with the actual port, so that the listener reopens on the same one.
     let address: ListenAddress
 
     fileprivate func isClosed(by reasons: Set<ClosedListeners>) -> Bool {
@@ -28,11 +28,11 @@ struct AgentDoor {
 }
 
 enum ClosedListeners {
-    /// The simulation has ended the agent's process.
+    /// The simulation has stopped the agent's process.
     case process
     /// A fault between the agent and its HTTP clients.
     case wire
-    /// The process enters another world. Its HTTP clients wait, but DNS clients ask again.
+    /// The process is joining another world. Its HTTP clients wait, but DNS clients have to retry.
     case move
 }
 
@@ -45,16 +45,16 @@ extension ListenerID {
 }
 
 extension Host {
-    /// The delay before another attempt to open a port that is in use.
+    /// The delay before retrying a port that is in use.
     private static let retryPause = Duration.milliseconds(200)
 
-    /// The number of client agents in each datacenter of a large cluster that listen from the start. The others would
-    /// need thousands of sockets, although hardly anybody talks to them.
+    /// The number of client agents per datacenter that listen at startup in a large cluster. The rest would need
+    /// thousands of sockets, and are rarely used.
     private static let listeningClients = 50
 
     /// Opens the listeners of the servers and of the first client agents.
     ///
-    /// - Parameter open: opens those of one agent. The others get theirs when somebody asks for them.
+    /// - Parameter open: opens the listeners of one agent. It is called for the remaining agents on demand.
     func listen(_ open: @escaping (Int) throws(IOError) -> Void) throws(IOError) {
         openAgent = open
         var clients: [String: Int] = [:]
@@ -73,7 +73,7 @@ extension Host {
         }
     }
 
-    /// Opens the listeners of an agent, unless it has some.
+    /// Opens an agent's listeners on demand, unless it already has some.
     func listen(asked agent: Int) throws(IOError) {
         guard silentAgents.contains(agent) else { return }
 
@@ -88,15 +88,15 @@ extension Host {
         }
 
         silentAgents.remove(agent)
-        // Nothing answers at the new ports while the agent is dead.
+        // The new ports must refuse connections while the agent is dead.
         for reason in reasons {
             refuseConnections(to: agent, because: reason)
         }
     }
 
-    /// Opens the listeners of agents, and answers with their addresses.
+    /// Opens the listeners of agents on demand, and returns a response with their addresses.
     func listen(asked agents: [Int]) -> Response {
-        // In a shared world, an agent may belong to another process, which listens.
+        // In a shared world, an agent may belong to another process, which owns its listeners.
         let own = agents.map { $0 - firstAgent }.filter(plan.agents.indices.contains)
         if own.isEmpty {
             return .text("the agent has its own process: /sim/v1/cluster has its address", .badRequest)
@@ -211,11 +211,10 @@ extension Host {
         return try openServer().listen(to: door.address, as: id, options)
     }
 
-    /// Opens the simulation's own address: the configured one, else the first free one of the standard ports, else any
-    /// free port.
+    /// Opens the control API's listener: at the configured address, or else on the first free default port, or else on
+    /// any free port.
     ///
-    /// - Parameter httpPort: the first agent's port. If it is 0, the agents have free ports, and this address gets one
-    ///   too.
+    /// - Parameter httpPort: the first agent's port. If it is 0, the control API uses any free port, like the agents.
     func listenForControl(_ settings: AgentConfiguration.Simulation, httpPort: Int) throws(IOError) {
         var ip = IPAddress.loopbackV4
         var ports = httpPort == 0 ? [0] : RunningSimulation.ports + [0]
@@ -258,12 +257,11 @@ extension Host {
         sites[agent].map { !$0.closedBy.isDisjoint(with: [.process, .wire]) } ?? false
     }
 
-    /// Closes an agent's listeners and resets their connections. If its process has died, requests from this process
-    /// fail too.
+    /// Closes an agent's listeners and resets their connections. If its process has died, in-process requests fail too.
     func refuseConnections(to agent: Int, because reason: ClosedListeners) {
         sites[agent, default: AgentSite()].closedBy.insert(reason)
         if reason != .move {
-            // The agent has answered some clients before this, perhaps in the same turn of the loop.
+            // Send the responses that the agent produced earlier, possibly in this iteration of the loop.
             flushDirectories()
             http?.flush()
         }
@@ -287,14 +285,14 @@ extension Host {
         }
     }
 
-    /// Opens an agent's listeners again, unless another reason keeps them closed.
+    /// Reopens an agent's listeners, unless another reason keeps them closed.
     func acceptConnections(to agent: Int, despite reason: ClosedListeners) {
         if sites[agent]?.closedBy.remove(reason) != nil {
             reopen(agent)
         }
     }
 
-    /// Opens the listeners of all agents again, whatever had closed them.
+    /// Reopens the listeners of all agents, regardless of why they were closed.
     func acceptAllConnections() {
         for agent in sites.keys.sorted() where sites[agent]?.closedBy.isEmpty == false {
             sites[agent]?.closedBy = []
@@ -302,9 +300,9 @@ extension Host {
         }
     }
 
-    /// Opens an agent's closed listeners. If another process has taken a port, logs the error and tries again later.
+    /// Reopens an agent's closed listeners. If another process has taken a port, logs the error and retries later.
     func reopen(_ agent: Int) {
-        // Both are nil after the end.
+        // Both are nil after shutdown.
         guard http != nil || dns != nil, let site = sites[agent] else { return }
 
         var failure: String?

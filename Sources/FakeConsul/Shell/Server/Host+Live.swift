@@ -1,22 +1,22 @@
 // SPDX-License-Identifier: MIT
 
-/// The clients of the control address that wait for news of the cluster, or for an agent's answer.
+/// The control API clients that are waiting for cluster updates or for an agent's response.
 struct LiveClients {
     var readers: [RequestID: HistoryReader] = [:]
-    /// The latest state that the streams know: the number of events in the cluster, and the clock.
+    /// The state that was last sent to the streams: the cluster's event count and the clock.
     var told: (events: Int, clock: ClockState?) = (0, nil)
     var quietRounds = 0
-    /// The requests to agents that were forwarded, by the requests that ask for them.
+    /// The requests that were forwarded to agents, keyed by the original control API request.
     var forwarded: [RequestID: RequestID] = [:]
 }
 
 extension Host {
     private static let mostStreams = 32
     private static let round = Duration.milliseconds(200)
-    /// The number of rounds without news after which the streams get a sign of life.
+    /// The number of intervals without updates after which the streams get a keep-alive message.
     private static let mostQuietRounds = 25
 
-    /// Starts a stream of news about the cluster.
+    /// Starts a stream of cluster updates.
     func watch(_ id: RequestID) -> FaultRefusal? {
         guard live.readers.count < Self.mostStreams else {
             return FaultRefusal("there are already \(Self.mostStreams) streams")
@@ -55,7 +55,7 @@ extension Host {
         }
     }
 
-    /// Sends a client what is new since its last message.
+    /// Sends a client the changes since its last message.
     private func tell(_ id: RequestID) {
         guard var reader = live.readers[id] else { return }
 
@@ -73,7 +73,7 @@ extension Host {
         }
     }
 
-    /// Begins all streams anew, because there is a new world.
+    /// Restarts all streams, because the world has been replaced.
     func restartStreams() {
         for id in live.readers.keys {
             live.readers[id] = HistoryReader(from: world.readyAt)
@@ -81,7 +81,7 @@ extension Host {
         live.told.clock = nil
     }
 
-    /// Sends an agent a request, and passes its answer on.
+    /// Forwards a request to an agent, and relays its response.
     func forward(_ request: Request, to agent: Int, for id: RequestID) {
         // In a shared world, the agent may belong to another process.
         guard !refusesConnections(to: agent - firstAgent) else { return respond(id, .badGateway) }
@@ -104,7 +104,7 @@ extension Host {
         }
     }
 
-    /// Ends what a client of the control address has waited for. Returns false if it was something else.
+    /// Cancels a control API client's stream or forwarded request. Returns false if the ID belongs to neither.
     func endsLive(_ id: RequestID) -> Bool {
         if let request = live.forwarded.removeValue(forKey: id) {
             hangUp(request)
@@ -113,7 +113,7 @@ extension Host {
         return live.readers.removeValue(forKey: id) != nil
     }
 
-    /// Plays a run on a thread of its own, and answers with what happened in it.
+    /// Runs a scenario or a recording on a separate thread, and responds with its history.
     func play(_ film: Film, for id: RequestID) {
         let shelf = scenarios
         switch film {
@@ -153,10 +153,10 @@ extension Host {
     }
 }
 
-/// Scenarios for the simulation's page. They belong to a library above this module.
+/// The scenarios that the web UI offers. They are defined in a module that depends on this one.
 package struct ScenarioShelf: Sendable {
     package typealias Entry = (name: String, about: String)
-    /// Plays a scenario and returns its report in JSON.
+    /// Runs a scenario and returns its report as JSON.
     package typealias Play = @Sendable (_ name: String, _ seed: UInt64) throws -> String
 
     let entries: @Sendable () -> [Entry]

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// Passes requests from the servers to the world.
+/// Passes requests from the HTTP server to the world.
 extension Host: HTTPService {
     func bodyLimit(for head: RequestHead, at listener: ListenerID) -> Int {
         let path = head.request.path
@@ -39,7 +39,7 @@ extension Host: HTTPService {
         guard isBetweenWorlds, request.method != .get else {
             return world.receivedControl(request, id: id, access: simAccess)
         }
-        // An order must reach the world that this process is about to enter.
+        // A control command must apply to the world that this process is about to join, so retry later.
         loop.schedule(after: .milliseconds(50)) { [weak self] in self?.receivedControl(request, id: id) }
     }
 
@@ -71,10 +71,10 @@ extension Host: HTTPService {
     }
 }
 
-/// Carries out requests to the control address that need the shell, such as moving the clock.
+/// Handles control API requests that need the shell, such as advancing the clock.
 extension Host {
-    /// Carries out an order and answers it. The answer to a jump or a sleep follows once the clock has reached its
-    /// target.
+    /// Executes a control command and responds to it. For an advance or a sleep, the response is sent once the clock
+    /// has reached its target.
     func carryOut(_ pending: PendingOrder) {
         let answer = { [unowned self] (outcome: Result<Void, FaultRefusal>) in
             respond(pending.id, pending.answer(outcome.map { clockState }))
@@ -131,9 +131,9 @@ extension Host {
         }
     }
 
-    /// Brings the world up to date, changes it, and carries out the effects.
+    /// Brings the world up to date, changes it, and performs the resulting effects.
     ///
-    /// - Parameter order: the same change as a request, for recordings. Nil if `change` only reads.
+    /// - Parameter input: the equivalent control API request, for recordings. Nil if `change` only reads.
     @discardableResult
     func change<Result, Failure: Error>(
         as order: @autoclosure () -> Fact?,
@@ -152,12 +152,12 @@ extension Host {
     }
 }
 
-/// Lets simulated clients run beside real ones. They act during a turn of the loop, which also carries out their
-/// requests.
+/// Lets simulated clients run alongside real ones. They act during an iteration of the event loop, which also executes
+/// their requests.
 extension Host: WorldDriver {
     @discardableResult
     func after(_ delay: Duration, _ work: @escaping () -> Void) -> EventID {
-        // A client that wakes up late counts from its own deadline. A shared cluster stands still between its events.
+        // A client that wakes up late counts from its own deadline. A shared cluster's time only moves with its events.
         let start = sharing?.keepsOrder == true ? now : min(now, world.cluster.now)
         return sleepers.add(until: start + delay, actsAtOnce: true) { isOver in
             if isOver {
@@ -170,6 +170,6 @@ extension Host: WorldDriver {
         sleepers.remove(timer)
     }
 
-    /// Does nothing, because the present turn of the loop carries out all effects.
+    /// Does nothing, because the current iteration of the event loop performs all effects.
     func carryOut() {}
 }

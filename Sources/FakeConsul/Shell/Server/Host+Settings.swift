@@ -7,7 +7,7 @@ extension Host {
     /// Loads the certificates for HTTPS, if the configuration has HTTPS listeners.
     func openTLS(_ configuration: AgentConfiguration) throws(IOError) {
         guard configuration.ports.https >= 0, !configuration.addresses.https.isEmpty else { return }
-        // Only a client agent with a process of its own can have these settings, because servers reject them.
+        // Only a client agent that runs in its own process can have these settings, because servers reject them.
         let autoTLS = { [unowned self] in ownAgents.first?.autoTLSCertificate }
         tls = try TLSAcceptor(
             configuration.tls.https,
@@ -46,8 +46,8 @@ extension Host {
         }
     }
 
-    /// Gives an agent a new configuration. Somebody may also have changed the files in its data directory. Health
-    /// checks read their certificates again.
+    /// Gives an agent a new configuration, and rereads its data directory, which an operator may have changed. Health
+    /// checks reload their certificates.
     func reload(_ agent: Int, with new: AgentConfiguration) throws(IOError) {
         if isBetweenWorlds {
             throw IOError("the agent is entering another cluster. Try again")
@@ -74,7 +74,7 @@ extension Host {
 
     // MARK: Data directories
 
-    /// Lets the core read files that an administrator creates for it, such as `acl-bootstrap-reset`.
+    /// Lets the core read files that an operator creates for it, such as `acl-bootstrap-reset`.
     func readDataFiles() {
         world.cluster.readDataFile = { [directories, administratorFolder, unowned world] agent, name in
             guard let folder = directories[agent]?.path ?? administratorFolder else { return nil }
@@ -84,8 +84,7 @@ extension Host {
         }
     }
 
-    /// Changes a file of an agent. Without a data directory, it writes nothing and only removes an administrator's
-    /// files.
+    /// Writes or removes an agent's file. Without a data directory, this only removes operator-provided files.
     func carryOut(_ file: LocalFile, of agent: Int) throws(IOError) {
         if let directory = directories[agent] {
             return try directory.carryOut(file)
@@ -106,8 +105,8 @@ extension Host {
         }
     }
 
-    /// Writes all buffered changes. No answer that depends on them is sent before. If writing fails, the world ends as
-    /// if its process had died.
+    /// Writes all buffered changes. Must be called before any response that depends on them is sent. If writing fails,
+    /// the world stops as if its process had died.
     func flushDirectories() {
         world.recorder?.flush()
         eachDirectory { (directory) throws(IOError) in try directory.flush() }
@@ -125,9 +124,9 @@ extension Host {
 
     // MARK: Programs that use the simulation
 
-    /// Our own environment, in which variables for another Consul are replaced.
+    /// This process's environment, with Consul's client variables pointing to the simulation.
     var environmentForPrograms: [String] {
-        // Client agents survive the loss of any server, so the command can go on without the leader.
+        // Prefer a client agent: it survives the loss of any server, so the command keeps working without the leader.
         let agent = plan.agents.firstIndex { !$0.identity.isServer } ?? 0
         let configuration = plan.agents[0].configuration
         let token = configuration.acl.isEnabled ? configuration.acl.tokens.initialManagement : nil
@@ -160,7 +159,7 @@ extension Host {
             }
     }
 
-    /// Our own PATH with this program's folder at the end, so that the command can call `fake-consul`.
+    /// This process's PATH with the executable's directory appended, so that the command can call `fake-consul`.
     private static var searchPath: String? {
         let path = Environment["PATH"]
         let program = CommandLine.arguments[0]
@@ -173,7 +172,7 @@ extension Host {
         return isThere || folder.contains(":") ? path : path + ":" + folder
     }
 
-    /// The variables with which Consul's clients find and access another Consul.
+    /// The variables that Consul clients would use to reach a different Consul.
     private static let clientVariables: Set<String> = [
         "CONSUL_HTTP_TOKEN", "CONSUL_HTTP_TOKEN_FILE", "CONSUL_HTTP_AUTH", "CONSUL_HTTP_SSL", "CONSUL_HTTP_SSL_VERIFY",
         "CONSUL_CACERT", "CONSUL_CAPATH", "CONSUL_CLIENT_CERT", "CONSUL_CLIENT_KEY", "CONSUL_TLS_SERVER_NAME",
@@ -181,7 +180,7 @@ extension Host {
     ]
 }
 
-/// The event loop writes the directories before the servers send their answers.
+/// The event loop flushes the data directories before the HTTP and DNS servers send their responses.
 extension Host: EventLoop.Participant {
     func flush() {
         flushDirectories()

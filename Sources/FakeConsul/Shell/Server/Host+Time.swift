@@ -12,14 +12,14 @@ struct Jump {
     /// The maximum number of events between two stops.
     let limit: Int
     let landed: (Result<Void, FaultRefusal>) -> Void
-    /// Set when the jump begins.
+    /// Set when the advance starts.
     var target: Instant?
 }
 
-/// The unfinished jumps. They run one after the other.
+/// The pending clock advances. They run one after another.
 struct Jumps {
     var queue: [Jump] = []
-    /// The number of turns left for awake clients to go back to sleep. Nil while the clock is not waiting for them.
+    /// The number of ticks left for woken clients to go back to sleep. Nil while the clock is not waiting for them.
     var turnsLeft: Int?
     /// The serial number of the current wait, so that late timers of earlier waits are ignored.
     var wait = 0
@@ -38,7 +38,7 @@ extension Host {
         run()
     }
 
-    /// The time of the next event: one of the cluster, or a client that wakes up.
+    /// The time of the next event: either a cluster event or a client waking up.
     var nextEvent: Instant? {
         guard let sleeper = sleepers.next else { return world.cluster.machines.nextDeadline }
         return world.cluster.machines.nextDeadline.map { min($0, sleeper) } ?? sleeper
@@ -48,7 +48,7 @@ extension Host {
 
     /// Calls `wake` when the virtual time reaches the deadline.
     ///
-    /// - Returns: nil if the deadline had already passed, so that `wake` was called at once.
+    /// - Returns: nil if the deadline has already passed. In that case, `wake` is called immediately.
     func sleep(until deadline: Instant, wake: @escaping Sleepers.Wake) -> EventID? {
         guard deadline > now else {
             wake(true)
@@ -64,9 +64,9 @@ extension Host {
         return id
     }
 
-    /// A woken client runs, so its time to go back to sleep begins.
+    /// Records that a woken client is running, which starts its time limit for going back to sleep.
     func sleeperRuns() {
-        // Otherwise, a client that never waits could begin the time anew for ever.
+        // Otherwise, a client that never waits could restart the time limit forever.
         guard sleepers.withoutThread > 0 else { return }
         sleepers.runs()
         if jumps.turnsLeft != nil, sleepers.withoutThread == 0 {
@@ -76,7 +76,8 @@ extension Host {
 
     /// Advances the cluster, and wakes the clients that are due.
     ///
-    /// While clients sleep, it goes from event to event, so that they don't take a busy machine for a slow cluster.
+    /// While clients are sleeping, this steps from event to event, so that a busy machine does not look like a slow
+    /// cluster to them.
     func catchUp(to time: Instant) {
         for _ in 0..<Self.maxEventsToCatchUp {
             guard sleepers.count > 0, let next = nextEvent, next < time else { break }
@@ -85,7 +86,8 @@ extension Host {
         step(to: time)
     }
 
-    /// Beyond this, clients wake up late. Otherwise, more of them than the machine can simulate would stop the loop.
+    /// Beyond this limit, clients wake up late. Without it, more clients than the machine can simulate would stall the
+    /// loop.
     private static let maxEventsToCatchUp = 20_000
 
     private func step(to time: Instant) {
@@ -97,7 +99,7 @@ extension Host {
         }
     }
 
-    /// Ends all sleeps and jumps, because the simulation ends.
+    /// Ends all sleeps and advances, because the simulation is stopping.
     func endSleepsAndJumps() {
         while let wake = sleepers.takeNext(upTo: Instant(nanoseconds: .max)) {
             wake(false)
@@ -115,8 +117,8 @@ extension Host {
 
     // MARK: Changes
 
-    /// Calls `tell` after the next event in the cluster, or after a few milliseconds at the latest, because the caller
-    /// may also be waiting for a client's own state.
+    /// Calls `handler` after the next event in the cluster, or after a few milliseconds at the latest, because the
+    /// caller may also be waiting for a client's own state.
     func onChange(_ tell: @escaping () -> Void) {
         watchers.append(tell)
         watchedTrace = world.cluster.trace.recorded
@@ -135,10 +137,10 @@ extension Host {
         }
     }
 
-    // MARK: Jumps
+    // MARK: Advancing the clock
 
-    /// Moves the clock forward. Everything that is due on the way happens in order. When a sleeping client wakes up,
-    /// the clock waits for it to act and go back to sleep.
+    /// Advances the clock. Everything that falls due happens in order. When a sleeping client wakes up, the clock waits
+    /// for it to act and go back to sleep.
     func jump(
         _ goal: Jump.Goal,
         _ heartbeats: Heartbeats = .lapse,
@@ -222,12 +224,12 @@ extension Host {
         }
     }
 
-    /// The number of turns that the clock waits for clients that woke up and run: 250 ms in all.
+    /// The number of ticks that the clock waits for woken clients that are running: 250 ms in total.
     private static let turns = 50
-    /// The same while a client's task still waits for a thread: 10 s.
+    /// The number of ticks that it waits while a client's task has not been given a thread: 10 s in total.
     private static let turnsForThread = 2000
     private static let turn = Duration.milliseconds(5)
-    /// The maximum length of a turn.
+    /// The maximum length of a tick.
     private static let slowTurn = Duration.milliseconds(600)
 
     private func waitForSleepers() {
@@ -239,7 +241,7 @@ extension Host {
     private func takeTurn(_ wait: Int) {
         guard let left = jumps.turnsLeft else { return }
         guard left > 0 else {
-            // The client has ended or does something else, so time goes on without it.
+            // The client has exited or is busy with something else, so the clock continues without it.
             sleepers.forgetAwake()
             jumps.turnsLeft = nil
             return continueJump()
@@ -249,15 +251,15 @@ extension Host {
             loop.perform { (loop.core as? Host)?.endTurn(wait, left) }
         }
         loop.schedule(after: Self.turn) {
-            // Clients in this process run on Swift's thread pool, so a turn lasts until the pool has a free thread.
-            // Tasks of a higher priority have a queue of their own, which can be busy while the default one is free.
+            // In-process clients run on Swift's thread pool, so a tick lasts until the pool has a free thread.
+            // Higher-priority tasks have their own queue, which can be busy while the default one is free.
             Task.detached(priority: .userInitiated) { _ = Task.detached(operation: end) }
         }
 
         loop.schedule(after: Self.slowTurn, end)
     }
 
-    /// Ends a turn, unless it has ended already.
+    /// Ends a tick, unless it has already ended.
     private func endTurn(_ wait: Int, _ left: Int) {
         guard jumps.wait == wait, jumps.turnsLeft == left else { return }
         jumps.turnsLeft = left - 1
@@ -267,7 +269,7 @@ extension Host {
 
 /// The clients that sleep in virtual time.
 struct Sleepers {
-    /// Called once: with true at the deadline, with false if the simulation ends before.
+    /// Called once: with true at the deadline, or with false if the simulation stops first.
     typealias Wake = (Bool) -> Void
 
     private struct Sleeper {
@@ -280,7 +282,7 @@ struct Sleepers {
     /// The number of clients that woke up and have not gone back to sleep yet. They may still be acting at this virtual
     /// time.
     private(set) var awake = 0
-    /// The number of woken clients whose tasks have not had a thread yet.
+    /// The number of woken clients whose tasks have not started running yet.
     private(set) var withoutThread = 0
 
     var count: Int { queue.count }
@@ -302,7 +304,7 @@ struct Sleepers {
         queue.cancel(id)
     }
 
-    /// Removes the client with the earliest deadline and returns its closure, if the deadline has come.
+    /// Removes the client with the earliest deadline and returns its closure, if that deadline has been reached.
     mutating func takeNext(upTo time: Instant) -> Wake? {
         guard let (_, sleeper) = queue.popNext(upTo: time) else { return nil }
         if !sleeper.actsAtOnce {

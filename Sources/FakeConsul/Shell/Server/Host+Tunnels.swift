@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// The connections that service instances pass on to programs, and reports of calls that found no instance.
+/// The connections that service instances forward to real programs, and the monitor for calls that reach no instance.
 struct InstanceTunnels {
     fileprivate struct Entry {
         let tunnel: Tunnel
@@ -12,14 +12,14 @@ struct InstanceTunnels {
     fileprivate var open: [RequestID: Entry] = [:]
     fileprivate var lastSerial: UInt64 = 0
     fileprivate var failedCalls: FailedCalls?
-    /// True if it is to be seen whether `failedCalls` is still needed.
+    /// True if a check is scheduled to determine whether `failedCalls` is still needed.
     fileprivate var isReviewDue = false
-    /// The instances whose program could not be reached, so that the log says it once.
+    /// The instances whose program is unreachable, so that the error is logged only once.
     fileprivate var unreachable: Set<Int> = []
 }
 
 extension Host {
-    /// Lets a client connect to an instance's program. For the world, the connection is a request.
+    /// Connects a client to an instance's program. The world treats the connection as a request.
     func openTunnel(_ descriptor: Int32, from client: SocketAddress, through instance: Instance) {
         guard var request = Request(method: "TCP", target: "/", headers: [], body: []) else {
             return closeDescriptor(descriptor)
@@ -62,7 +62,7 @@ extension Host {
         world.report(.relay(id, Response(status: .badGateway, body: Array(failure.utf8))))
     }
 
-    /// Carries out an effect if it concerns a tunnel. Otherwise returns false.
+    /// Performs an effect if it applies to a tunnel. Otherwise returns false.
     func carryOutTunnel(_ effect: Effect) -> Bool {
         switch effect {
         case .begin(let id, _) where tunnels.open[id] != nil:
@@ -91,7 +91,7 @@ extension Host {
         }
     }
 
-    /// Holds up or releases the connections to an instance, as its process and the network are now.
+    /// Pauses or resumes the connections to an instance, according to the state of its process and the network.
     func adjustConnections(to number: Int?) {
         let instances = world.cluster.instances
         let changed = number.map { [instances[$0]] } ?? instances.all
@@ -147,7 +147,7 @@ extension Host {
         entry.tunnel.isPaused = !entry.isOpen || isStuck || !isReachable(instance)
     }
 
-    /// Watches for calls that find nobody while instances are dead, unreachable or have left their first address.
+    /// Watches for failed calls as long as any instance is dead, is unreachable or has changed its address.
     private func reviewFailedCalls() {
         tunnels.isReviewDue = false
         let instances = world.cluster.instances
@@ -161,7 +161,7 @@ extension Host {
         guard tunnels.failedCalls == nil, http != nil else { return }
 
         tunnels.failedCalls = FailedCalls(on: loop) { [unowned self] call in
-            // The port of a blocking call is unknown, but an instance with an address of its own has only one.
+            // The port of a blocking `connect` is unknown, but an instance with its own IP address has only one port.
             let instances = world.cluster.instances
             let ports = call.port > 0 ? [Int(call.port)] : instances.ports
             let locations = ports.lazy.map { call.ip.description(port: $0) }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// Connects a world to the machine: passes it requests and the time, and carries out its effects.
+/// Connects a world to the real machine: feeds it requests and time, and performs its effects.
 ///
 /// Must only be used on the event loop's thread. Before the loop runs, the thread that created the host may use it.
 final class Host {
@@ -16,16 +16,16 @@ final class Host {
     var sleepingClients: [RequestID: EventID] = [:]
     var jumps = Jumps()
     var live = LiveClients()
-    /// The scenarios that clients of the control address can play; nil for none.
+    /// The scenarios that control API clients can run; nil for none.
     var scenarios: ScenarioShelf?
-    /// True while a scenario or a recording is played.
+    /// True while a scenario or a recording is being played.
     var isPlaying = false
     /// Closures to call after the next event in the cluster, and the trace's length when the last one was added.
     var watchers: [() -> Void] = []
     var watchedTrace = 0
-    /// The real time of the last request or answer over a socket.
+    /// The real time of the last request or response over a socket.
     var lastTraffic = Instant(nanoseconds: 0)
-    /// Requests to the control address that need the shell and have not been carried out yet.
+    /// Control API commands that need the shell and have not been executed yet.
     private(set) var orders: [PendingOrder] = []
     var plan: WorldPlan
     private(set) var http: HTTPServer?
@@ -33,19 +33,19 @@ final class Host {
     var tls: TLSAcceptor?
     private(set) var dns: DNSServer?
     var sites: [Int: AgentSite] = [:]
-    /// The agents that have no listeners until somebody asks for them.
+    /// The agents whose listeners are only opened on demand.
     var silentAgents: Set<Int> = []
     /// Opens the listeners of an agent.
     var openAgent: ((Int) throws(IOError) -> Void)?
-    /// The simulation's own address, `host:port`; empty until `listenForControl` was called.
+    /// The address of the control API, as `host:port`. Empty until `listenForControl` has been called.
     var simAddress = ""
-    /// True if that is not the first standard port, because another program has it.
+    /// True if the control API is not on the first default port, because another program is using it.
     var isSimPortTaken = false
     var simAccess = SimAccess()
     let requests = DirectRequests()
     var tunnels = InstanceTunnels()
     private(set) var directories: [Int: DataDirectory]
-    /// The folder in which agents without a data directory look for an administrator's files; nil for none.
+    /// The directory in which agents without a data directory look for operator-provided files; nil for none.
     let administratorFolder: String?
 
     /// The TLS contexts for health checks. All agents have the same certificates.
@@ -54,28 +54,28 @@ final class Host {
     }
 
     private lazy var externalTasks = ExternalTasks(loop: loop, tls: probeTLS)
-    /// True for the world of a recording. It must not probe or run anything, because a stranger may have made it.
+    /// True if the world comes from a recording. It must not probe or execute anything, because recordings are
+    /// untrusted.
     private let isReplay: Bool
     private var recorders: [any EventLoop.Participant] = []
     /// A socket that keeps other simulations from using the same addresses for their instances; -1 for none.
     var placeLock: Int32 = -1
-    /// The error that ended the world, because a file could not be read or written.
+    /// The file error that stopped the world, if any.
     private(set) var failure: String?
-    /// Called once if a file error ends the world, after all its sockets have been closed.
+    /// Called once if a file error stops the world, after all its sockets have been closed.
     var onFailure: ((String) -> Void)?
     /// Called when a client asks an agent to reload its configuration.
     var onReload: ((Int) -> String?)?
-    /// Called with an exit status when the only agent has left its cluster or found none, so that its process ends.
+    /// Called with an exit status when the only agent has left its cluster or failed to join one, so the process exits.
     var onStop: ((Int32) -> Void)?
-    /// The number of pending calls from this process that may advance a paused clock instead of waiting for somebody to
-    /// do so.
+    /// The number of pending in-process calls that may auto-advance a paused clock.
     var hurriedCalls = 0
 
     /// Starts a world. Clients can reach it after `listen`, once the loop runs.
     ///
     /// - Parameters:
-    ///   - directories: the agents' data directories, by the agents' numbers. The plan already contains their data.
-    ///   - administratorFolder: the folder in which the other agents look for an administrator's files.
+    ///   - directories: the data directories, keyed by agent number. The plan already contains their data.
+    ///   - operatorDirectory: the directory in which the other agents look for operator-provided files.
     ///   - world: the world of a replayed recording, which continues with a paused clock; nil for a new world.
     init(
         loop: EventLoop,
@@ -110,13 +110,13 @@ final class Host {
         self.plan.forgetData()
         loop.core = self
 
-        // Must come before the servers, which send the answers.
+        // Must be added before the HTTP and DNS servers, which send the responses.
         if !directories.isEmpty || plan.recording != nil {
             loop.add(self)
         }
     }
 
-    /// Returns the server of all HTTP listeners. The first call creates it.
+    /// Returns the HTTP server for all listeners. The first call creates it.
     func openServer() -> HTTPServer {
         let http = self.http ?? HTTPServer(loop: loop, service: self)
         self.http = http
@@ -151,9 +151,10 @@ final class Host {
         run()
     }
 
-    // MARK: Resetting and ending
+    // MARK: Reset and shutdown
 
-    /// Starts the plan's world again and deletes all stored data. Only the time continues, because it never goes back.
+    /// Recreates the world from its plan and deletes all stored data. Only the time is kept, because it never goes
+    /// back.
     func reset() {
         drop()
         closeInstances()
@@ -165,13 +166,13 @@ final class Host {
         run()
     }
 
-    /// Ends the world and closes all sockets. Must be called only once.
+    /// Stops the world and closes all sockets. Must be called only once.
     func close() {
         flushDirectories()
         end()
     }
 
-    /// Adds a participant to the event loop until the world ends.
+    /// Adds a participant to the event loop until the world stops.
     func record(_ recorder: any EventLoop.Participant) {
         recorders.append(recorder)
         loop.add(recorder)
@@ -189,7 +190,7 @@ final class Host {
             loop.remove(recorder)
         }
 
-        // The recorders have asked it for this process's agents.
+        // Cleared only now, because the participants need it to find this process's agents.
         sharing = nil
         audit = nil
         http?.closeAll()
@@ -218,7 +219,7 @@ final class Host {
 
     /// Cancels all probes, commands and requests, and resets clients' connections.
     ///
-    /// - Parameter keepingClients: true if clients that have no answer yet keep their connections.
+    /// - Parameter keepingClients: true to keep the connections of clients whose response has not started.
     func drop(keepingClients: Bool = false) {
         externalTasks.cancelAll()
         dns?.forgetAll()
@@ -228,12 +229,12 @@ final class Host {
         http?.resetConnections { $0.listener != .control && (!keepingClients || $0.hasAnswerBegun) }
     }
 
-    // MARK: Requests without a socket
+    // MARK: In-process requests
 
-    /// Sends an agent a request from this process.
+    /// Sends an in-process request to an agent.
     ///
-    /// - Parameter answer: called once. The response is nil if the connection broke, for example because the agent's
-    ///   process died.
+    /// - Parameter completion: called once. The response is nil if the connection broke, for example because the
+    ///   agent's process died.
     func send(_ request: Request, to agent: Int = 0, answer: @escaping (Response?) -> Void) {
         guard failure == nil else { return answer(nil) }
 
@@ -281,8 +282,8 @@ extension Host: EventLoop.Core {
         http?[id]?.respond(response)
     }
 
-    /// Finishes clients' requests that only wait for calls between agents, so that clients do not have to wait for
-    /// them. While the clock runs, that is only possible within the cluster's lead.
+    /// Completes client requests that are only waiting for RPCs between agents, so that clients don't have to wait for
+    /// them. While the clock runs, the cluster may only get slightly ahead of it.
     private func settleRequests(at now: Instant) {
         let end = clock.time(at: now) + (clock.isPaused ? Self.longestSettling : Cluster.longestLead)
         world.cluster.settleRequests(upTo: end, includingDelays: hurriedCalls > 0 && clock.isPaused)
@@ -291,7 +292,7 @@ extension Host: EventLoop.Core {
 
     private static let longestSettling = Duration.seconds(600)
 
-    /// Advances the clock if the cluster is further ahead than it may be. A paused clock could never make up a lead.
+    /// Advances the clock if the cluster is too far ahead of it. A paused clock would never catch up by itself.
     func keepUpWithCluster(at now: Instant) {
         let lead = clock.isPaused ? .zero : Cluster.longestLead
         let excess = world.cluster.now - clock.time(at: now) - lead
@@ -364,7 +365,7 @@ extension Host: EventLoop.Core {
             }
         case .meet(let number, _, let address, let purpose):
             sharing?.meet(address, for: purpose) { [weak self, weak world] reason in
-                // A client that asked in an earlier world has asked again in this one.
+                // A request from an earlier world has been resubmitted in this one, so ignore the old result.
                 guard let self, self.world === world else { return }
                 report(.reported(number, reason))
             }
@@ -396,8 +397,8 @@ extension Host: EventLoop.Core {
         }
     }
 
-    /// Ends the process of an agent that has left. If it is the only agent, our own process ends. Otherwise, the
-    /// agent's listeners close once its answers have been sent.
+    /// Stops an agent that has left. If it is the only agent, this process exits. Otherwise, the agent's listeners
+    /// close once its responses have been sent.
     private func stop(_ agent: Int, _ status: Int32) {
         if plan.agents.count == 1, let onStop {
             return onStop(status)

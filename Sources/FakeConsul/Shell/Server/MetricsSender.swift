@@ -58,7 +58,7 @@ final class MetricsSender: EventLoop.Participant {
     }
 }
 
-/// The connection to one collector, and the metrics that wait for it.
+/// The connection to one collector, and the metrics queued for it.
 final class MetricsOutlet {
     enum Format {
         case statsd, dogstatsd
@@ -75,7 +75,7 @@ final class MetricsOutlet {
 
     /// The maximum size of a datagram in bytes, which statsd recommends for most networks.
     private static let packetSize = 1400
-    /// The maximum number of bytes that wait for a collector. Further metrics are dropped.
+    /// The maximum number of bytes queued for a collector. Further metrics are dropped.
     private static let maxWaiting = 256 << 10
     private static let retryPause = Duration.seconds(5)
 

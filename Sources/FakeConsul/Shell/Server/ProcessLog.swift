@@ -2,24 +2,24 @@
 
 import LibC
 
-/// Writes the agents' logs to standard output, and to the log file and the system's log if they are configured. This
-/// happens at the end of every turn. With several agents, each line names its agent. In a large cluster, only the
-/// servers write, and only once it is ready: `consul monitor` shows the log of a client agent.
+/// Writes the agents' logs to standard output, and to the log file and syslog if they are configured, at the end of
+/// every event loop iteration. With several agents, each line names its agent. In a large cluster, only the servers'
+/// logs are written, and only once the cluster is ready. Use `consul monitor` to see a client agent's log.
 ///
 /// If the log file cannot be written, it is closed, and the process continues.
 final class ProcessLog: EventLoop.Participant {
     private unowned let host: Host
     /// False if standard output belongs to a command that the process runs.
     var writesToOutput = true
-    /// True if standard output took nothing the last time.
+    /// True if the last write to standard output would have blocked.
     private var isFull = false
-    /// How long to wait for a reader who is slow, in milliseconds.
+    /// How long to wait for a slow reader, in milliseconds.
     private static let patience: Int32 = 1000
     private let json: Bool
     private var file: RotatingFile?
     private let syslog: Syslog?
-    /// The agents that write, by their numbers in this process, with the process and the number of entries that were
-    /// written.
+    /// The position in each agent's log: the agent's number in this process, its incarnation, and the number of entries
+    /// written so far.
     private var written: [(number: Int, agent: Agent, process: Int, count: UInt64)]
 
     /// Consul's default: a new file every day.
@@ -51,7 +51,7 @@ final class ProcessLog: EventLoop.Participant {
         }
     }
 
-    /// Leaves out everything that was logged until now.
+    /// Skips everything that has been logged so far.
     func forget() {
         for place in written.indices {
             written[place].count = written[place].agent.log.count
@@ -85,10 +85,10 @@ final class ProcessLog: EventLoop.Participant {
         }
     }
 
-    /// Writes to standard output. If nobody reads it, lines are dropped: a test may have started the agent with a pipe
-    /// and forgotten that.
+    /// Writes to standard output. Drops lines if the output is not being read, for example because a test started the
+    /// agent with a pipe and never drains it.
     private func print(_ bytes: [UInt8]) {
-        // A pipe that is ready takes this much without blocking.
+        // A writable pipe accepts this much without blocking.
         let pieceSize = 4096
         for start in stride(from: 0, to: bytes.count, by: pieceSize) {
             var output = pollfd(fd: STDOUT_FILENO, events: Int16(POLLOUT), revents: 0)
@@ -108,7 +108,7 @@ final class ProcessLog: EventLoop.Participant {
 
     private func write(_ agent: Agent, _ place: Int, to lines: inout [(time: Instant, bytes: [UInt8])]) {
         let last = written[place]
-        // A new process begins a new log. A checkpoint gives the agent another object, but keeps its log.
+        // A restarted agent starts a new log. A checkpoint replaces the agent object, but keeps its log.
         let isResumed = last.agent.startedAt == agent.startedAt && last.count <= agent.log.count
         let isSame = last.agent === agent ? last.process == agent.incarnation : isResumed
         if isSame && last.count == agent.log.count {
@@ -117,7 +117,7 @@ final class ProcessLog: EventLoop.Participant {
 
         var entries = agent.log.entries(from: isSame ? last.count : 0)[...]
         if last.agent !== agent, !isSame, host.sharing?.core.mark != nil {
-            // The agent has moved to the world of other processes, and started there. This process has not.
+            // The agent has restarted in the world that it joined. The real process has not, so skip the startup lines.
             let start = entries.firstIndex { $0.line.message == "Consul agent running!" }
             entries = entries.dropFirst(start.map { $0 + 1 } ?? 0)
         }
@@ -126,7 +126,7 @@ final class ProcessLog: EventLoop.Participant {
         let name = host.plan.agents.count > 1 ? host.plan.agents[last.number].name : ""
         let level = agent.configuration.log.level ?? .info
         for logged in entries where logged.level >= level {
-            // A new cluster has lived its first seconds in the past, but no log begins before its process.
+            // A new cluster simulates its first seconds in the past, but no log line may predate the process.
             let entry = AgentLog.Entry(
                 time: max(logged.time, host.world.readyAt),
                 level: logged.level,

@@ -2,7 +2,7 @@
 
 /// A simulation on this machine, for `fake-consul sim` without an address.
 package struct RunningSimulation {
-    /// The standard ports for control addresses. A simulation takes the first free one.
+    /// The default ports of the control API. A simulation uses the first free one.
     package static let ports = 8400...8409
 
     package let address: String
@@ -11,22 +11,22 @@ package struct RunningSimulation {
     /// The address of the first agent's HTTP API.
     package let http: String
 
-    /// Returns those addresses at which a simulation listens.
+    /// Returns the addresses at which a simulation is listening.
     package static func addresses(among all: [String] = ports.map { "127.0.0.1:\($0)" }) -> [String] {
         all.filter { address in
             do throws(IOError) {
                 let answer = try ask(address, "/sim/v1/seed")
-                // A simulation that other machines can reach asks for its token.
+                // A simulation that other machines can reach requires a token.
                 return JSONValue.reading(answer.body)?["seed"] != nil
                     || answer.status == 403 && answer.text.contains("CONSUL_SIM_TOKEN")
             } catch {
-                // It may be busy, for example with a jump in time.
+                // It may be busy, for example advancing its clock.
                 return error.isTimeout
             }
         }
     }
 
-    /// Asks the simulation at an address for its agents.
+    /// Queries the simulation at an address for its agents.
     package init(at address: String) {
         let answer = try? Self.ask(address, "/sim/v1/cluster")
         let cluster = answer.flatMap { JSONValue.reading($0.body) }
@@ -37,7 +37,7 @@ package struct RunningSimulation {
         http = Self.escaped(agents.first?.text("http") ?? "")
     }
 
-    /// Escapes control characters, because a terminal would obey them.
+    /// Escapes control characters, because a terminal would interpret them.
     private static func escaped(_ text: String) -> String {
         String(GoQuote.quote(text).dropFirst().dropLast())
     }
@@ -50,7 +50,7 @@ package struct RunningSimulation {
 
 /// Log lines of commands, in the format of an agent's log.
 package enum CommandLog {
-    /// Returns a warning of a part of the program, with the present time.
+    /// Returns a warning line for a component, with the current time.
     package static func warning(
         _ part: String,
         _ message: String,

@@ -2,7 +2,7 @@
 
 /// Faults of agents and links. The fault table has the intended state, and the functions here apply it.
 extension Cluster {
-    /// The agents, for looking up selectors.
+    /// The agents and instances against which selectors are resolved.
     var roster: Roster {
         let leaders = Set(Set(serverAgents.map(\.identity.datacenter)).compactMap { leader(of: $0)?.number })
         return Roster(
@@ -36,7 +36,7 @@ extension Cluster {
 
     /// Applies a fault now.
     ///
-    /// - Throws: `FaultRefusal` if the fault is impossible. Then nothing has changed, not even the random stream.
+    /// - Throws: `FaultError` if the fault is invalid. In that case nothing has changed, not even the random stream.
     func inject(_ injection: Injection) throws(FaultRefusal) -> FaultState {
         try injection.check()
         guard faults.active.count < FaultTable.maxActiveFaults else {
@@ -186,7 +186,7 @@ extension Cluster {
                 }
             }
 
-            // It also replaces a restart that is under way.
+            // It also replaces a restart that is in progress.
             if fault.fault.endsProcesses {
                 for number in fault.agents {
                     cancelRestart(of: number)
@@ -392,7 +392,7 @@ extension Cluster {
         return candidates.map(\.name)
     }
 
-    // MARK: Refusals
+    // MARK: Validation
 
     private func checkProcesses(of numbers: [Int], for fault: Fault) throws(FaultRefusal) {
         if case .resume = fault, !numbers.contains(where: { links[MachineID($0)] == .frozen }) {

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MIT
 
-/// Sends heartbeats for living clients while the clock jumps.
+/// Sends heartbeats on behalf of live clients while the clock is being advanced.
 extension Cluster {
-    /// Refuses dead clients that nobody knows: the others would keep their sessions, and the test would prove nothing.
+    /// Rejects unknown names of dead clients. With a misspelled name, all sessions would be renewed and the test would
+    /// prove nothing.
     func check(_ wanted: Heartbeats) throws(FaultRefusal) {
         if wanted.dead.isSubset(of: heartbeats.dead) {
             return
@@ -21,7 +22,7 @@ extension Cluster {
         heartbeats.dead = wanted.dead.union(heartbeats.dead)
     }
 
-    /// Renews sessions and TTL checks at once, and at half of each TTL until `stopHeartbeats`.
+    /// Renews sessions and TTL checks immediately, and then at half of each TTL until `stopHeartbeats`.
     func startHeartbeats(_ wanted: Heartbeats) {
         guard wanted.clients != .lapse else { return }
         heartbeats.clients = sessionHearts(wanted) + checkHearts(wanted)
@@ -50,7 +51,7 @@ extension Cluster {
     }
 
     private func beat(_ heart: HeartbeatClient) {
-        // A client whose agent does not answer cannot renew.
+        // A client cannot renew while its agent is unresponsive.
         guard links[heart.agent.machine] == .running else { return }
 
         switch heart.target {

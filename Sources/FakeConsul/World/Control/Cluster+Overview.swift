@@ -31,11 +31,11 @@ private struct Look: Hashable {
 extension Cluster {
     /// The largest number of agents that are listed one by one.
     static let mostListed = 60
-    /// The same for client agents of a large cluster that have the same trouble.
+    /// The largest number of client agents with the same problem that a large cluster lists one by one.
     private static let mostAlike = 10
 
-    /// The state with all agents if there are few. Else groups stand for the client agents, except for those that a
-    /// fault has hit.
+    /// The cluster's state. In a large cluster, client agents are summarized in groups, except for the few that are
+    /// affected by a fault.
     var overview: ClusterState {
         guard agents.count > Self.mostListed else { return state }
 
@@ -86,7 +86,7 @@ extension Cluster {
         }
     }
 
-    /// Returns the names in a few words.
+    /// Returns the agents' names, abbreviated as ranges.
     private static func names(of agents: [Agent]) -> String {
         var ranges: [(first: Agent, last: Agent)] = []
         for agent in agents {

@@ -25,7 +25,7 @@ extension Cluster {
         agent.onExit = { [unowned self] in scheduleStart(of: number) }
     }
 
-    /// Ends the process of an agent or a service instance like `kill -9`.
+    /// Kills the process of an agent or a service instance, like `kill -9`.
     func kill(_ number: Int) {
         if let instance = instances[number] {
             crash(instance)

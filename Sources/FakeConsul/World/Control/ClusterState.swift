@@ -6,7 +6,7 @@ public struct ClusterState: Hashable, Sendable, JSONConvertible, JSONWritable {
     public var now: Instant
     /// All agents: for each datacenter its servers, then its client agents.
     public var agents: [AgentState]
-    /// The client agents that `agents` lacks, if this is an overview of a large cluster.
+    /// The client agents that are omitted from `agents`, if this is an overview of a large cluster.
     var groups: [AgentGroup] = []
     /// The service instances, in the order of their start.
     public var instances: [InstanceState] = []
@@ -53,7 +53,7 @@ public struct AgentState: Hashable, Sendable, JSONConvertible, JSONWritable {
     /// The state of Raft; nil for client agents and dead servers.
     public var raft: RaftState?
     /// The members of the datacenter, as this agent sees them. Empty if the agent is dead, and in clusters of more than
-    /// 60 agents: ask the agent for `/v1/agent/members` there.
+    /// 60 agents; use the agent's `/v1/agent/members` in that case.
     public var members: [MemberState]
 
     var document: JSONValue {
@@ -86,19 +86,19 @@ public struct InstanceState: Hashable, Sendable, JSONConvertible, JSONWritable {
     public var name: String
     /// The name of its service.
     public var service: String
-    /// The address at which it answers, as `host:port`.
+    /// The address at which it listens, as `host:port`.
     public var address: String
-    /// The name of the agent that has its registration.
+    /// The name of the agent that it is registered with.
     public var agent: String
     /// The state of the instance's process.
     public var process: Process
-    /// The virtual time since when the process has been in this state.
+    /// The virtual time at which the process entered this state.
     public var since: Instant
     /// The number of calls since then.
     public var calls: Int
-    /// The number of calls without an answer or with an error, since the simulation began or the journal was cleared.
+    /// The number of calls that got an error or no response, since the simulation started or the journal was cleared.
     public var failed: Int
-    /// What is odd about the calls, such as `212 calls after its death, for 9s`; empty if nothing is.
+    /// A description of suspicious calls, such as `212 calls after its death, for 9s`; empty if there are none.
     public var note: String
 
     /// The URL of the instance, `http://127.64.0.2:8080`.
@@ -171,9 +171,9 @@ public struct LinkState: Hashable, Sendable, JSONConvertible, JSONWritable {
     public var isCut: Bool
     /// The minimum latency of a message.
     public var latency: Duration
-    /// The maximum random latency on top.
+    /// The maximum additional random latency.
     public var jitter: Duration
-    /// The share of messages that are lost.
+    /// The fraction of messages that are lost.
     public var loss: Ratio
 
     var document: JSONValue {
@@ -194,13 +194,13 @@ public struct FaultState: Hashable, Sendable, JSONConvertible, JSONWritable {
     public var id: FaultID
     /// The fault as it was injected.
     public var fault: Fault
-    /// The virtual time at which the fault began.
+    /// The virtual time at which the fault started.
     public var since: Instant
     /// The virtual time at which the fault ends by itself; nil if it lasts until it is undone.
     public var until: Instant?
     /// The names of the affected agents.
     public var agents: [String]
-    /// What a deployment or an upgrade waits for, such as `web-2, whose check service:web-2 is critical`.
+    /// The reason why a deployment or an upgrade is waiting, such as `web-2, whose check service:web-2 is critical`.
     public var waitsFor: String?
     /// The warnings and advice of an upgrade so far, oldest first.
     public var notes: [String] = []
@@ -283,7 +283,7 @@ extension Cluster {
         }
 
         if links[instance.machine] == .running {
-            // Callers that ended before it started could not know it.
+            // Callers that stopped before the instance started could not have known about it.
             guard instance.calls.count == 0,
                 let lastCall,
                 lastCall - instance.since >= .seconds(10)
@@ -376,7 +376,7 @@ extension Cluster {
         }
     }
 
-    /// True if clients that ask for healthy instances get this one.
+    /// Returns true if a query for healthy instances would return this one.
     func lists(_ instance: Instance) -> Bool {
         let agent = agents[instance.agent].identity
         let node = agent.nodeName
@@ -412,13 +412,13 @@ extension Member.Status {
     }
 }
 
-/// The state of an agent or a service instance in pictures: its role in Raft, or that of its process. An instance that
-/// has been scaled away is gone.
+/// The state of an agent or a service instance in diagrams: its Raft role, or the state of its process. An instance
+/// that was removed by scaling down is `gone`.
 package enum AgentPhase: String, Sendable {
     case leader, follower, candidate, starting, running, frozen, down, gone
 }
 
 extension Agent {
-    /// The server that a client agent asks first; nil for a server.
+    /// The server that a client agent tries first; nil for a server.
     var askedServer: Int? { identity.isServer ? nil : self.servers.first }
 }

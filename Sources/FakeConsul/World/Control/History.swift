@@ -1,24 +1,24 @@
 // SPDX-License-Identifier: MIT
 
-/// The past of a cluster, for pictures: the states of agents and service instances, the faults, and who held which
-/// lock. The journal has the requests.
+/// The history of a cluster, for diagrams: the states of agents and service instances, the faults, and the lock
+/// holders. Requests are in the journal.
 final class History {
     struct State {
         /// The number of an agent or an instance.
         let agent: Int
         let since: Instant
         let phase: AgentPhase
-        /// For an instance that does not run: 1 if Consul no longer lists it as healthy.
+        /// The Raft term. For an instance that is not running, 1 if Consul no longer lists it as healthy.
         let term: UInt64
-        /// The server that a client agent asks first. A server has none.
+        /// The server that a client agent tries first; nil for a server.
         let server: Int?
     }
 
     /// The states of agents and instances, oldest first.
     private(set) var states: [State] = []
-    /// The number of states that are no longer kept.
+    /// The number of states that have been discarded.
     private(set) var forgottenStates = 0
-    /// The links that were cut or changed, each time that this changed: `[from, to, change]`.
+    /// The partitioned or degraded links after each change, as `[from, to, change]`.
     private(set) var links: [(since: Instant, changed: [[String]])] = []
     private(set) var faults = Episodes()
     private(set) var locks = Episodes()
@@ -30,14 +30,14 @@ final class History {
     private var lockVersions: [String: Int] = [:]
     /// The IDs of the locks that each datacenter's clients hold.
     private var openLocks: [String: [String]] = [:]
-    /// The time of a fault that may have changed links; nil if the present ones are known.
+    /// The time of a fault that may have changed links; nil if the recorded links are current.
     private var linksChangedAt: Instant?
     private static let mostStates = 10_000
     private static let mostLinks = 300
     private static let mostLinkChanges = 1_000
     private static let mostLocks = 200
 
-    /// Notes the state of every agent when the world is ready.
+    /// Records the state of every agent when the world is ready.
     func begin(_ cluster: Cluster) {
         for agent in cluster.agents {
             noteState(of: agent, in: cluster)
@@ -68,7 +68,7 @@ final class History {
         case .saw(_, let member, _) where !cluster.agents[member].identity.isServer:
             break
         case .saw(let agent, _, _), .answered(let agent, _):
-            // After news or a failed call, a client agent asks another server.
+            // After a gossip event or a failed RPC, a client agent may switch to another server.
             if !cluster.agents[agent].identity.isServer {
                 noteState(of: cluster.agents[agent], in: cluster)
             }
@@ -77,7 +77,7 @@ final class History {
         }
     }
 
-    /// Notes which server each client agent asks. Calls that no client has caused can change that, too.
+    /// Records each client agent's preferred server, which background RPCs can also change.
     func updateClients(of cluster: Cluster) {
         for agent in cluster.agents where !agent.identity.isServer {
             noteState(of: agent, in: cluster)
@@ -116,7 +116,7 @@ final class History {
         )
     }
 
-    /// Notes when the leader's catalog no longer lists dead instances.
+    /// Records when the leader's catalog stops listing dead instances.
     private func noteCatalog(of agent: Agent, in cluster: Cluster) {
         guard !cluster.instances.isEmpty,
             agent.isLeader,
@@ -134,7 +134,7 @@ final class History {
 
     private func add(_ state: State) {
         if states.count >= max(Self.mostStates, 4 * latest.count) {
-            // Everybody's latest state stays known.
+            // Keep the latest state of every agent and instance.
             let old = states.prefix(states.count / 4)
             let kept = old.filter { latest[$0.agent]?.since == $0.since }
             states.replaceSubrange(..<old.count, with: kept)
@@ -145,7 +145,7 @@ final class History {
         states.append(state)
     }
 
-    /// Notes the links after a fault. When a fault is observed, the links are still as before.
+    /// Records the links after a fault. This is deferred, because a fault is observed before it changes the links.
     func updateLinks(of cluster: Cluster) {
         guard let since = linksChangedAt.take() else { return }
 
@@ -197,7 +197,7 @@ final class History {
         faults.ended(rule.path, at: now)
     }
 
-    /// Notes which faults and rules a known failure consists of.
+    /// Records which faults and rules a known failure consists of.
     func began(_ failure: FailureSetup) {
         for id in failure.faults {
             faults.belongs(id.path, to: failure.name)
@@ -246,12 +246,12 @@ extension WireRuleTable.Entry {
 }
 
 extension Session {
-    /// A name for the client that has the session.
+    /// A display name for the client that holds the session.
     fileprivate var holderName: String { name.isEmpty ? "\(id.prefix(8)) on \(node)" : name }
 }
 
 extension LinkState {
-    /// The difference to a healthy link, in words.
+    /// Describes how the link differs from a healthy one.
     fileprivate func change(from usual: LinkQuality) -> String {
         if isCut {
             return "cut"
@@ -269,7 +269,7 @@ extension LinkState {
     }
 }
 
-/// Things that begin and end, such as faults or locks. Only the newest ones are kept.
+/// Time intervals, such as those of faults or locks. Only the newest ones are kept.
 struct Episodes {
     struct Episode {
         /// For a fault or a rule, its path below `/sim/v1/`.
@@ -281,13 +281,13 @@ struct Episodes {
         /// The affected agents; for a lock, its holder.
         let names: [String]
         let from: Instant
-        /// The time at which the episode ends by itself; nil if it has no such time.
+        /// The time at which the interval is scheduled to end, if any.
         var until: Instant?
         /// The known failure that it belongs to; nil for none.
         fileprivate(set) var failure: String?
-        /// Nil while the episode lasts.
+        /// The end of the interval; nil while it is open.
         var to: Instant?
-        /// The number of the last change to this episode.
+        /// The number of the last change to this interval.
         fileprivate(set) var change: Int
     }
 
@@ -336,14 +336,14 @@ struct Episodes {
         all[place].change = changes
     }
 
-    /// Returns the episodes that have changed since then.
+    /// Returns the intervals that have changed after the given change number.
     func after(_ change: Int) -> [Episode] {
         change == changes ? [] : all.filter { $0.change > change }
     }
 }
 
 extension Fault {
-    /// The fields beside the agents, such as `to s2, latency 200ms`.
+    /// The fault's fields other than its agents, such as `to s2, latency 200ms`.
     package var detail: String { Injection(self).json.words(without: ["kind", "selector", "groups"]) }
 }
 
@@ -359,7 +359,7 @@ extension WireRule {
 }
 
 extension JSONValue {
-    /// The value as a person writes it in a few words.
+    /// Returns a short, human-readable rendering of the value.
     fileprivate func words(without names: Set<String> = [], separator: String = ", ") -> String {
         switch self {
         case .array(let elements):

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
-/// Writes the past of a cluster for a picture, and then again and again what is new.
+/// Writes the history of a cluster for a diagram, followed by incremental updates.
 struct HistoryReader {
-    /// The start of the time that all times count from, in seconds.
+    /// The instant to which all times are relative. They are written in seconds.
     private let origin: Instant
     private var seenStates = 0
     private var seenFaults = 0
@@ -46,7 +46,7 @@ struct HistoryReader {
         seenLocks = history.locks.changes
     }
 
-    /// The agents start before the first second of the picture.
+    /// Clamps to zero, because the agents start before the diagram's first second.
     private func seconds(_ time: Instant) -> Double {
         max(.zero, time - origin).inSeconds
     }
@@ -61,8 +61,8 @@ struct HistoryReader {
         ]
     }
 
-    /// Writes each state as `[agent, since, state, term]`, and for a client agent also the server that it asks. Before
-    /// them come the instances among these agents, which can be new, or have new addresses.
+    /// Writes each state as `[agent, since, state, term]`, followed by the preferred server for a client agent. The
+    /// service instances among them are written first, because they may be new or have new addresses.
     private mutating func writeStates(
         _ history: History,
         of cluster: Cluster,
@@ -138,9 +138,9 @@ struct HistoryReader {
         seenLinks = history.links.last?.since ?? seenLinks
     }
 
-    /// Writes for each running server `[agent, leader, behind]`: the agent that it follows, or -1, and the number of
-    /// entries that it lacks although its datacenter had committed them at the last call. The newest ones are always
-    /// still on their way.
+    /// Writes `[agent, leader, behind]` for each running server: the agent that it follows, or -1, and the number of
+    /// entries that it lacks out of those committed at the previous call. Newer entries are ignored, because some are
+    /// always in flight.
     private mutating func write(positionsIn cluster: Cluster, to json: inout JSONWriter) {
         var newest: [String: UInt64] = [:]
         for agent in cluster.serverAgents {
@@ -169,8 +169,7 @@ struct HistoryReader {
     }
 }
 
-/// Sums up the requests of each client, and the calls to each service instance, as far as they are new since the last
-/// call.
+/// Aggregates the requests of each client, and the calls to each service instance, since the previous call.
 struct LoadReader {
     /// The start of the first second.
     let origin: Instant
@@ -195,7 +194,7 @@ struct LoadReader {
         var outdated = 0
     }
 
-    /// The maximum number of failures to tell for each client and second.
+    /// The maximum number of failures to report for each client and second.
     fileprivate static let mostFailures = 5
     /// The maximum number of clients. All others count as one.
     private static let mostClients = 200
@@ -256,7 +255,7 @@ struct LoadReader {
         var clients: [Client] = []
         var places: [String: Int] = [:]
 
-        /// A connection's address is found faster than its client's name is made.
+        /// Looking up a connection's address is faster than building its client's name.
         var placesByAddress: [String: Int] = [:]
         var placesByInstance: [Int: Int] = [:]
 
@@ -330,7 +329,7 @@ extension LoadReader.Client {
         }
 
         guard let end = record.endedAt else { return }
-        // A blocking query takes long because nothing happens.
+        // Time spent blocking doesn't count as latency.
         seconds[last].slowest = max(seconds[last].slowest, end - record.at - record.blockedFor)
 
         if record.isOutdated {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-/// An operator who gives agents another release: followers first, then the leader, then the client agents. A rollback
-/// begins with the client agents.
+/// Simulates an operator who upgrades agents to another release: followers first, then the leader, then the client
+/// agents. A rollback starts with the client agents.
 final class RollingUpgrade {
     private unowned let cluster: Cluster
     private let id: FaultID
@@ -13,7 +13,7 @@ final class RollingUpgrade {
     /// The number of client agents that are replaced at the same time: a tenth of them.
     private let batch: Int
 
-    /// The interval at which the operator looks at the cluster.
+    /// The interval at which the operator polls the cluster.
     private static let pause = Duration.milliseconds(100)
 
     init(
@@ -58,7 +58,7 @@ final class RollingUpgrade {
         }
 
         guard !servers.isEmpty else { return _ = cluster.undo(id) }
-        // Everything would wait for a server that is down already.
+        // Start with a server that is already down, because every other step would wait for it.
         let place = servers.firstIndex { !isRunning($0) } ?? servers.firstIndex { !$0.isLeader }
         let agent = servers.remove(at: place ?? 0)
         let anyServer = { [self] in
@@ -84,7 +84,7 @@ final class RollingUpgrade {
             }
 
             note("\(agent.name) leads, and hands that over first (`operator raft transfer-leader`)")
-            // The operator goes on even if the leader dies meanwhile.
+            // The operator continues even if the leader dies in the meantime.
             cluster.transferLeadership(from: agent, to: nil) { _ in }
             cluster.machines.schedule(at: cluster.now + .seconds(1)) { [self] in
                 wait(for: anyServer) { [self] in replaceServer(agent) }
@@ -101,7 +101,7 @@ final class RollingUpgrade {
             }
         }
 
-        // Autopilot takes the vote of a server that is away for 20 seconds.
+        // Autopilot removes the vote of a server that is down for 20 seconds.
         replace(agent, after: downtime ?? .seconds(isRolling ? 20 : 1)) { [self] in
             wait(for: { [self] in obstacle(agent) }, then: next)
         }
@@ -121,7 +121,8 @@ final class RollingUpgrade {
         }
     }
 
-    /// Ends an agent as SIGTERM does, and starts it with the other release: at once if the upgrade is undone meanwhile.
+    /// Stops an agent as SIGTERM does, and restarts it with the new release after the downtime, or immediately if the
+    /// upgrade is undone.
     private func replace(_ agent: Agent, after downtime: Duration, then proceed: @escaping () -> Void) {
         let leaves = isRunning(agent) && agent.configuration.leave.onTerminate && cluster.agents.count > 1
         if leaves {
@@ -144,7 +145,7 @@ final class RollingUpgrade {
             agent.identity.release = release
             let end = cluster.now + downtime
             poll(until: { [self] in cluster.now >= end || cluster.faults[id] == nil }) { [self] in
-                // Other faults may have come meanwhile.
+                // Other faults may have been injected in the meantime.
                 if !agent.faults.isDown {
                     cluster.restart(agent)
                 }
@@ -159,7 +160,7 @@ final class RollingUpgrade {
 
     // MARK: Waiting
 
-    /// Waits until there is no obstacle, unless the operator is in a hurry. Ends if the upgrade is undone.
+    /// Waits until nothing blocks the next step, unless `waits` is false. Gives up if the upgrade is undone.
     private func wait(for obstacle: @escaping () -> String?, then proceed: @escaping () -> Void) {
         poll { [self] in
             let reason = waits ? obstacle() : nil

@@ -8,12 +8,12 @@
 /// await failure.end()
 /// ```
 ///
-/// If possible, the simulation reproduces the cause, such as a lost quorum. Otherwise, wire rules reproduce the answers
-/// that clients would get.
+/// Where possible, the simulation reproduces the cause, such as a lost quorum. Otherwise, wire rules reproduce the
+/// responses that clients would get.
 public struct Failure: Sendable {
     /// The failure's name, such as `index-goes-back`.
     public let name: String
-    /// The failure's number in the catalogue, such as `C8`. Several failures may share one.
+    /// The failure's ID in the catalog of known failures, such as `C8`. Several failures may share one.
     public let row: String
     /// The effect that clients see.
     public let summary: String
@@ -125,12 +125,12 @@ public struct Failure: Sendable {
         ["name": name, "row": row, "summary": summary, "active": isActive]
     }
 
-    /// Returns the failure with this name, or the first one with this row.
+    /// Returns the failure with this name, or the first one with this catalog ID.
     public static func named(_ name: String) -> Failure? {
         all.first { $0.name == name } ?? all.first { $0.row == name }
     }
 
-    /// Finds a failure by its name or row.
+    /// Finds a failure by its name or catalog ID.
     ///
     /// - Throws: `SettingError` with similar names if there is none.
     package static func find(_ name: String) throws(SettingError) -> Failure {
@@ -143,7 +143,7 @@ public struct Failure: Sendable {
         let near = NearestWord.to(name, among: names)
         let related = names.filter { !words.isDisjoint(with: $0.split(separator: "-")) }
 
-        // A name that shares a word says more than one with similar letters.
+        // A name that shares a word is a better suggestion than one with similar spelling.
         let best = near.map { related.isEmpty || related.contains($0) ? [$0] : [] } ?? []
         let hints = (best + related.filter { $0 != near }).prefix(6).joined(separator: ", ")
         let hint = hints.isEmpty ? "the failures are " + names.joined(separator: ", ") : "did you mean \(hints)?"
@@ -168,17 +168,18 @@ enum FailureStep: Sendable {
         case destroySessions
         /// Ends all waiting blocking queries, as after a snapshot is restored.
         case abandonQueries
-        /// Restores a snapshot with the present data and lower indexes.
+        /// Restores a snapshot with the current data and lower indexes.
         case lowerIndexes
         /// Cuts the first datacenter off from the others.
         case cutDatacenters
-        /// Interrupts the gossip of one agent again and again: the first client agent, or else a follower. It works on.
+        /// Repeatedly interrupts the gossip of one agent: the first client agent, or else a follower. The agent keeps
+        /// serving requests.
         case flapGossip
         /// Does nothing, because Consul always behaves like this.
         case nothing
     }
 
-    /// Reads a step of `failures.json`: the JSON of a fault, a request or a wire rule, or the name of another work.
+    /// Parses a step in `failures.json`: a fault, a request, a wire rule, or the name of an action.
     fileprivate init(_ json: JSONValue) {
         do {
             if let work = Work(rawValue: json.text) {
@@ -216,7 +217,7 @@ struct FailureSetup {
 final class GossipFlap {
     static let interval = Duration.seconds(20)
     let agent: Int
-    /// The event at which gossip stops or returns.
+    /// The timer at which gossip next stops or resumes.
     var next: EventID?
 
     init(of agent: Int) {

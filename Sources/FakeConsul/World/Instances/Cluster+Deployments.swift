@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// What an orchestrator does with instances: it scales and replaces them.
+/// Scaling and replacing service instances, as an orchestrator does.
 extension Cluster {
     /// Starts or removes instances of a service until there are this many.
     func scale(_ service: String, to count: Int) {
@@ -30,7 +30,7 @@ extension Cluster {
     /// follows when the new one's checks pass.
     ///
     /// - Parameters:
-    ///   - isGoingOn: false once the deployment has been stopped.
+    ///   - isActive: returns false once the deployment has been stopped.
     ///   - replace: called before a new process starts, which no longer has the faults of the old one.
     ///   - done: called when all have been replaced.
     func deploy(
@@ -47,7 +47,8 @@ extension Cluster {
 
             let place = instance.location
             stop(instance, plan) { [unowned self] in
-                // Meanwhile, it may have been scaled away, or replaced by a newer deployment.
+                // In the meantime, the instance may have been removed by scaling down, or replaced by a newer
+                // deployment.
                 if instance.exists, instance.location == place {
                     replace(instance.number)
                     crash(instance)
@@ -77,7 +78,7 @@ extension Cluster {
         }
     }
 
-    /// Ends an old instance: at once, or after it has deregistered and its last callers are gone.
+    /// Stops an old instance, either immediately or after it has deregistered and drained.
     private func stop(
         _ instance: Instance,
         _ plan: Fault.Deployment,

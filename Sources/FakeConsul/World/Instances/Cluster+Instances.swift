@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
-/// The life of service instances: they start, register, get stuck, crash and leave.
+/// The lifecycle of service instances: they start, register, hang, crash and leave.
 extension Cluster {
-    /// Adds the configured instances. They run and have registered, as if they had been there for long.
+    /// Adds the configured instances, already running and registered.
     func begin(_ groups: [InstanceSettings], at places: InstancePlaces) {
         instances.places = places
         for group in groups {
@@ -40,7 +40,7 @@ extension Cluster {
         return instance
     }
 
-    /// Starts an instance's process. It registers at once, as programs do, and answers a little later.
+    /// Starts an instance's process. Like a real program, it registers immediately and starts serving a little later.
     func start(_ instance: Instance, within time: Duration? = nil) {
         guard links[instance.machine] == .dead, instance.start == nil else { return }
 
@@ -67,7 +67,7 @@ extension Cluster {
         }
     }
 
-    /// Ends an instance's process like `kill -9`. Its service stays registered.
+    /// Kills an instance's process, like `kill -9`. Its service stays registered.
     func crash(_ instance: Instance) {
         if let start = instance.start.take() {
             machines.cancel(start)
@@ -98,7 +98,7 @@ extension Cluster {
         machines.release(instance.machine)
     }
 
-    /// Passes the instance's TTL checks while it runs, as programs do: twice in the shortest TTL.
+    /// Updates the instance's TTL checks to passing while it runs, at half of the shortest TTL.
     private func reportHealth(of instance: Instance) {
         if let next = instance.nextReport.take() {
             machines.cancel(next)
@@ -110,7 +110,7 @@ extension Cluster {
         if links[agent.machine] == .running, !agent.local.isHeld {
             withLocal(of: agent) { local in
                 for check in local.state.checks(ofService: instance.name) {
-                    // Checks of other kinds refuse this.
+                    // Other kinds of checks reject the update.
                     try? local.updateTTL(check: check.id, status: .passing, output: "", at: now)
                 }
             }
@@ -136,11 +136,11 @@ extension Cluster {
 
     // MARK: Registrations
 
-    /// Registers an instance at its agent, as soon as that answers.
+    /// Registers an instance with its agent, as soon as the agent is available.
     func register(_ instance: Instance, status: String = "") {
         instance.isRegistered = true
         withAgent(of: instance) { [unowned self] agent in
-            // While the agent was down, the instance may have been told to deregister.
+            // The instance may have been deregistered while the agent was down.
             guard instance.isRegistered,
                 var definition = try? instance.settings.registration(
                     id: instance.name,
@@ -193,8 +193,8 @@ extension Cluster {
         }
     }
 
-    /// Makes an instance's agent sync with the catalog, once for all instances that have changed at the same moment. A
-    /// sync looks at every service, so one for each of a thousand instances would take very long.
+    /// Makes an instance's agent sync with the catalog, once for all instances that changed at the same moment. A sync
+    /// visits every service, so syncing separately for a thousand instances would be very slow.
     private func syncOnce(for instance: Instance) {
         guard instances.changedAgents.insert(instance.agent).inserted else { return }
 
@@ -206,7 +206,7 @@ extension Cluster {
         }
     }
 
-    /// Calls the closure once the instance's agent answers. Programs try again each second.
+    /// Calls the closure once the instance's agent is available, retrying every second.
     private func withAgent(of instance: Instance, _ body: @escaping (Agent) -> Void) {
         let agent = agents[instance.agent]
         if links[agent.machine] == .running, !agent.local.isHeld {

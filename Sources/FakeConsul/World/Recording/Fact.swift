@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// An input of a world. The plan of a world and its facts, with their times, determine everything else.
+/// An input to a world. A world's plan and its inputs, with their times, determine everything else.
 indirect enum Fact {
     /// A request to an agent, or to the simulation if the agent is nil. Calls of the Swift API are recorded as the
     /// latter.
@@ -13,35 +13,35 @@ indirect enum Fact {
     /// The shell has fetched a document for an agent, or could not.
     case fetched(agent: Int, FetchRequest, FetchResult)
     case hangUp(RequestID)
-    /// The shell has carried out an effect for which a caller waits, or could not, for this reason.
+    /// The shell has performed an effect that a caller is waiting for. The string is the error, if it failed.
     case reported(UInt64, String?)
-    /// Clients start to renew their sessions and checks during a jump of the clock. Nil if the jump is over.
+    /// Clients start renewing their sessions and checks while the clock is advanced. Nil when the advance is complete.
     case heartbeats(Heartbeats?)
     /// An agent reloaded its configuration; nil if it has no configuration files. The last value has the files in its
-    /// data directory, which somebody may have changed; nil if it has none.
+    /// data directory, which the user may have edited; nil if it has none.
     case reload(agent: Int, ConfigurationRecord?, LocalFiles?)
-    /// The content of a file in a data directory. Follows the fact that made the agent read it.
+    /// The content of a file in a data directory. Follows the input that made the agent read it.
     case file([UInt8]?)
-    /// A process brings its agents into a world that several share. If it was there before, its old agents have died.
+    /// A process adds its agents to a shared world. If it was a member before, its old agents have died.
     case joined(process: PeerHello, [AgentRecord])
-    /// A process has ended, and its agents with it.
+    /// A process has exited, and its agents with it.
     case ended(process: String)
-    /// A process no longer answers the others, although it has not ended, or answers them again.
+    /// A process has stopped responding to its peers without exiting, or is responding again.
     case hung(process: String, isOver: Bool)
-    /// A process wants to end. Its agents leave first.
+    /// A process is shutting down gracefully. Its agents leave the cluster first.
     case leaving(process: String)
-    /// A process wants to end without a leave. Its agents answer their blocking queries first.
+    /// A process is shutting down without leaving. Its agents respond to their blocking queries first.
     case terminating(process: String)
-    /// A shared world restarts from this checkpoint. With nil, it takes a new one if it is calm.
+    /// A shared world resumes from this checkpoint. With nil, it takes a new one if it is quiescent.
     case checkpoint(Checkpoint?)
-    /// Somebody has called an instance's address, and nobody has answered.
+    /// A client called an instance's address and could not connect.
     case missed(String, client: String)
-    /// The shell took the effects so far. Delays of wire rules begin here.
+    /// The shell took the pending effects. The delays of wire rules start here.
     case effects
     /// The recording ends here, for this reason.
     case end(String)
 
-    /// The number of the agent that a message or a new configuration is for; nil for all other facts.
+    /// The number of the agent that a message or a new configuration is for; nil for all other inputs.
     var recipient: Int? {
         switch self {
         case .request(_, _, let agent): agent

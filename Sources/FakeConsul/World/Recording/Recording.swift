@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: MIT
 
-/// The recorded facts of a world.
+/// The recorded inputs of a world.
 package struct Recording {
     /// The first bytes of every recording, with the version of the format.
     static let mark = Array("fake-consul recording 4\n".utf8)
 
     var origin: WorldOrigin
-    /// Each fact with its virtual time and the trace's hash before it.
+    /// Each input with its virtual time and the trace's hash before it.
     private(set) var facts: [(time: Instant, hash: UInt64, fact: Fact)] = []
 
-    /// A request of a client, or an order to the simulation.
+    /// A client's request, or a control request to the simulation.
     package struct Request: Sendable {
         /// The virtual time since the start of the recording.
         package let time: Duration
-        /// The agent's number; nil for an order to the simulation itself, `/sim/v1/`.
+        /// The agent's number; nil for a request to the simulation's own API, `/sim/v1/`.
         package let agent: Int?
         package let method: String
         /// The path and the query, as they were sent.
@@ -23,7 +23,7 @@ package struct Recording {
 
     /// Reads a recording. An incomplete end is ignored, because the process that wrote it may have been killed.
     ///
-    /// - Throws: `SettingError` if the bytes are no recording, or damaged.
+    /// - Throws: `SettingError` if the bytes are not a recording, or are corrupt.
     package init(_ bytes: [UInt8]) throws(SettingError) {
         guard bytes.starts(with: Self.mark) else {
             let isOther = bytes.starts(with: Self.mark.dropLast(2))
@@ -113,7 +113,7 @@ package struct Recording {
 
     package var seed: UInt64 { origin.seed }
 
-    /// The Consul release that the agents began with, except for those in `agent_versions`.
+    /// The Consul release that the agents started with, except for those in `agent_versions`.
     package func release() throws(SettingError) -> ConsulRelease {
         do {
             return try firstConfiguration.load().simulation.release
@@ -154,13 +154,13 @@ package struct RecordingTarget {
     var limit = 256 << 20
     /// True to keep the secrets of ACL tokens as they are.
     var keepsTokens = false
-    /// Appends bytes to the recording, or replaces it if a new one begins. Returns the error, or nil.
+    /// Appends bytes to the recording, or overwrites it when a new one starts. Returns the error, or nil.
     let write: (_ bytes: [UInt8], _ isNew: Bool) -> String?
 }
 
-/// Records every fact of a world before it takes effect.
+/// Records every input of a world before it takes effect.
 ///
-/// Each fact is stored with the virtual time and the trace's hash, so that a replay notices the first difference.
+/// Each input is stored with the virtual time and the trace's hash, so that a replay detects the first difference.
 final class Recorder {
     private let target: RecordingTarget
     unowned var cluster: Cluster

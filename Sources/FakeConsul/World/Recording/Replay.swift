@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// Feeds the facts of a recording to a world, at their virtual times.
+/// Feeds the inputs of a recording to a world, at their virtual times.
 package final class Replay {
     let world: World
     private let agents: [AgentPlan]
@@ -8,9 +8,9 @@ package final class Replay {
     private let cluster: ClusterPlan?
     private let recording: Recording
     private var position = 0
-    /// The number of events since the last fact.
+    /// The number of events since the last input.
     private var pace = 0
-    /// The maximum number of events between two facts, so that a damaged file cannot keep a replay busy for years.
+    /// The maximum number of events between two inputs, so that a corrupt file cannot keep a replay busy indefinitely.
     private static let maxEventsPerFact = 10 * World.maxEventsPerMove
 
     /// The number of requests so far, including those over DNS and to the simulation.
@@ -18,9 +18,9 @@ package final class Replay {
     /// For each request of `Recording.requests`: true if it has been successful so far.
     package private(set) var successes: [Bool] = []
     private var open: [RequestID: Int] = [:]
-    /// The first place at which the trace differs from the recorded one; nil if it agrees.
+    /// The first point at which the trace differs from the recorded one; nil if they match.
     package private(set) var difference: String?
-    /// Returns the fact to apply in place of a recorded one.
+    /// Returns the input to apply in place of a recorded one.
     var prepare: (Fact) -> Fact = { $0 }
     var onEffect: (Effect) -> Void = { _ in }
 
@@ -41,7 +41,7 @@ package final class Replay {
         "seed \(recording.origin.seed), agents " + agents.map(\.name).joined(separator: ", ")
     }
 
-    /// The plan of the world as it is now. Other processes may bring more agents later.
+    /// The plan of the world as it is now. Other processes may add more agents later.
     var plan: WorldPlan {
         WorldPlan(
             agents: Array(agents.prefix(world.cluster.agents.count)),
@@ -59,7 +59,7 @@ package final class Replay {
         return world.cluster.trace.last(count).compactMap { line in
             let time = line.prefix { $0 != " " }
             let sinceStart = Duration.nanoseconds(Int64(time) ?? 0) - before
-            // The cluster's first seconds lie before the recording.
+            // The cluster's warm-up precedes the recording.
             return sinceStart < .zero ? nil : GoDuration.format(sinceStart) + line.dropFirst(time.count)
         }
     }
@@ -73,7 +73,7 @@ package final class Replay {
         return "the recorded process was killed, or still runs"
     }
 
-    /// Advances to the next event in the cluster or the next fact.
+    /// Advances to the next event in the cluster or the next input.
     ///
     /// - Parameter limit: the time since the start at which to stop.
     /// - Returns: false at the limit or the end of the recording.
@@ -166,7 +166,7 @@ package final class Replay {
         }
     }
 
-    /// A write that changed nothing is answered with `false`.
+    /// A write that changed nothing responds with `false`.
     private func answered(_ id: RequestID, _ response: Response) {
         guard let number = open.removeValue(forKey: id) else { return }
         let isGood = (200..<300).contains(response.status.code)
@@ -182,7 +182,7 @@ package final class Replay {
 
     /// Replays a whole recording and returns its history in JSON.
     ///
-    /// - Throws: `SettingError` if the bytes are no recording, or damaged.
+    /// - Throws: `SettingError` if the bytes are not a recording, or are corrupt.
     static func history(of file: [UInt8]) throws(SettingError) -> [UInt8] {
         let replay = try Replay(Recording(file))
         let world = replay.world

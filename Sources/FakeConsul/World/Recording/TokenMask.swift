@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
-/// Replaces the secrets of ACL tokens in a recording. Each secret always gets the same stand-in.
+/// Replaces the secrets of ACL tokens in a recording. Each secret always gets the same placeholder.
 ///
-/// Secrets that the simulation has drawn from its seed are kept, because a replay draws them again and requests use
+/// Secrets that the simulation generated from its seed are kept, because a replay generates them again and requests use
 /// them.
 struct TokenMask {
     private var standIns: [String: String] = [:]
@@ -76,7 +76,7 @@ struct TokenMask {
         var data = data
         data.files = masked(data.files)
 
-        // Another process may have sent data that nobody can read.
+        // Another process may have sent data that cannot be decoded.
         do throws(FormatError) {
             try data.replaceSecrets { standIn(for: $0) }
         } catch {
@@ -139,8 +139,8 @@ struct TokenMask {
         return request
     }
 
-    /// Replaces secrets in a JSON document. A body without any keeps its bytes, and others their members, also those
-    /// that occur twice.
+    /// Replaces secrets in a JSON document. A body without secrets is returned unchanged. Otherwise all members are
+    /// preserved, including duplicates.
     private mutating func masked(_ body: [UInt8]) -> [UInt8] {
         guard let document = JSONValue.reading(body) else { return body }
         let masked = masked(document)
@@ -164,8 +164,8 @@ struct TokenMask {
         }
     }
 
-    /// Returns true if a field holds tokens: `Token`, `SecretID`, `X-Consul-Token`, `acl.tokens`, `acl_master_token`.
-    /// The bearer token of a login is signed, so a stand-in would be refused.
+    /// Returns true if a field holds tokens: `Token`, `SecretID`, `X-Consul-Token`, `acl.tokens`, `acl_master_token`. A
+    /// login's bearer token is signed, so a placeholder would be rejected.
     private static func namesSecret(_ name: String) -> Bool {
         let plain = String(
             decoding: name.utf8.filter { !"_-".utf8.contains($0) }.map(\.lowercasedASCII),

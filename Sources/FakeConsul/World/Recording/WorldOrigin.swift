@@ -90,7 +90,7 @@ struct ConfigurationRecord: BinaryRecord {
     var interfaces: [InterfaceAddress] = []
     var defaultInterface = ""
     var certificateEnd: Int64?
-    /// A release in place of the recorded one. It is not stored.
+    /// A release that overrides the recorded one. It is not stored.
     var release: ConsulRelease?
 
     mutating func fields(_ io: inout some BinaryFields) {

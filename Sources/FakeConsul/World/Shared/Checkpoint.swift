@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MIT
 
-/// A calm world as a value, so that processes can forget the events that led to it.
+/// The serialized state of a quiescent world, which lets processes discard the events that led to it.
 ///
-/// It has all that decides what happens next, except for caches and for timers whose restart does no harm. Logs,
-/// metrics, the journal and the history decide nothing, so each process keeps its own.
+/// It contains everything that determines future behavior, except for caches and timers that are safe to restart. Logs,
+/// metrics, the journal and the history don't affect behavior, so each process keeps its own.
 struct Checkpoint: BinaryRecord {
     /// A blocking query.
     struct Query: BinaryRecord {
@@ -40,7 +40,7 @@ struct Checkpoint: BinaryRecord {
     }
 }
 
-/// An agent with its stored data, and what its process has in memory.
+/// An agent's persisted data and in-memory state.
 struct AgentCheckpoint: BinaryRecord {
     /// A health check with the state of its runner.
     struct Check: BinaryRecord {
@@ -58,9 +58,9 @@ struct AgentCheckpoint: BinaryRecord {
     var record = AgentRecord()
     /// The agent's release, which `sim upgrade` may have changed.
     var release = ""
-    /// Nil if the agent's process has ended.
+    /// Nil if the agent's process has exited.
     var startedAt: Instant?
-    /// The tokens that were set over the API, in the form of their file.
+    /// The tokens that were set through the API, encoded as in their file.
     var tokens: [UInt8] = []
     var keyrings: [KeyringFile: [UInt8]] = [:]
     var events: [UserEvent] = []
@@ -72,10 +72,10 @@ struct AgentCheckpoint: BinaryRecord {
     var reapingAt: Instant?
     var autoTLS: AutoTLSCertificate?
 
-    // Only servers have the rest, and only leaders its last part.
+    // The remaining fields are for servers only, and the last ones for leaders only.
     var leader = ""
     var autopilotStart = Instant(nanoseconds: 0)
-    /// The time since which each healthy server is stable, by its ID.
+    /// The time since which each healthy server has been stable, by server ID.
     var stableSince: [String: Instant] = [:]
     var lockDelays: [KVKey: Instant] = [:]
     var leadsSince: Instant?
@@ -98,11 +98,11 @@ struct AgentCheckpoint: BinaryRecord {
 
 /// A member of a gossip pool.
 struct MemberCheckpoint: BinaryRecord {
-    /// How the member sees a suspect, failed or departed peer.
+    /// The member's view of a suspect, failed or departed peer.
     struct View: BinaryRecord {
         var status = Member.Status.alive, next = Member.Status.failed
         var since = Instant(nanoseconds: 0), suspectedFrom = Instant(nanoseconds: 0)
-        /// The time at which a suspicion ends with the next status; nil if there is none.
+        /// The time at which the suspicion expires and the status changes to `next`; nil if there is no suspicion.
         var due: Instant?
         var observers = 0
 
@@ -123,7 +123,7 @@ struct MemberCheckpoint: BinaryRecord {
 }
 
 extension GossipPool {
-    /// The members by their numbers. Nil while anything but suspicions is under way.
+    /// The state of the members, indexed by number. Nil while any change other than a suspicion is in progress.
     var checkpoint: [MemberCheckpoint]? {
         var members: [MemberCheckpoint] = []
         for one in participants {
@@ -150,7 +150,7 @@ extension GossipPool {
         return members
     }
 
-    /// Gives members that have just started the views that they had. This is no news to them.
+    /// Restores the views of members that have just started, without emitting membership events.
     mutating func resume(_ members: [MemberCheckpoint], at now: Instant) {
         circles = [:]
         for member in participants.indices where isKnown(member) {

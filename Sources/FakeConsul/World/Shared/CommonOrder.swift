@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MIT
 
-/// A process's copy of the common order, and what follows from it.
+/// A process's copy of the replicated log, and the state derived from it.
 struct CommonOrder {
-    /// A process that has a place in the world, or had one.
+    /// A current or former member process.
     struct Member: BinaryRecord {
         var hello = PeerHello()
-        /// Changes each time that the process joins.
+        /// Changes each time the process joins.
         var mark: UInt64 = 0
-        /// The number of its last event.
+        /// The sequence number of the process's last event.
         var lastNumber: UInt64 = 0
         var hasEnded = false
 
@@ -19,19 +19,19 @@ struct CommonOrder {
 
     var raft: RaftNode<SharedEntry>
     var timers: [(timer: RaftTimer, deadline: Instant)] = []
-    /// The time since which there is no leader; nil if there is one.
+    /// The time since which there has been no leader; nil if there is one.
     var leaderlessSince: Instant?
-    /// The last event that this process has applied.
+    /// The index of the last event that this process has applied.
     var applied: LogIndex = 0
     var lastTime = Instant(nanoseconds: 0)
     var isTimeUnderWay = false
     var seed: UInt64 = 0
-    /// By name.
+    /// The members, by name.
     var members: [String: Member] = [:]
     var lastMark: UInt64 = 0
-    /// Stands for the events that the log no longer has; nil while it has all.
+    /// Replaces the events that were compacted from the log; nil until the first compaction.
     private(set) var snapshot: OrderSnapshot?
-    /// The approximate bytes of the events after the snapshot, and the real time at which it was taken.
+    /// The approximate size of the events after the snapshot, and the wall-clock time at which it was taken.
     var newBytes = 0
     var savedAt = Instant(nanoseconds: 0)
 
@@ -47,10 +47,10 @@ struct CommonOrder {
         raft = RaftNode(id: ServerID(name), timings: Self.timings, random: random.fork("raft"))
     }
 
-    /// The processes that have ever joined, in the order of their names.
+    /// All processes that have ever joined, sorted by name.
     var processes: [PeerHello] { members.values.map(\.hello).sorted { $0.name < $1.name } }
 
-    /// The names of the processes that decide about the common order.
+    /// The names of the processes that are Raft voters.
     var voters: [String] {
         raft.membership.latest.servers.filter { $0.suffrage == .voter }.map(\.id.name)
     }
@@ -69,13 +69,13 @@ struct CommonOrder {
     }
 }
 
-/// The result of all events up to one of the common order.
+/// The state after applying the replicated log up to an index.
 struct OrderSnapshot: BinaryRecord {
     var index: LogIndex = 0
     var time = Instant(nanoseconds: 0)
     var seed: UInt64 = 0, lastMark: UInt64 = 0
     var members: [String: CommonOrder.Member] = [:]
-    /// The world and its clock, in a form that the shell chooses.
+    /// The world and its clock, encoded by the shell.
     var world: [UInt8] = []
 
     mutating func fields(_ io: inout some BinaryFields) {
@@ -84,20 +84,21 @@ struct OrderSnapshot: BinaryRecord {
     }
 }
 
-/// An entry of the common order.
+/// An entry in the replicated log.
 ///
-/// The events of a process are numbered, and each names the one before it. A process sends them again to every new
-/// leader. An event whose predecessor was not the last is skipped, so each takes effect once, and in order.
+/// Each event of a process has a sequence number and refers to its predecessor. A process resends its pending events to
+/// every new leader. An event is skipped unless its predecessor was the last one applied, so each takes effect exactly
+/// once, and in order.
 struct SharedEntry: BinaryRecord {
-    /// The virtual time at which the leading process added it.
+    /// The virtual time at which the leader appended the entry.
     var time = Instant(nanoseconds: 0)
-    /// The process with the event. Empty for events without a number: those of the leading process, and requests to
-    /// join.
+    /// The process that proposed the event. Empty for events without a sequence number, which are the leader's own
+    /// events and join requests.
     var sender = ""
     var mark: UInt64 = 0
     var number: UInt64 = 0
     var previous: UInt64 = 0
-    /// The binary form of a `SharedEvent`.
+    /// The binary form of a `ReplicatedEvent`.
     var event: [UInt8] = []
 
     mutating func fields(_ io: inout some BinaryFields) {
@@ -106,7 +107,7 @@ struct SharedEntry: BinaryRecord {
     }
 }
 
-/// The events of a process that have no place in the common order yet.
+/// The events that a process has proposed, but that have not been applied yet.
 struct Outbox {
     struct Item {
         let number: UInt64
@@ -117,12 +118,12 @@ struct Outbox {
 
     var items: [Item] = []
     private var lastNumber: UInt64 = 0
-    /// True if all events must be sent again with the next review.
+    /// True if all events must be resent on the next tick.
     var isDue = false
-    /// The last time at which all events were sent again.
+    /// The last time all events were resent.
     var lastRetry = Instant(nanoseconds: 0)
 
-    /// The clients behind further events get an error.
+    /// The maximum number of pending events. Beyond it, client requests fail.
     static let limit = 10_000
 
     mutating func add(_ event: SharedEvent, at now: Instant) {
@@ -131,15 +132,15 @@ struct Outbox {
     }
 }
 
-/// Clients' writes that are done, but not stored by enough processes. All processes may be killed at once, and then
-/// only what is stored survives.
+/// Responses to writes that have been applied, but not yet persisted by enough processes. They are held because all
+/// processes may be killed at the same time, and only persisted data survives that.
 struct StoredAnswers {
     struct Waiting {
         let id: RequestID
-        /// The event in which the client was answered. The leader's process must know it, too, because a dead leader
-        /// acknowledges nothing.
+        /// The event that produced the response. The leader's process must have it too, because a dead leader cannot
+        /// acknowledge a write.
         let event: LogIndex
-        /// The last event that most servers' processes must have stored.
+        /// The last event that a majority of the servers' processes must have stored.
         let change: LogIndex
         let leader: String?
         let since: Instant
@@ -148,10 +149,10 @@ struct StoredAnswers {
     var waiting: [Waiting] = []
     /// The last event that each process has reported as stored.
     var stored: [String: LogIndex] = [:]
-    /// The last event after which a server had something to store.
+    /// The last event that changed a server's persistent data.
     var lastChange: LogIndex = 0
     /// The process of the last known leader.
     var lastLeader: String?
-    /// The event with which this process took the world over. The others never had the writes before it.
+    /// The event at which this process took over the world. Pending writes before it never reached the peers.
     var aloneSince: LogIndex = 0
 }

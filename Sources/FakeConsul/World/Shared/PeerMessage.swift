@@ -4,14 +4,14 @@
 enum PeerMessage {
     /// The first message in each direction.
     case hello(PeerHello)
-    /// The sender will have nothing to do with the receiver, for this reason.
+    /// The sender rejects the receiver as a peer, for this reason.
     case refusal(String)
-    /// An event for the common order of the receiver's world.
+    /// An event to append to the replicated log of the receiver's world.
     case proposal(SharedEntry)
     case raft(RaftMessage<SharedEntry>)
-    /// The content of the next message about a snapshot.
+    /// The payload for the `installSnapshot` message that follows.
     case snapshot(OrderSnapshot)
-    /// The sender has applied all events up to this one, and stored what its server has to store.
+    /// The sender has applied all events up to this index, and has persisted its server's data.
     case stored(LogIndex)
 }
 
@@ -151,27 +151,27 @@ extension RaftMessage: BinaryCodable where Command: BinaryCodable {
     }
 }
 
-/// A process that introduces itself to others.
+/// The handshake message in which a process describes itself to a peer.
 struct PeerHello: BinaryRecord, Equatable {
-    /// Identifies the process, also after a restart: its agent's node name, datacenter and address. Node names alone
-    /// can repeat, in another datacenter or by mistake.
+    /// Identifies the process across restarts, by its agent's node name, datacenter and address. The node name alone is
+    /// not unique: it can be reused in another datacenter, or by mistake.
     var name = ""
     var nodeName = ""
-    /// The address at which other processes reach it: `ip:port`.
+    /// The address at which peers reach the process, as `ip:port`.
     var address = ""
-    /// The real time at which it last began to enter a world.
+    /// The wall-clock time at which the process last started joining a world.
     var start = Instant(nanoseconds: 0)
-    /// The real time at which the operating system started it.
+    /// The wall-clock time at which the operating system launched the process.
     var launchedAt = Instant(nanoseconds: 0)
     var version = ProjectVersion.number
     var datacenter = ""
-    /// A datacenter of the federation to which its own one belongs.
+    /// Any datacenter in the same federation as the process's own.
     var federation = ""
     var purpose = MeetingPurpose.lan
     /// A hash of the gossip key, so that the key itself never leaves the process.
     var key: [UInt8] = []
-    /// The number of processes in its world, and the time at which that world's first process started. The latter
-    /// identifies the world. A process counts none while it enters a world, or is cut off from it.
+    /// The number of processes in the sender's world, and the start time of that world's first process, which
+    /// identifies the world. The count is zero while the sender is joining or partitioned.
     var company = 1
     var since = Instant(nanoseconds: 0)
 
@@ -182,7 +182,7 @@ struct PeerHello: BinaryRecord, Equatable {
         io(&key, &company, &since)
     }
 
-    /// Returns true if the other process moves to this one's world, not the other way round.
+    /// Returns true if the other process should join this one's world, rather than the reverse.
     func outranks(_ other: PeerHello) -> Bool {
         company > 0 && (company, -since.nanoseconds, other.name) > (other.company, -other.since.nanoseconds, name)
     }
@@ -205,7 +205,7 @@ extension PeerHello {
 extension MeetingPurpose: BinaryCodable {}
 extension AgentIdentity.NameClaim: BinaryCodable {}
 
-/// An agent that a process brings into a shared world, with the data of its last process.
+/// An agent that a process adds to a shared world, with the data from its previous run.
 struct AgentRecord: BinaryRecord {
     var configuration = ConfigurationRecord()
     private(set) var nodeID = ""
@@ -246,7 +246,7 @@ extension AgentRecord {
         nameClaim = agent.identity.nameClaim
     }
 
-    /// The agent as a new process of it would find it.
+    /// Captures the state that the agent would find after a restart.
     init(_ agent: Agent) {
         self.init(withoutDataOf: agent)
         data = AgentData(agent)

@@ -2,16 +2,16 @@
 
 /// An event of a world that several processes share. All of them apply the same events in the same order.
 enum SharedEvent {
-    /// The world begins, without agents.
+    /// Creates the world, without agents.
     case world(seed: UInt64)
-    /// Only one process is left, which goes on alone. The world has another identity from now on.
+    /// The only remaining process takes over. The world has a new identity from now on.
     case continued(since: Instant)
     case fact(Fact)
-    /// Nothing but time has passed.
+    /// Only advances the time.
     case time
-    /// The world begins again, with the agents of all processes and no data.
+    /// Resets the world, keeping the agents of all processes but none of their data.
     case reset
-    /// If the world is calm, it goes on from a checkpoint, and the events so far can be forgotten.
+    /// Takes a checkpoint if the world is quiescent, so that earlier events can be discarded.
     case checkpoint
 }
 
@@ -41,7 +41,7 @@ extension SharedEvent: BinaryCodable {
 
     // MARK: Requests
 
-    /// The client's request that this process has received, if the event is one.
+    /// The ID of the client request that this process received; nil if the event is not a request.
     var client: RequestID? {
         if case .fact(.request(_, let id, _)) = self {
             id.withoutMark
@@ -50,7 +50,7 @@ extension SharedEvent: BinaryCodable {
         }
     }
 
-    /// Returns the event with a process's mark in the ID of its request.
+    /// Returns the event with its request ID tagged with a process's join ID.
     func marked(_ mark: UInt64) -> SharedEvent {
         switch self {
         case .fact(.request(let request, let id, let agent)):
@@ -67,14 +67,14 @@ extension SharedEvent: BinaryCodable {
     }
 }
 
-/// In a shared world, the ID of a request also says which process has received it.
+/// In a shared world, a request ID also identifies the process that received the request.
 extension RequestID {
     private static let place: UInt64 = 48
     private static let room: UInt64 = 0x1fff
-    /// A high bit that IDs get when they are read from their binary form.
+    /// A high bit that is set in IDs decoded from their binary form.
     private static let readBit: UInt64 = 1 << 61
 
-    /// 0 for a request that only this process knows.
+    /// The join ID of the receiving process; 0 for a request that is not replicated.
     var mark: UInt64 { serial >> Self.place & Self.room }
 
     var withoutMark: RequestID {
@@ -93,90 +93,91 @@ extension RequestID {
 /// Identifies a connection to another process.
 typealias LinkID = UInt64
 
-/// Something that has happened to a process that shares its world, or may do so.
+/// An input to `ProcessReplication`.
 enum SharingFact {
-    /// There is a new connection. If this process opened it to a known one, that one's name is expected.
+    /// A connection was opened. If this process opened it to a known peer, the input has that peer's name.
     case opened(LinkID, expected: String?)
     case received(PeerMessage, over: LinkID)
-    /// A connection has ended, or could not be opened.
+    /// A connection was closed, or could not be opened.
     case closed(LinkID)
-    /// `Sharing.nextDeadline` has come.
+    /// `ProcessReplication.nextDeadline` has been reached.
     case timePassed
-    /// A regular look at the agents of each process in this copy of the world. Due every `Sharing.reviewInterval`.
+    /// A periodic tick, with the state of each process's agents in this copy of the world. The shell sends it every
+    /// `ProcessReplication.tickInterval`.
     case reviewed([String: ProcessState])
-    /// An event wants its place in the common order.
+    /// This process proposes an event for the replicated log.
     case proposed(SharedEvent)
-    /// Something in the world is due by now.
+    /// An event scheduled in the world is due.
     case worldIsDue
-    /// After its return to the others, this process still has data that their world lacks.
+    /// After a resync, this process still has data that the shared world lacks.
     case hasNewerData
-    /// An event has changed what a server of the world has to store, or this process's server has acknowledged another
-    /// one's write in it. So the others wait for a report.
+    /// The event at this index changed a server's persistent data, or this process's server acknowledged another
+    /// server's write in it. The peers wait for this process to report it as stored.
     case changedData(LogIndex)
-    /// The world has taken the checkpoint that `SharingEffect.save` asked for.
+    /// The world has taken the checkpoint requested by `ReplicationEffect.save`.
     case saved(OrderSnapshot)
-    /// This process has stored all that its agents have to store.
+    /// This process has persisted all of its agents' data.
     case storedData
-    /// A client's write got its answer in this event, which may have to wait until other processes know the event. The
-    /// leader is the process of the server that leads now, if any.
+    /// The event at this index produced the response to a client's write, which may have to be held until the peers
+    /// have the event. `leader` is the process of the current Consul leader, if any.
     case answered(RequestID, at: LogIndex, leader: String?)
 }
 
-/// An action that `Sharing` leaves to the shell.
+/// An action that the shell performs for `ProcessReplication`.
 enum SharingEffect {
     /// Open a connection to a process of the same world, unless its agents have left.
     case connect(to: PeerHello)
-    /// Send a greeting, with the reason for the contact.
+    /// Send a hello, including the purpose of the connection.
     case introduce(PeerHello, over: LinkID)
     case send(PeerMessage, over: LinkID)
     case close(LinkID)
-    /// The two processes will not share a world, for this reason. The process is nil if it has refused this one.
+    /// The two processes cannot share a world, for this reason. The hello is nil if the peer rejected this process.
     case refused(PeerHello?, String, over: LinkID)
 
-    /// Leave the present world with this process's agents. Clients' requests wait for the next one.
+    /// Remove this process's agents from the current world. Hold client requests until the next one is ready.
     case leaveWorld
-    /// Propose `Fact.joined` with this process's agents.
+    /// Propose `Input.processJoined` with this process's agents.
     case bringAgents
-    /// Begin a world without agents.
+    /// Create a world without agents.
     case begin(seed: UInt64, at: Instant)
-    /// Begin the world again, with the agents of these processes and without data.
+    /// Reset the world, keeping the agents of these processes but none of their data.
     case reset([PeerHello], seed: UInt64, at: Instant)
     case apply(SharedEvent, at: Instant, index: LogIndex)
-    /// Let the world take a checkpoint. If it does, add it to the snapshot, and report that.
+    /// Try to take a checkpoint. On success, add it to the snapshot and report `saved`.
     case save(OrderSnapshot)
-    /// Begin a world from the checkpoint in the snapshot.
+    /// Restore the world from the checkpoint in the snapshot.
     case load(OrderSnapshot)
-    /// This process's agents have their place in the world.
+    /// Start serving clients: this process's agents have been admitted to the world.
     case serve
-    /// Events that make no sense are skipped.
+    /// An event was skipped because it could not be decoded.
     case skipped(String)
-    /// Review the processes now.
+    /// Send a tick immediately.
     case review
 
-    /// Go on alone, as agents do that the others cannot reach.
+    /// Run on without the peers, like agents on the far side of a partition.
     case leaveOthers
-    /// All events are applied again. Carry out none of their effects until `returned`.
+    /// All events are about to be replayed. Perform none of their effects until `endResync`.
     case repeatEvents
     case returned
 
-    /// Send the answer that was held back.
+    /// Send the response that was being held.
     case release(RequestID)
-    /// Answer the client with `No cluster leader`.
+    /// Respond to the client with `No cluster leader`.
     case fail(RequestID)
-    /// Tell the client that the leader's process has ended before it could answer.
+    /// Fail the request because the leader's process exited before it could respond.
     case loseLeader(RequestID)
-    /// Answer all clients like this whose requests wait for the next world.
+    /// Respond with `No cluster leader` to all requests that are waiting for the next world.
     case failWaiting
 }
 
-/// The agents of a process, as a copy of the world shows them.
+/// The state of a process's agents, according to one copy of the world.
 struct ProcessState {
     /// True if the process has a server, and thus a vote.
     var hasServer = false
-    /// True if the process must do without a vote: its agent is leaving, or another one holds the agent's name.
+    /// True if the process must not vote, because its agent is leaving or another agent holds its node name.
     var isRetired = false
     var isRunning = true
-    /// True if its agents are frozen because it hangs.
+    /// True if the agents are frozen because the process hangs.
     var isHung = false
     var hasLeft = false
 }

@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: MIT
 
-/// Connections to other processes, and who moves to whose world.
+/// Managing connections to peers, and merging worlds.
 extension Sharing {
     /// Returns the latest connection to a process.
     func contact(_ name: String) -> Contact? {
         contacts.last { $0.hello?.name == name }
     }
 
-    /// The process at the other end of a connection, once it has introduced itself.
+    /// Returns the hello of the peer on a connection, or nil if it has not arrived yet.
     func hello(over link: LinkID) -> PeerHello? {
         contacts.first { $0.id == link }?.hello
     }
 
-    /// Opens a connection to a known process, unless there is one.
+    /// Opens a connection to a known process, unless one already exists.
     mutating func connect(to process: PeerHello) {
         let isKnown = contacts.contains { ($0.hello?.name ?? $0.expected) == process.name }
         let isPlanned = effects.contains {
@@ -46,7 +46,7 @@ extension Sharing {
         failures[name, default: 0] += 1
         failAnswers(of: name)
 
-        // A second connection shows at once whether the process has ended.
+        // Reconnecting reveals immediately whether the process has exited.
         if case .member = phase, failures[name, default: 0] <= 2 {
             emit(.review)
         }
@@ -55,8 +55,8 @@ extension Sharing {
         }
     }
 
-    /// Returns true if nobody listens at a process's address any more, if only its successor does, which knows nothing
-    /// yet, or if it has moved to another world.
+    /// Returns true if the process is gone from this world: nothing listens at its address, a new process without its
+    /// state listens there, or it has moved to another world.
     func hasEnded(_ process: PeerHello) -> Bool {
         if isReplaced(process) {
             return true
@@ -75,13 +75,13 @@ extension Sharing {
         return process.address == own.address || contacts.contains { $0.hello?.address == process.address }
     }
 
-    // MARK: Greetings
+    // MARK: Handshake
 
     mutating func introduce(_ position: Int) {
         contacts[position].toldWorld = own.since
         var hello = own
 
-        // Others must not move to this process while it has no working world.
+        // Peers must not join this process while it has no working world.
         switch phase {
         case .entering, .cutOff: hello.company = 0
         case .alone, .member, .returning: break
@@ -90,7 +90,7 @@ extension Sharing {
         emit(.introduce(hello, over: contacts[position].id))
     }
 
-    /// Tells the others of this process's new world, so that all agree on who moves to whom.
+    /// Announces this process's current world to all peers, so that they agree on which world to join.
     mutating func introduceAgain() {
         for position in contacts.indices where contacts[position].hello != nil {
             introduce(position)
@@ -137,14 +137,14 @@ extension Sharing {
         contacts[position].sentSnapshot = 0
         failures[other.name] = nil
 
-        // This process may have moved to another world since it introduced itself.
+        // This process may have moved to another world since it sent its hello.
         if contacts[position].toldWorld != own.since {
             introduce(position)
         }
 
         if case .entering(let way) = phase, way.guide?.name == other.name, other.company > 0 {
             if other.since != own.since {
-                // The guide has moved to another world, with another order.
+                // The seed peer has moved to another world, which has a different log.
                 own.since = other.since
                 leaveWorld(guide: other)
                 introduceAgain()
@@ -155,12 +155,12 @@ extension Sharing {
         }
 
         if other.since == own.since, former?.start != other.start || former?.since != other.since {
-            // The process may have started anew, so its copy of the order is empty. If most copies are, nothing can be
-            // added before they are filled.
+            // The peer may have restarted with an empty log. If a majority of the logs are empty, nothing can be
+            // committed until they have caught up.
             tell { $0.restartReplication(to: ServerID(other.name)) }
         }
 
-        // Reports from the time without a connection are lost, and clients may wait for them.
+        // Storage reports are lost while there is no connection, and clients may be waiting for them.
         if let event = answers.stored[own.name] {
             emit(.send(.stored(event), over: link))
         }
@@ -170,8 +170,9 @@ extension Sharing {
 
     /// Returns the reason why this process cannot share a world with another one, or nil if it can.
     ///
-    /// - Parameter expected: the known process to which this one has opened the connection, if any. All processes of a
-    ///   world call each other at the LAN port, so the greeting from there says nothing about the contact's purpose.
+    /// - Parameter expected: the known peer to which this process opened the connection, if any. Processes in the same
+    ///   world always connect to each other's LAN port, so the hello from that port doesn't indicate the connection's
+    ///   purpose.
     private func refusal(of other: PeerHello, expecting expected: String?) -> String? {
         if other.version != own.version {
             return "\(other.nodeName) runs fake-consul \(other.version), and \(own.nodeName) runs \(own.version)"
@@ -197,8 +198,8 @@ extension Sharing {
 
     // MARK: Moving to another world
 
-    /// Leaves the present world for a larger or older one, if there is one. The others of the old world meet this
-    /// process anew, and follow.
+    /// Leaves the current world for a larger or older one, if there is one. The other processes of the old world then
+    /// reconnect to this process and follow it.
     mutating func compareWorlds() {
         mustCompareWorlds = false
         var present = own

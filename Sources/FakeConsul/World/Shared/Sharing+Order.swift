@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MIT
 
-/// Adding events to the common order, and applying them.
+/// Appending events to the replicated log, and applying them.
 extension Sharing {
-    /// Adds an event of this process. It takes effect when most of the processes know it.
+    /// Proposes an event from this process. It takes effect once a majority of the processes have it.
     mutating func propose(_ event: SharedEvent) {
-        // Until it has joined, a process has no numbers.
+        // A process has no sequence numbers until it has joined.
         if case .fact(.joined) = event {
             return submit(SharedEntry(event: event.binaryForm))
         }
@@ -17,14 +17,14 @@ extension Sharing {
         submit(outbox.items[outbox.items.count - 1], after: last)
     }
 
-    /// Adds an event that the leading process alone decides about.
+    /// Appends an event that only the leader may create. Does nothing on a follower.
     mutating func append(_ event: SharedEvent) {
         if leads {
             submit(SharedEntry(event: event.binaryForm))
         }
     }
 
-    /// The number of this process's last event in the common order.
+    /// The sequence number of this process's last event in the replicated log.
     var lastNumber: UInt64 { order.members[own.name]?.lastNumber ?? 0 }
 
     private mutating func submit(_ item: Outbox.Item, after previous: UInt64) {
@@ -57,7 +57,7 @@ extension Sharing {
         }
     }
 
-    /// Sends all events again that have no place yet. Those that have one after all are skipped.
+    /// Resends all events that have not been applied yet. Duplicates are skipped when the log is applied.
     mutating func submitAgain() {
         outbox.lastRetry = now
         outbox.isDue = false
@@ -68,7 +68,7 @@ extension Sharing {
         }
     }
 
-    /// Handles another process's event.
+    /// Handles an event proposed by a peer.
     mutating func received(_ entry: SharedEntry, from sender: PeerHello, over link: LinkID) {
         guard let event = try? SharedEvent(binaryForm: entry.event) else { return close(link) }
 
@@ -78,7 +78,7 @@ extension Sharing {
                 found()
             }
             endPredecessors(of: process)
-            // The process would have to repeat all events.
+            // Without a checkpoint, the new process would have to replay all events.
             if order.newBytes > max(Self.bytesToRepeat, order.snapshot?.world.count ?? 0) {
                 append(.checkpoint)
             }
@@ -94,9 +94,9 @@ extension Sharing {
         }
     }
 
-    /// Reports the end of processes that had a new one's node name at another address, and have lost their connection.
-    /// If such an address no longer exists, attempts to connect take long to fail, and the new agent would count as a
-    /// duplicate meanwhile.
+    /// Reports disconnected processes as exited if they have the new process's node name at a different address. If
+    /// that address no longer exists, connection attempts take a long time to fail, and until then the new agent would
+    /// be treated as a duplicate.
     private mutating func endPredecessors(of process: PeerHello) {
         for other in order.processes where other.nodeName == process.nodeName && other.name != process.name {
             guard other.datacenter == process.datacenter,
@@ -170,7 +170,7 @@ extension Sharing {
             }
         case .time:
             order.isTimeUnderWay = false
-        // The process has asked twice.
+        // A duplicate join request.
         case .fact(.joined(let process, _)) where order.members[process.name]?.hello.start == process.start:
             return
         case .fact:
@@ -190,7 +190,7 @@ extension Sharing {
         }
     }
 
-    /// The others had lost contact with this process, but it lives.
+    /// Handles the case that the peers declared this process dead although it is still running.
     private mutating func missed() {
         if case .returning(let mark, _) = phase {
             phase = .returning(mark: mark, isMissing: true)
@@ -200,9 +200,9 @@ extension Sharing {
         }
     }
 
-    /// The world has another identity, because this process decides alone since then.
+    /// Gives the world a new identity after this process has taken it over.
     private mutating func continued(_ since: Instant) {
-        // If processes of the former world live after all, that has no leader.
+        // If processes of the previous world are still alive, that world has no leader.
         for position in contacts.indices where contacts[position].hello?.since == own.since {
             contacts[position].hello?.company = 0
         }
@@ -233,7 +233,7 @@ extension Sharing {
         case .returning where isOwn:
             phase = .returning(mark: mark, isMissing: false)
             emit(.serve)
-        // An earlier request to join has come late.
+        // An earlier join request arrived late.
         case .member where process.name == own.name:
             return rejoin()
         default:
@@ -250,7 +250,7 @@ extension Sharing {
         }
     }
 
-    /// Returns to the common order, which has gone on without this process. What has happened here since is undone.
+    /// Catches up with the log after a partition. Everything that this process applied on its own is discarded.
     private mutating func returnToOthers(_ mark: UInt64) {
         phase = .returning(mark: mark, isMissing: false)
         emit(.repeatEvents)
@@ -272,18 +272,18 @@ extension Sharing {
 
     // MARK: Snapshots
 
-    /// The memory that an entry needs beside its event.
+    /// The memory that an entry uses in addition to its event, in bytes.
     private static let bytesOfEntry = 200
-    /// The size of the events that a process repeats without a delay worth mentioning: about 700 requests.
+    /// The total size of events that a process can replay without a noticeable delay: about 700 requests.
     private static let bytesToRepeat = 256 << 10
-    /// The size of the events, and the time since the last checkpoint, after which the next one is due. Checkpoints
-    /// restart some timers of the world, so they must not come more often than those fire.
+    /// The total size of events, and the time since the last checkpoint, after which the next checkpoint is due. A
+    /// checkpoint restarts some of the world's timers, so checkpoints must be less frequent than those timers.
     private static let mostBytes = 4 << 20, checkpointInterval = Duration.seconds(60)
 
-    /// Asks the world for a checkpoint if the events take much more memory than that would.
+    /// Requests a checkpoint if the events use much more memory than a checkpoint would.
     mutating func reviewSize() {
         guard order.newBytes > max(Self.mostBytes, 2 * (order.snapshot?.world.count ?? 0)) else { return }
-        // A process that has joined while the world was not calm may still repeat events.
+        // A process that joined while the world was not quiescent may still be replaying events.
         let isAwaited = order.raft.followers.contains {
             contact($0.id.name) != nil && $0.match + 10_000 < order.applied
         }
@@ -294,7 +294,7 @@ extension Sharing {
     }
 
     mutating func saved(_ snapshot: OrderSnapshot) {
-        // This process may have moved to another order since.
+        // This process may have switched to another world's log in the meantime.
         guard case .command(let entry)? = order.raft.log[snapshot.index]?.kind,
             entry.time == snapshot.time
         else {
@@ -307,7 +307,7 @@ extension Sharing {
         tell { _ = try? $0.compact(upTo: snapshot.index) }
     }
 
-    /// Raft repeats its message until it has an answer. The content is large, so it is sent only once.
+    /// Sends the snapshot's payload. It is large, so it is sent only once, although Raft retries its own message.
     private mutating func sendSnapshot(over link: LinkID) {
         guard let snapshot = order.snapshot,
             let position = contacts.firstIndex(where: { $0.id == link }),
@@ -345,7 +345,7 @@ extension Sharing {
 
     typealias RaftFact = (inout RaftNode<SharedEntry>) -> Void
 
-    /// Passes a fact to Raft. If that is still busy with an earlier one, the new one waits.
+    /// Passes an input to Raft. The input is queued if Raft is still handling an earlier one.
     mutating func tell(_ fact: @escaping RaftFact) {
         raftFacts.append(fact)
         guard raftFacts.count == 1 else { return }
@@ -364,7 +364,7 @@ extension Sharing {
         guard isShared else { return }
 
         if case .entering(var way) = phase, way.guide != nil {
-            // A process without a copy of the order must not help to elect a leader that lacks some of it.
+            // A process without a copy of the log must not vote, or it could help elect a leader that lacks entries.
             if case .requestVote = message {
                 return
             }
@@ -379,7 +379,8 @@ extension Sharing {
         while let next = order.timers.min(by: { $0.deadline < $1.deadline }), next.deadline <= now {
             order.set(next.timer, at: nil)
             if next.timer == .heartbeatTimeout, case .entering(let way) = phase, way.guide != nil {
-                // Nor may it stand for election, because the beginning of the order may show it as the only member.
+                // A joining process must not start an election, because a prefix of the log may list it as the only
+                // member.
                 order.set(next.timer, at: now + Self.reviewInterval)
             } else {
                 tell { $0.timerFired(next.timer) }
@@ -413,7 +414,7 @@ extension Sharing {
             } else {
                 loadSnapshot()
             }
-        // An event of an earlier leadership may be lost.
+        // A time event from an earlier term may have been lost.
         case .became(.leader, _), .leadershipTransferEnded:
             order.isTimeUnderWay = false
         case .leaderChanged(nil):

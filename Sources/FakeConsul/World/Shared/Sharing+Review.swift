@@ -1,19 +1,20 @@
 // SPDX-License-Identifier: MIT
 
-/// A regular look at what is late or lost.
+/// Periodic checks for timeouts, lost events and failed peers.
 extension Sharing {
     static let reviewInterval = Duration.milliseconds(200)
-    /// The time after which a client gets an error if the processes have no leader: Consul's `rpc_hold_timeout`.
+    /// How long a client's request waits for the processes to elect a leader before it fails. This matches Consul's
+    /// `rpc_hold_timeout`.
     static let patience = Duration.seconds(7)
-    /// The time without a leader after which a process goes on alone, although others live.
+    /// How long a process waits for a leader before it runs on its own, if its peers are still alive.
     private static let loneliness = Duration.seconds(3)
-    /// The same if all processes that could lead have ended.
+    /// How long a process waits for a leader before it takes over, if all processes that could lead have exited.
     private static let mourning = Duration.milliseconds(500)
-    /// The time after which an event or a request to join counts as lost, as happens when a leader dies.
+    /// The time after which an event or a join request is considered lost, for example because the leader died.
     private static let retryInterval = Duration.seconds(1)
-    /// The time without an answer after which a process counts as hung.
+    /// How long a process may be unresponsive before it is considered hung.
     private static let hangTime = Duration.milliseconds(600)
-    /// The time without news after which a process gives up entering a world.
+    /// How long a joining process waits for progress before it gives up.
     private static let longestWay = Duration.seconds(10)
 
     mutating func review(_ processes: [String: ProcessState]) {
@@ -35,7 +36,7 @@ extension Sharing {
         }
 
         reviewOthers(processes)
-        // Events come after the news of processes that have ended, because they may concern these.
+        // Resend events only after exited processes have been reported, because the events may concern those processes.
         guard let first = outbox.items.first else { return }
 
         if outbox.isDue || now - max(first.since, outbox.lastRetry) > Self.retryInterval {
@@ -53,13 +54,13 @@ extension Sharing {
         guard leads else { return }
 
         reviewSize()
-        // The last leading process may have taken this one for hung.
+        // The previous leader may have marked this process as hung.
         if processes[own.name]?.isHung == true {
             append(.fact(.hung(process: own.name, isOver: true)))
         }
 
         for process in order.processes where process.name != own.name {
-            // The world may not know a process yet that has just joined.
+            // The world may not yet know a process that has just joined.
             if let state = processes[process.name] {
                 review(process, state)
             }
@@ -70,7 +71,7 @@ extension Sharing {
         }
     }
 
-    /// Lets another process lead, which then takes this one's vote away.
+    /// Transfers leadership to another process, which then demotes this one to a non-voter.
     private mutating func handOverLeadership(_ processes: [String: ProcessState]) {
         let successor = order.voters.first { name in
             guard let state = processes[name], contact(name) != nil else { return false }
@@ -106,7 +107,7 @@ extension Sharing {
 
         if let guide = way.guide, order.raft.leader == nil {
             if let present = contact(guide.name)?.hello {
-                // The guide has no world, either.
+                // The seed peer has no world either.
                 if present.company == 0, now - way.since > Self.retryInterval {
                     return comeBack()
                 }
@@ -123,7 +124,7 @@ extension Sharing {
         }
     }
 
-    /// Starts a world again with the agents that this process wanted to bring into another one.
+    /// Gives up joining, and bootstraps a new world with this process's agents.
     private mutating func comeBack() {
         own.company = 1
         own.since = now
@@ -145,7 +146,7 @@ extension Sharing {
             phase = .cutOff(mark: mark)
             emit(.leaveOthers)
 
-            // The others may have taken this process for hung.
+            // The peers may have marked this process as hung.
             let events = [.fact(.hung(process: own.name, isOver: true))] + outbox.items.map(\.event)
             for event in events {
                 emit(.apply(event, at: worldTime, index: order.applied))
@@ -157,11 +158,11 @@ extension Sharing {
         }
     }
 
-    /// True if all other voters have ended.
+    /// True if all other voters have exited.
     ///
-    /// Also true for the first remaining voter if half of them have ended, but a datacenter still has its quorum. Once
-    /// that voter has a new world, it counts as ended for the rest, so these follow one after the other. Their servers
-    /// restart on the way, which is not worth it unless they can elect a leader.
+    /// Also true for the first remaining voter if half of the voters have exited but a datacenter still has its quorum.
+    /// Once that voter has a new world, the others consider it exited, so they follow one by one. This restarts their
+    /// servers, which is only worthwhile if they can then elect a leader.
     private var mustTakeOver: Bool {
         let voters = order.voters
         let remaining = voters.filter { name in
@@ -181,16 +182,18 @@ extension Sharing {
         }
     }
 
-    /// Takes the world over from processes that have ended. If they live after all, their world is another one.
+    /// Takes over the world from processes that have exited. If they turn out to be alive, they are in a different
+    /// world from now on.
     private mutating func goOnAlone(_ processes: [String: ProcessState]) {
-        // Clients' requests wait until the others' agents have ended here, because a server may live in one world only.
+        // Hold client requests until the peers' agents have stopped in this world, because a server may only run in one
+        // world.
         let waiting = outbox.items.takeAll()
         failAnswers()
         tell { [own] in $0.recoverAlone(address: own.name) }
         append(.continued(since: now))
 
         for process in order.processes where process.name != own.name {
-            // A client agent decides nothing, so it can keep its memory until its process follows.
+            // A client agent has no vote, so it can keep its in-memory state until its process follows.
             let isConnected = contact(process.name)?.hello?.launchedAt == process.launchedAt
             if isConnected, processes[process.name]?.hasServer == false {
                 continue
@@ -198,12 +201,13 @@ extension Sharing {
             append(.fact(.ended(process: process.name)))
         }
 
-        // Some may have been in the order already, and take effect with it.
+        // Some events may already be in the log, and are applied from there.
         outbox.items = waiting.filter { $0.number > lastNumber }
         submitAgain()
     }
 
-    /// Keeps the Raft group equal to the processes of the world, and tells the world of those that have ended.
+    /// Reconciles a process's Raft membership with its state in the world, and reports to the world if it hangs or has
+    /// exited.
     private mutating func review(_ process: PeerHello, _ state: ProcessState) {
         let id = ServerID(process.name)
         let isThere = contact(process.name) != nil
@@ -212,7 +216,7 @@ extension Sharing {
             tell { _ = try? $0.changeMembership(change) }
         }
 
-        // After a hang of this process, the others' answers may still wait in their connections.
+        // If this process was itself hung, the peers' responses may still be unread in their sockets.
         if let position = order.raft.position(of: id),
             isThere,
             state.isRunning,
@@ -256,9 +260,9 @@ extension Sharing {
         return mayVote && state.isRunning ? .addVoter(id, address: process.name) : nil
     }
 
-    // MARK: Answers to writes
+    // MARK: Responses to writes
 
-    /// Sends the answers to writes that the leader's process and most servers' processes have stored.
+    /// Releases the responses to writes that the leader's process and a majority of the servers' processes have stored.
     mutating func releaseAnswers() {
         let voters = order.voters.filter { order.members[$0]?.hello.datacenter == own.datacenter }
         for answer in answers.waiting.takeAll() {
@@ -275,8 +279,8 @@ extension Sharing {
         }
     }
 
-    /// Tells clients that their connection to the leader broke; for nil, to any leader. Nobody knows if it would have
-    /// acknowledged their writes.
+    /// Fails the pending responses that depend on this leader, or on any leader if it is nil. It is unknown whether the
+    /// leader would have acknowledged these writes.
     mutating func failAnswers(of leader: String? = nil) {
         for answer in answers.waiting.takeAll() {
             if leader == nil || answer.leader == leader {

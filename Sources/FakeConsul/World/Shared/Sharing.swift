@@ -1,39 +1,40 @@
 // SPDX-License-Identifier: MIT
 
-/// A process's part in a world that several processes share: facts in, effects out.
+/// The state machine that replicates a world across several processes. It takes inputs and returns effects.
 ///
-/// The processes are the members of a Raft group, in real time. Its log is the common order of events. Each process
-/// applies them to its own copy of the world, and carries out the effects that concern its own agents. This value
-/// decides whom the process joins, what it adds to the common order, and when it goes on alone. It has no sockets, no
-/// clock and no world: the shell passes in what happens (`SharingFact`), and carries out what follows
-/// (`SharingEffect`).
+/// The processes form a Raft group that runs in real time, and whose log orders all events. Each process applies the
+/// events to its own copy of the world, and performs the effects that concern its own agents. This type decides which
+/// peers the process joins, what it appends to the log, and when it runs on its own. It has no sockets, clock or world:
+/// the shell passes in each `ReplicationInput` and performs the resulting `ReplicationEffect`s.
 ///
-/// The files: `+Contacts` (connections, and who moves to whom), `+Order` (adding, applying and forgetting events),
-/// `+Review` (what is late or lost), `CommonOrder`, `Outbox` and `StoredAnswers` (parts of the state).
+/// See `+Connections` for connecting to peers and merging worlds, `+Log` for appending, applying and compacting events,
+/// and `+Timeouts` for the periodic checks. `ReplicatedLog`, `Outbox` and `PendingResponses` hold parts of the state.
 struct Sharing {
-    /// How far this process belongs to a shared world.
+    /// The state of this process's membership in a shared world.
     enum Phase {
-        /// It has a world of its own, and no other process has joined.
+        /// The process has its own world, and no other process has joined.
         case alone
-        /// Its agents wait for a place in the shared world.
+        /// The process is waiting for its agents to be admitted to the shared world.
         case entering(Entry)
-        /// Its agents are in the shared world. The mark tells its requests from those of other processes.
+        /// The process's agents are in the shared world. The join ID distinguishes its requests from those of its
+        /// peers.
         case member(mark: UInt64)
-        /// It cannot reach most of the others, and goes on alone with its copy of the world.
+        /// The process cannot reach a majority, and runs its copy of the world on its own.
         case cutOff(mark: UInt64)
-        /// It repeats the common order to return to the others, who may have seen its agents end meanwhile.
+        /// The process is replaying the log to rejoin its peers, which may have declared its agents dead in the
+        /// meantime.
         case returning(mark: UInt64, isMissing: Bool)
     }
 
-    /// The way into a shared world.
+    /// An attempt to join a shared world.
     struct Entry {
-        /// The process that was asked for a place. Nil if this one has the common order already, or begins it.
+        /// The peer that received the join request. Nil if this process already has the log, or is bootstrapping it.
         let guide: PeerHello?
         let since: Instant
         var lastRequest: Instant
-        /// The last time at which the leading process sent a part of the common order.
+        /// The last time the leader sent this process a part of the log.
         var lastNews: Instant
-        /// Processes that want to join, and wait until this one has its own place.
+        /// Join requests from other processes, which wait until this process has joined.
         var guests: [SharedEntry] = []
     }
 
@@ -41,23 +42,23 @@ struct Sharing {
     struct Contact {
         let id: LinkID
         let openedAt: Instant
-        /// The process that should be at the other end, if this one opened the connection to a known one.
+        /// The name of the expected peer, if this process opened the connection to a known one.
         let expected: String?
-        /// The process at the other end, once it has introduced itself.
+        /// The peer's hello, once it has arrived.
         var hello: PeerHello?
-        /// The world that this process has last named as its own.
+        /// The world that this process last announced to the peer.
         var toldWorld: Instant?
-        /// The last event of the snapshot that the other process got since its last greeting.
+        /// The index of the last snapshot sent to the peer since its latest hello.
         var sentSnapshot: LogIndex = 0
     }
 
-    /// This process, as it introduces itself.
+    /// The hello that describes this process.
     var own: PeerHello
     let seed: UInt64
     var phase = Phase.alone
-    /// The open connections, the latest last.
+    /// The open connections, oldest first.
     var contacts: [Contact] = []
-    /// The failed attempts to reach a process since the last success.
+    /// The number of consecutive connection failures, by process name.
     var failures: [String: Int] = [:]
     var order: CommonOrder
     var outbox = Outbox()
@@ -66,12 +67,12 @@ struct Sharing {
     var now = Instant(nanoseconds: 0)
     /// The virtual time in this process's copy of the world.
     var worldTime = Instant(nanoseconds: 0)
-    /// The time of the last review, and of the last one that came late because this process had hung.
+    /// The time of the last tick, and of the last tick that was late because this process had hung.
     var reviewedAt = Instant(nanoseconds: 0), wokeAt = Instant(nanoseconds: 0)
     var effects: [SharingEffect] = []
-    /// True if another world may be worth a move, because this process or another one has news of its own.
+    /// True if this process or a peer has changed state, so that there may be a better world to join.
     var mustCompareWorlds = false
-    /// The facts that Raft has not been told yet.
+    /// The inputs that have not been passed to Raft yet.
     var raftFacts: [RaftFact] = []
     private var random: SeededRandom
 
@@ -82,7 +83,7 @@ struct Sharing {
         order = CommonOrder(own.name, random: random)
     }
 
-    /// Handles a fact. The effects must be carried out in order.
+    /// Handles an input. The caller must perform the returned effects in order.
     mutating func handle(_ fact: SharingFact, at now: Instant, worldTime: Instant) -> [SharingEffect] {
         self.now = now
         self.worldTime = worldTime
@@ -98,7 +99,8 @@ struct Sharing {
         case .timePassed:
             fireTimers()
         case .reviewed(let processes):
-            // A process that has hung itself must not lead any more when it judges the others' silence.
+            // Fire timers first: if this process was itself hung, it must step down before it marks silent peers as
+            // hung.
             fireTimers()
             review(processes)
         case .proposed(let event):
@@ -122,7 +124,7 @@ struct Sharing {
             }
             releaseAnswers()
         case .answered(let id, let event, let leader):
-            // If there is no leader now, the answer comes from the last one.
+            // If there is currently no leader, the response came from the previous one.
             let leader = leader ?? answers.lastLeader
             answers.lastLeader = leader
             let change = answers.lastChange
@@ -130,7 +132,7 @@ struct Sharing {
                 StoredAnswers.Waiting(id: id, event: event, change: change, leader: leader, since: now)
             )
 
-            // The answer may be older than the end of the leader's process, or of most others.
+            // The leader's process, or a majority of processes, may have exited since the response was produced.
             if let leader, contact(leader) == nil, failures[leader] != nil {
                 failAnswers(of: leader)
             }
@@ -154,7 +156,7 @@ struct Sharing {
 
     // MARK: State for the shell
 
-    /// True if there is a common order, so that events take effect only as a part of it.
+    /// True if there is a replicated log, in which case events only take effect through it.
     var isShared: Bool {
         if case .alone = phase {
             false
@@ -163,7 +165,7 @@ struct Sharing {
         }
     }
 
-    /// True while the agents of this process have no place in a world.
+    /// True while this process's agents are waiting to be admitted to a world.
     var isEntering: Bool {
         if case .entering = phase {
             true
@@ -172,7 +174,7 @@ struct Sharing {
         }
     }
 
-    /// Tells the requests of this process from those of others; nil if it is not in a shared world.
+    /// The ID that distinguishes this process's requests from those of its peers; nil outside a shared world.
     var mark: UInt64? {
         switch phase {
         case .alone, .entering: nil
@@ -180,7 +182,7 @@ struct Sharing {
         }
     }
 
-    /// True if this process decides about the common order.
+    /// True if this process is the Raft leader of the replicated log.
     var leads: Bool { isShared && order.raft.isLeader }
 
     /// True if the process must report that it has stored the latest changes of its agents' data.
@@ -195,9 +197,9 @@ struct Sharing {
     /// The next time at which `timePassed` is due.
     var nextDeadline: Instant? { isShared ? order.timers.map(\.deadline).min() : nil }
 
-    // MARK: Entering a shared world
+    // MARK: Joining a shared world
 
-    /// Makes this process's world the first shared one.
+    /// Bootstraps a shared world with this process as its only member.
     mutating func found() {
         leaveWorld(guide: nil)
         let member = RaftServer(suffrage: .voter, id: ServerID(own.name), address: own.name)
@@ -207,7 +209,7 @@ struct Sharing {
         askForPlace()
     }
 
-    /// Leaves the present world, with this process's agents.
+    /// Removes this process and its agents from the current world.
     mutating func leaveWorld(guide: PeerHello?) {
         phase = .entering(Entry(guide: guide, since: now, lastRequest: now, lastNews: now))
         own.start = now
@@ -219,14 +221,14 @@ struct Sharing {
         tell { $0.start() }
     }
 
-    /// Starts this process's agents anew in the world of which it has a copy: there they have ended, or know less.
+    /// Restarts this process's agents in the shared world, where they are marked as dead or have outdated data.
     mutating func rejoin() {
         phase = .entering(Entry(guide: nil, since: now, lastRequest: now, lastNews: now))
         own.start = now
         askForPlace()
     }
 
-    /// Lets the shell propose `Fact.joined` with the agents.
+    /// Asks the shell to propose `Input.processJoined` with this process's agents.
     mutating func askForPlace() {
         guard case .entering(var entry) = phase else { return }
         entry.lastRequest = now

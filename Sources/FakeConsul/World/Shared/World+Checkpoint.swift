@@ -3,10 +3,10 @@
 /// A cluster's scheduled events are closures, so it cannot be sent to another process. Instead, all processes replace
 /// it with a new one that they build from the same `Checkpoint`.
 extension World {
-    /// The time for which a checkpoint waits for calls between agents.
+    /// How long a checkpoint waits for RPCs between agents to complete.
     private static let longestWait = Duration.milliseconds(5)
 
-    /// Takes a checkpoint and goes on from it. Returns nil if the world is not calm.
+    /// Takes a checkpoint and resumes from it. Returns nil if the world is not quiescent.
     @discardableResult
     func takeCheckpoint() throws(FormatError) -> Checkpoint? {
         recorder?.note(.checkpoint(nil))
@@ -68,7 +68,7 @@ extension World {
         }
 
         for agent in cluster.agents {
-            // A reload or a fault may have left the agent with another name or address than its settings give.
+            // A reload or a fault may have left the agent with a name or address that differs from its configuration.
             let identity = try AgentRecord(withoutDataOf: agent).plan().identity
             guard identity.isSameNode(as: agent.identity),
                 identity.address == agent.identity.address
@@ -81,7 +81,7 @@ extension World {
         return saved
     }
 
-    /// Replaces the cluster. Clients notice nothing but empty caches.
+    /// Replaces the cluster with one built from the checkpoint. Clients only notice that caches are empty.
     func resume(from saved: Checkpoint) throws(FormatError) {
         let old = cluster
         let new = Cluster(
@@ -127,7 +127,7 @@ extension World {
 }
 
 extension Cluster {
-    /// True if every datacenter has a leader, and nothing is under way but blocking queries.
+    /// True if every datacenter has a leader, and only blocking queries are in flight.
     fileprivate var isCalm: Bool {
         guard requests.open.count == parked.memberCount,
             !requests.awaitsReports,
@@ -173,7 +173,7 @@ extension Cluster {
             return AgentCheckpoint(record: AgentRecord(agent), release: release)
         }
 
-        // Otherwise, everybody would have to apply the log again.
+        // Without compaction, every process would have to replay the server's log.
         if let server = agent.server {
             compact(agent, server)
         }
@@ -204,7 +204,8 @@ extension Cluster {
             }
 
             let runner = agent.local.runners[id]
-            // A probe without a timer is running, and begins again. So does an alias. An expired TTL has no timer.
+            // A probe without a timer is in flight, and restarts immediately, as does an alias check. An expired TTL
+            // has no timer.
             let next = runner.flatMap {
                 $0.kind == .alias ? now : due(.check($0.run)) ?? ($0.isProbed ? now : nil)
             }
@@ -240,7 +241,7 @@ extension Cluster {
         return saved
     }
 
-    /// Starts the agents from their data, and gives them their memory before any time passes.
+    /// Starts the agents from their persisted data, and restores their in-memory state before any time passes.
     fileprivate func resume(from saved: Checkpoint) throws(FormatError) {
         let lists = saved.agents.flatMap { [$0.servers] + $0.remoteServers.values }
         guard (saved.processes.values.joined() + lists.flatMap(\.order)).allSatisfy(saved.agents.indices.contains)

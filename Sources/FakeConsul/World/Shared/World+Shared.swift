@@ -13,19 +13,19 @@ extension World {
         case .continued:
             endLeaderships(of: cluster.agents[...])
         case .fact(let fact):
-            // Another process may send anything.
+            // Input from a peer is untrusted.
             if let agent = fact.recipient, !cluster.agents.indices.contains(agent) {
                 break
             }
             try take(fact)
         }
 
-        // Clients do not wait for calls between agents, as in a world of one process.
+        // As with a single process, clients don't wait in real time for RPCs between agents.
         cluster.settleRequests(upTo: time + Cluster.longestLead)
     }
 
-    /// Ends leaderships when the world is no longer the only one with its past. Elsewhere, the same leaders may still
-    /// add entries, and no other entries may ever have the same term and place.
+    /// Makes leaders step down when the world has diverged from another copy. The same leaders may still append entries
+    /// in that copy, and two different entries must never have the same term and index.
     func endLeaderships(of agents: ArraySlice<Agent>) {
         for agent in agents {
             cluster.tell(agent) {
@@ -36,8 +36,8 @@ extension World {
         }
     }
 
-    /// Starts a process's agents. An agent that the cluster knows comes back, with its data if the process still has
-    /// them.
+    /// Starts a process's agents. An agent that the cluster already knows is restarted, with its data if the process
+    /// still has it.
     func joined(_ process: PeerHello, with records: [AgentRecord]) throws(FormatError) {
         if divert(.joined(process: process, records)) {
             return
@@ -56,7 +56,7 @@ extension World {
         cluster.settle()
     }
 
-    /// Starts an agent of a process, or finds it among the known ones.
+    /// Starts an agent of a process, or reuses the matching known agent.
     private func admit(_ plan: AgentPlan, of process: PeerHello) -> Agent {
         var plan = plan
         let own = (processes[process.name] ?? []).map { cluster.agents[$0] }
@@ -103,8 +103,8 @@ extension World {
         return agent
     }
 
-    /// Returns true if a client agent needs no restart, because only its process's place in the world is new. An agent
-    /// that waits for its process to finish some work would wait for ever.
+    /// Returns true if a client agent can keep running, because its process has only rejoined and not restarted. An
+    /// agent that is waiting for its process to finish some work must restart, or it would wait forever.
     private func canContinue(_ agent: Agent, in process: PeerHello) -> Bool {
         agent.server == nil && cluster.links[agent.machine] != .dead && launches[process.name] == process.launchedAt
             && agent.streams.isEmpty && !cluster.requests.awaitsReports
@@ -112,7 +112,7 @@ extension World {
 
     private func comeBack(_ agent: Agent, as plan: AgentPlan, in process: PeerHello) {
         let isSame = agent.identity.nodeID == plan.identity.nodeID
-        // A new process asks for its place until it has one, so the request can come twice.
+        // A new process retries its join request until it is admitted, so the request can arrive twice.
         if isSame,
             !plan.isRestarted,
             cluster.links[agent.machine] != .dead,
@@ -121,7 +121,7 @@ extension World {
             return
         }
 
-        // Such a process has no log, but it is still the same server.
+        // After a rollback, the process has no log, but it is still the same server.
         let isRolledBack =
             isSame && agent.disk.file(LogFormat.mark) == nil && plan.registrations.file(LogFormat.mark) != nil
         cluster.cancelRestart(of: agent.number)
@@ -140,7 +140,7 @@ extension World {
         cluster.restart(agent, wipingData: !plan.isRestarted && !isRolledBack, hasNewID: !isSame)
     }
 
-    /// Makes new servers sync with the catalog again. Their first sync often fails, because they do not know the
+    /// Schedules another catalog sync for new servers. Their first sync often fails, because they do not know the
     /// leader's address yet.
     private func syncSoon(_ newcomers: [Int]) {
         for agent in newcomers.map({ cluster.agents[$0] }) where agent.identity.isServer {
@@ -161,7 +161,7 @@ extension World {
         }
     }
 
-    /// Freezes the agents of a process that hangs, until it answers again.
+    /// Freezes the agents of a hung process, or resumes them when it responds again.
     func hung(_ process: String, isOver: Bool) {
         if divert(.hung(process: process, isOver: isOver)) {
             return
@@ -202,7 +202,7 @@ extension World {
 
     /// Returns the state of a process's agents.
     ///
-    /// - Parameter observer: an agent of the process that asks; nil while that has none.
+    /// - Parameter observer: an agent of the calling process; nil if it has none yet.
     func state(of process: String, seenBy observer: Agent?) -> ProcessState {
         let agents = (processes[process] ?? []).map { cluster.agents[$0] }
         var state = ProcessState()
@@ -230,7 +230,7 @@ extension World {
         return processes.first { $0.value.contains(leader) }?.key
     }
 
-    /// Lets time pass until every datacenter has a leader, or 30 seconds if it gets none.
+    /// Advances the clock until every datacenter has a leader, by at most 30 seconds.
     func electLeaders() {
         let datacenters = Set(cluster.serverAgents.map(\.identity.datacenter))
         let limit = cluster.now + .seconds(30)
@@ -244,8 +244,8 @@ extension World {
 }
 
 extension Server {
-    /// Takes over what a process has stored beyond this copy of its server, while the others could not reach it.
-    /// Older data than this world is ignored, because it comes from before a reset.
+    /// Adopts the data that a process stored during a partition, if it is newer than this copy of its server. Data that
+    /// is older than this world is ignored, because it predates a reset.
     fileprivate func takeNewerData(of plan: AgentPlan, since start: Instant) {
         guard let state = plan.durable,
             state.raft.log.lastIndex > raft.log.lastIndex,

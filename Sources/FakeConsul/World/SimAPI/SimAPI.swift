@@ -3,7 +3,7 @@
 /// The HTTP API of the simulation itself. It has its own address, apart from the agents' ports, so that no fault can
 /// close it. No simulated process is involved.
 enum SimAPI {
-    /// One method of a path. A path that ends in a slash is followed by an ID or a name. `Shell/Page/openapi.json`
+    /// One method of a path. A path that ends in a slash is followed by an ID or a name. `Shell/WebUI/openapi.json`
     /// describes them all.
     typealias Operation = (method: HTTPMethod, path: String, handle: @Sendable (SimCall) throws -> SimResult)
 
@@ -21,7 +21,8 @@ enum SimAPI {
         path.elementsEqual(SimWorldEndpoint.recordings.utf8) ? 64 << 20 : 8 << 20
     }
 
-    /// Handles a request. The answer is among the cluster's effects: now, or after the shell has carried out an order.
+    /// Handles a request. The response is emitted as an effect, either immediately or after the shell has performed a
+    /// control command.
     static func received(_ request: Request, id: RequestID, access: SimAccess, world: World) {
         let cluster = world.cluster
         let form = ResponseForm(
@@ -122,7 +123,7 @@ struct SimCall {
 
 enum SimResult {
     case reply(Reply)
-    /// The shell carries the order out after this turn, and answers with the state of the clock.
+    /// The shell performs the command after this turn, and responds with the state of the clock.
     case order(ControlOrder)
 
     static func json(_ members: JSONMembers) -> SimResult {
@@ -144,17 +145,17 @@ enum SimResult {
 
 /// Decides which requests may control the simulation.
 ///
-/// At a loopback address, every program on this machine may, but web pages may not. A browser sends an `Origin`, and a
-/// page that uses DNS rebinding sends its own name as `Host`. At any other address, requests need a token.
+/// On a loopback address, every local program is allowed, but other websites are not. A browser sends an `Origin`, and
+/// a site that uses DNS rebinding sends its own name as `Host`. On any other address, requests need a token.
 struct SimAccess: Sendable {
     /// The value of `simulation.token`; empty for none.
     var token = ""
     var isBeyondLoopback = false
 
-    /// Returns the reason why the request is refused, or nil if it is allowed.
+    /// Returns the reason for rejecting the request, or nil if it is allowed.
     ///
-    /// - Parameter isPage: true for the files of the web page. They are no secret, and a browser cannot send a token
-    ///   for them. The page itself sends it with its requests.
+    /// - Parameter isWebUI: true for the web UI's static files. They are not secret, and a browser cannot send a token
+    ///   for them. The web UI sends the token with its own API requests.
     func refusal(of request: Request, isPage: Bool = false) -> String? {
         if !token.isEmpty, isPage || isEqual(Self.given(in: request)) {
             return nil
@@ -181,7 +182,8 @@ struct SimAccess: Sendable {
         return nil
     }
 
-    /// Returns true if the `Host` header names a loopback address, or if there is none, because then it is no browser.
+    /// Returns true if the `Host` header names a loopback address, or is missing, which means the client is not a
+    /// browser.
     private static func isLoopback(_ host: String) -> Bool {
         if host.isEmpty {
             return true
@@ -198,7 +200,7 @@ struct SimAccess: Sendable {
         return authorization.lowercased().hasPrefix("bearer ") ? String(authorization.dropFirst(7)) : ""
     }
 
-    /// Compares a token with the right one in constant time.
+    /// Compares a token with the expected one in constant time.
     private func isEqual(_ given: String) -> Bool {
         let given = Array(given.utf8)
         let token = Array(token.utf8)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// The whole simulation: its state, its past and its runs, and its agents and exporter.
+/// The endpoints for the simulation as a whole: its state, history, scenario runs, agents and exporter.
 enum SimWorldEndpoint {
     static let operations: [SimAPI.Operation] = [
         (.get, "/sim/v1/cluster", cluster),
@@ -79,7 +79,7 @@ enum SimWorldEndpoint {
         return .order(.export(target))
     }
 
-    /// Passes on a request to an agent. A web page may only send requests to the address that it comes from.
+    /// Forwards a request to an agent. The web UI needs this, because it may only send requests to its own origin.
     private static func forward(_ call: SimCall) throws -> SimResult {
         let parts = call.request.rawPath.split(separator: "/", maxSplits: 4)
         guard parts.count == 5,

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MIT
 
-/// Plays the requests of a recording to agents of another release.
+/// Replays the requests of a recording against agents of another release.
 ///
-/// The run follows a model, which is the recorded run or another one. Its clients wait for the same answers before they
-/// go on, and use the IDs and indexes that this run gives them. If an agent refuses a write that the model's accepted,
-/// the write is carried out all the same. So each request finds the same data in both runs, and a different answer has
-/// its cause in the request itself.
+/// The run follows a reference run, which is the recorded run or another rerun. Its clients wait for the same responses
+/// before they continue, and use the IDs and indexes that this run gives them. If an agent rejects a write that the
+/// reference run accepted, the write is executed anyway. Each request therefore sees the same data in both runs, and
+/// any difference in the response is caused by the request itself.
 final class Rerun {
     private struct OpenRequest {
         let number, agent: Int
@@ -18,11 +18,11 @@ final class Rerun {
     private let model: Rerun?
     /// The requests to agents, as the clients of this run sent them; nil for DNS.
     private var requests: [Request?] = []
-    /// The answer to each request to an agent, in the order of the requests; nil for those without one.
+    /// The response to each request to an agent, in request order; nil if there was none.
     private(set) var answers: [RunAnswer?] = []
-    /// The answered requests in the order of their answers, each with the number of requests sent before the answer.
+    /// The completed requests in response order, each with the number of requests sent before its response.
     private var history: [(request: Int, sent: Int)] = []
-    /// The number of answers in the model's history for which the clients have waited.
+    /// The number of responses in the reference run's history that the clients have waited for.
     private var awaited = 0
     private var open: [RequestID: OpenRequest] = [:]
     private var refusedWrites: [OpenRequest] = []
@@ -32,18 +32,18 @@ final class Rerun {
     private var fetchResults: [FetchRequest: [FetchResult]] = [:]
     private var fetchCounts: [FetchRequest: Int] = [:]
 
-    /// The time that clients wait for an answer that they had at this point of the recording.
+    /// How long clients wait for a response that they already had at this point of the recording.
     private static let patience = Duration.seconds(1)
-    /// The ID of a write that is carried out although it was refused.
+    /// The ID of a write that is executed although it was rejected.
     private static let forcedID = RequestID(slot: .min, serial: 1)
 
     /// Runs a recording.
     ///
     /// - Parameters:
     ///   - release: the release of all agents.
-    ///   - agents: another release for the agents, as far as they get requests. They stay servers of the first one.
-    ///   - model: the run to follow; nil to play the recording as it is.
-    ///   - wanted: stop when these requests are answered; nil for all.
+    ///   - agents: a different release for handling requests. The servers' state stays at `release`.
+    ///   - reference: the run to follow; nil to replay the recording as it is.
+    ///   - wanted: stop once these requests have responses; nil for all.
     /// - Throws: `SettingError` if the recording is damaged.
     init(
         _ recording: Recording,
@@ -131,7 +131,7 @@ final class Rerun {
         answers.append(nil)
     }
 
-    /// Lets time pass until the clients have the answers that they had when they sent this request.
+    /// Advances the clock until the clients have the responses that they had when they sent this request.
     private func waitForAnswers(beforeRequest number: Int) {
         guard let model else { return }
         while awaited < model.history.count, model.history[awaited].sent <= number {
@@ -150,7 +150,7 @@ final class Rerun {
         }
     }
 
-    // MARK: Answers
+    // MARK: Responses
 
     private func carryOut() {
         while !cluster.effects.isEmpty {
@@ -206,7 +206,7 @@ final class Rerun {
         ids.learn(before, answer)
     }
 
-    /// Carries out a refused write as the model's release would. Wire rules don't see it again.
+    /// Executes a rejected write as the reference run's release would, bypassing wire rules.
     private func force(_ item: OpenRequest) {
         guard let request = requests[item.number], let model else { return }
 
@@ -253,7 +253,7 @@ private struct RecordedProbes {
         open.removeAll { $0.id == id }
     }
 
-    /// Returns the fact that brings the result of a recorded probe to the same probe of this run.
+    /// Returns the input that delivers the result of a recorded probe to the same probe in this run.
     mutating func report(_ id: ProbeID, _ result: ProbeResult, _ recorded: RecordedProbes) -> Fact {
         guard let request = recorded.requests[id] else { return .probe(id, result) }
         guard let place = open.firstIndex(where: { $0.request == request }) else {
@@ -266,12 +266,12 @@ private struct RecordedProbes {
 
 /// The IDs and indexes that a run has given to clients in place of those in the recording.
 ///
-/// Clients repeat what they were given: a session's ID, a token, the index of a blocking query. If another run draws
-/// another ID, its requests must have that one.
+/// Clients send back what they were given: a session ID, a token, the index of a blocking query. If a rerun generates a
+/// different ID, its requests must use that one.
 struct IssuedIDs {
     private var own: [String: String] = [:]
 
-    /// Compares two answers to the same request.
+    /// Learns replacements by comparing two responses to the same request.
     mutating func learn(_ recorded: RunAnswer, _ answer: RunAnswer) {
         for header in [HTTPHeader.consulIndex, .consulContentHash] {
             if let old = recorded.headers[header], let new = answer.headers[header] {

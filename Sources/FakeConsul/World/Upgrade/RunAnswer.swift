@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: MIT
 
-/// An agent's answer to a recorded request, in one of the runs that are compared.
+/// An agent's response to a recorded request, in one of the runs that are compared.
 struct RunAnswer {
-    /// The HTTP status, or the response code of a DNS answer.
+    /// The HTTP status, or the DNS response code.
     let status: String
-    /// True if the request failed. A missing key or name is no failure.
+    /// True if the request failed. A missing key or name is not a failure.
     let isRefusal: Bool
     var headers = HTTPHeaders()
     let body: [UInt8]
 }
 
 extension RunAnswer {
-    /// The status without an answer.
+    /// The status if there was no response.
     static let broken = "no answer"
 
     /// - Parameter response: nil if the connection broke.
@@ -41,7 +41,7 @@ extension RunAnswer {
         )
     }
 
-    /// True if the agent could not answer because the cluster had no leader, or a new one. That depends on the moment.
+    /// True if the request failed because the cluster had no leader, or a new one. Such failures depend on timing.
     var isOutage: Bool { isRefusal && Self.outages.contains { $0.end(in: body) != nil } }
     private static let outages = [ByteSearch("leader"), ByteSearch("Raft error")]
 
@@ -57,8 +57,8 @@ extension RunAnswer {
         return String(errors.joined(separator: "; ").prefix(200))
     }
 
-    /// The values in the body with their paths, in order. Elements of a list share a path. Null, empty texts and empty
-    /// lists are left out, because they say no more than a missing field. So are the values of metrics.
+    /// The values in the body with their paths, in order. Elements of a list share a path. Nulls, empty strings and
+    /// empty lists are omitted, because they are equivalent to a missing field. Metric values are omitted too.
     var fields: [(path: String, value: String)] {
         var fields: [(path: String, value: String)] = []
         func add(_ value: JSONValue, at path: String) {
@@ -92,7 +92,7 @@ extension RunAnswer {
         return fields
     }
 
-    /// Returns the differences from another release's answer, each in words. Indexes and headers don't count.
+    /// Returns the differences from another release's response, each with a description. Ignores indexes and headers.
     func differences(from old: RunAnswer) -> [AnswerDifference: String] {
         if old.status == Self.broken || old.isOutage || isOutage {
             return [:]
@@ -166,7 +166,7 @@ extension [UInt8] {
             }
 
             let word = self[start..<end]
-            // Names and numbers that the simulation gives have a digit.
+            // Names and numbers that the simulation generates contain a digit.
             let hasDigit = word.contains { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }
             let new = hasDigit ? replace(self[..<start], String(decoding: word, as: UTF8.self)) : nil
             if let new {
@@ -196,11 +196,11 @@ extension [UInt8] {
     }
 }
 
-/// A way in which two answers to the same request differ.
+/// A way in which two responses to the same request differ.
 struct AnswerDifference: Hashable, Comparable {
     /// The most harmful first.
     enum Kind: Comparable {
-        /// The agent refuses what it accepted before, or gives no answer.
+        /// The agent rejects a request that it accepted before, or does not respond.
         case refused
         /// Another status, such as 404 in place of 200.
         case status
@@ -208,9 +208,9 @@ struct AnswerDifference: Hashable, Comparable {
         case missing
         /// A field has another value.
         case changed
-        /// The agent accepts what it refused before.
+        /// The agent accepts a request that it rejected before.
         case accepted
-        /// The agent refuses the request with another status or text.
+        /// The agent rejects the request with a different status or message.
         case reworded
         /// There is a new field.
         case added

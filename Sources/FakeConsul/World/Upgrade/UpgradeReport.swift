@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
-/// The requests of a recording that another Consul release answers differently.
+/// The requests in a recording that get a different response from another Consul release.
 package struct UpgradeReport {
-    /// Requests of one kind whose answers differ in the same way.
+    /// Requests of one kind whose responses differ in the same way.
     struct Finding {
         /// The method and the path of the first request.
         let request: String
@@ -17,7 +17,7 @@ package struct UpgradeReport {
         /// The reason for the difference.
         var change: Change?
 
-        /// True if a program can break.
+        /// True if the difference can break a program.
         var isHarmful: Bool { difference.kind <= .changed && change?.effect != .adds }
     }
 
@@ -27,16 +27,16 @@ package struct UpgradeReport {
     /// The same comparison for agents of each release, while the leader has the other one.
     private(set) var mixed: [UpgradeReport] = []
     let requestCount: Int
-    /// The harmful ones first.
+    /// The findings, harmful ones first.
     private(set) var findings: [Finding] = []
 
     /// True if the upgrade can break the recorded program.
     package var isHarmful: Bool { findings.contains(where: \.isHarmful) }
 
-    /// Plays a recording to agents of two releases and compares the answers.
+    /// Replays a recording against two releases and compares the responses.
     ///
     /// - Parameter from: the release before the upgrade; nil for the recorded one.
-    /// - Throws: `SettingError` if the recording is damaged, or has an upgrade itself.
+    /// - Throws: `SettingError` if the recording is corrupt, or itself contains an upgrade.
     package init(
         _ recording: Recording,
         from: ConsulRelease? = nil,
@@ -85,7 +85,7 @@ package struct UpgradeReport {
         }
     }
 
-    /// Finds the change behind each difference: the first one that brings it, in the order of the releases.
+    /// Bisects the changes, in release order, to find the first one that causes each difference.
     private mutating func explain(_ recording: Recording, _ before: Rerun) throws(SettingError) {
         let changes = (to.changes(since: from) + from.changes(since: to)).sorted {
             $0.span.lowerBound < $1.span.lowerBound
@@ -94,7 +94,8 @@ package struct UpgradeReport {
             return findings = []
         }
 
-        // Without any change, another seed shows what remains: IDs, times, latencies, and the version number.
+        // A run with another seed and none of the changes reveals the noise: IDs, times, latencies and the version
+        // number.
         var reseeded = recording
         reseeded.origin.seed &+= 1
         let chance = try isSeen(in: reseeded, before, without: changes[...])
@@ -123,7 +124,7 @@ package struct UpgradeReport {
         merge()
     }
 
-    /// Tells for each finding whether an agent without some of the changes gives the same answer.
+    /// Returns, for each finding, whether it still occurs when some of the changes are left out.
     private func isSeen(
         in recording: Recording,
         _ before: Rerun,
@@ -166,7 +167,7 @@ package struct UpgradeReport {
 }
 
 extension Rerun {
-    /// Compares the answers of two runs to the same request.
+    /// Compares the responses of two runs to the same request.
     fileprivate func differences(from before: Rerun, at number: Int) -> [AnswerDifference: String] {
         guard let old = before.answers[number] else { return [:] }
         return (answers[number] ?? RunAnswer(nil)).differences(from: old)

@@ -8,11 +8,11 @@ struct ACLKind {
     struct Field {
         let flag, member: String
         var type = "string"
-        /// The value without the flag.
+        /// The flag's default value.
         var standard = ""
         /// True if only `create` has the flag.
         var isFixed = false
-        /// True if an empty value clears the member. Else an empty value changes nothing.
+        /// True if an empty value clears the member. Otherwise an empty value changes nothing.
         var canClear = false
     }
 
@@ -26,19 +26,19 @@ struct ACLKind {
     let record: Record
     /// The member with the ID.
     var id = "ID"
-    /// IDs that have a name of their own.
+    /// Well-known IDs, by their aliases.
     var aliases: [String: String] = [:]
     /// The flags that `create` requires.
     var required: [String] = []
     /// The flags for single values, except for the description.
     var fields: [Field] = []
-    /// The rows of the text. The member of a row is its label without spaces.
+    /// The row labels of the text output. A row shows the member whose name is its label without spaces.
     let rows: [String]
     /// The row that is the heading in lists; nil if they have no headings.
     var heading: String?
     var width = 14
-    /// The JSON members in the order of Consul's Go API. `Hash:null` is null if the answer has none. A member with a
-    /// question mark is left out if it is empty.
+    /// The JSON members in the order of Consul's Go API. `Hash:null` is null if the response has none. A member with a
+    /// question mark is omitted if it is empty.
     let members: String
 
     static let token = ACLKind(
@@ -130,7 +130,7 @@ struct ACLKind {
 
 extension ACLKind {
     var name: String { record.rawValue }
-    /// The name at the beginning of a sentence.
+    /// The capitalized name.
     var title: String { name.prefix(1).uppercased() + name.dropFirst() }
     var plural: String { record == .policy ? "policies" : name + "s" }
     /// The name in commands and paths: `auth-method`.
@@ -142,7 +142,7 @@ extension ACLKind {
         name.split(separator: " ").joined(separator: "-")
     }
 
-    /// The error if the flags do not select a record.
+    /// Returns the error message for flags that do not select a record.
     func complaint(_ command: String) -> String {
         let flag = record == .token ? "-accessor-id" : record == .authMethod ? "-name" : "-id"
         if ["update", "clone"].contains(command), record != .policy {

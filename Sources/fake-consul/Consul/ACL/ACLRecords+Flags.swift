@@ -5,7 +5,7 @@ import Scenarios
 
 /// The records that the flags of `create` and `update` describe.
 extension ACLRecords {
-    /// Returns a new record, or the current one with the changes that the flags ask for.
+    /// Returns a new record, or the current one with the changes that the flags specify.
     func record(changing current: JSONValue?) throws -> JSONValue {
         let kept = [kind.id] + kind.fields.filter(\.isFixed).map(\.member)
         var record = current ?? .object([])
@@ -147,7 +147,7 @@ extension ACLRecords {
     ) throws -> [JSONValue] {
         try given.names.map { ["ID": "", "Name": .string($0)] }
             + given.ids.map { id in
-                // Consul forgets the ID in this message.
+                // Consul omits the ID from this message.
                 let id = try call.explaining("Error resolving \(other.name) ID ") {
                     try self.id(from: id, of: other)
                 }
@@ -180,7 +180,7 @@ extension ACLRecords {
             if let index, name == "service" {
                 known[index] = identity
             } else if index == nil || kind.record == .token && !known.contains(identity) {
-                // A role keeps the datacenter of a node that it has.
+                // A role keeps the datacenter of an existing node identity.
                 known.append(identity)
             }
         }

@@ -15,7 +15,7 @@ struct ACLRecords {
         consul = try call.consul()
     }
 
-    /// Completes an ID of which the user gave the beginning.
+    /// Expands an ID prefix to the full ID.
     func id(from prefix: String, of kind: ACLKind) throws -> String {
         if let id = kind.aliases[prefix] {
             return id
@@ -47,7 +47,7 @@ struct ACLRecords {
     ///
     /// - Parameter command: the last word of the command, such as `read`.
     func selected(_ command: String) throws -> String {
-        // The name that `role update` and `token update` get is a new one.
+        // For `role update` and `token update`, -name is the new name and does not select the record.
         let name = [.role, .token].contains(kind.record) && command == "update" ? "" : call.text("name")
         var prefix = call.text(kind.record == .token ? "accessor-id" : "id")
         if prefix.isEmpty, kind.record == .token, !call.lacks("id") {
@@ -96,7 +96,7 @@ struct ACLRecords {
         CommandError("\(kind.title) not found with \(isNamed ? "name" : "ID") \(GoQuote.quote(id))")
     }
 
-    /// Sends a write, and prints the record of the answer.
+    /// Sends a write, and prints the record in the response.
     func put(_ path: String, _ body: JSONValue?, orFail action: String) throws {
         try show(try call.explaining(action) { try consul.put(path.escaped, [], body) })
     }
@@ -122,7 +122,7 @@ struct ACLRecords {
         }
 
         var record = try record(changing: current)
-        // Consul does not complete the ID here.
+        // Consul does not expand the ID prefix here.
         if kind.record == .role, call.isOn("no-merge") {
             record = record.setting("ID", to: .string(call.text("id")))
         }
@@ -141,7 +141,7 @@ struct ACLRecords {
             do {
                 try consul.delete("\(kind.path)/\(id)".escaped)
             } catch let refusal as ConsulClient.Refusal where kind.record == .policy {
-                // Consul closes this answer before it reads the reason.
+                // Consul closes this response before it reads the error message.
                 throw ConsulClient.Refusal(status: refusal.status, text: "")
             }
         }
@@ -189,7 +189,7 @@ extension ACLKind {
                 let isOptional = member.hasSuffix("?")
                 let name = String(isOptional ? parts[0].dropLast() : parts[0])
 
-                // Lists leave out what can be long.
+                // Lists omit fields that can be long.
                 if isListed, ["Rules", "Config", "TokenNameFormat"].contains(name) {
                     return nil
                 }

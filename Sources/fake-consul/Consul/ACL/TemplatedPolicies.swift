@@ -48,7 +48,7 @@ extension CommandCall {
         return variables.isEmpty ? nil : JSONValue.object(variables).templateVariables
     }
 
-    /// Prints templated policies. Here, the error about the format is written differently.
+    /// Prints templated policies. These commands word the error for an unknown format differently.
     fileprivate func show(template: JSONValue, _ text: String) throws(CommandError) {
         if let format = values["format"], !["json", "pretty"].contains(format) {
             throw CommandError("unknown format: \(GoQuote.quote(format))")
@@ -248,7 +248,7 @@ struct ExpandedToken {
             + Self.indented(policy?.rules ?? "")
     }
 
-    /// Indents all lines of some rules but the first.
+    /// Indents all lines of the rules except the first.
     private static func indented(_ rules: String) -> String {
         lines(rules).joined(separator: "\n\t\t")
     }

@@ -238,7 +238,7 @@ extension Subcommand {
         return ids[0]
     }
 
-    /// Returns the settings of the flags, in the form that registered proxies have.
+    /// Returns the proxy settings from the flags, in the format of a registered proxy.
     private static func proxySettings(
         _ call: CommandCall,
         _ upstreams: [JSONValue]
@@ -314,7 +314,7 @@ extension Subcommand {
         ]
     }
 
-    /// Reads the values of -upstream, `NAME[.query]:[HOST:]PORT`, and sorts them. The last one of a name counts.
+    /// Parses and sorts the values of -upstream, `NAME[.query]:[HOST:]PORT`. The last value for a name wins.
     private static func upstreams(_ texts: [String]) throws(CommandError) -> [JSONValue] {
         var found: [String: JSONValue] = [:]
         for text in texts {

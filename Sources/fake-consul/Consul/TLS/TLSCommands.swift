@@ -57,7 +57,7 @@ extension Subcommand {
         var dnsNames = call.list("additional-dnsname").filter { !$0.isEmpty }.map(\.trimmed)
         var addresses = call.list("additional-ipaddress").filter { !$0.isEmpty }.map(\.trimmed)
 
-        // Consul ignores more DNS names for the command line, but not more addresses.
+        // For CLI certificates, Consul ignores additional DNS names, but not additional addresses.
         if kind == "cli" {
             dnsNames = []
         } else {
@@ -81,7 +81,7 @@ extension Subcommand {
 
     /// Checks the flags in Consul's order.
     ///
-    /// - Returns: the files of the authority and its key, and whom the certificate is for.
+    /// - Returns: the CA's certificate and key files, and the kind of certificate: `server`, `client` or `cli`.
     private static func readCertificateRequest(_ call: CommandCall) throws -> (files: [String], kind: String) {
         let files = ["ca", "key"].map {
             call.values[$0] ?? "#DOMAIN#-agent-\($0 == "ca" ? "ca" : "ca-key").pem"

@@ -3,23 +3,23 @@
 import FakeConsul
 import LibC
 
-/// The decisions of a command that runs for long, such as `lock`: a value without clock, sockets or processes.
+/// The state machine of a long-running command, such as `lock`. It has no clock, sockets or processes.
 ///
-/// It turns events into actions. `PlanRunner` does them for real, a test in virtual time.
+/// It turns events into actions. `PlanRunner` performs them for real, and tests perform them in virtual time.
 protocol CommandPlan {
     var agenda: Agenda<Self> { get set }
 
     mutating func begin()
-    /// The child process has ended, or could not start. The message is nil if its exit status is 0.
+    /// Handles the exit of the child process, or its failure to start. `failure` is nil if the exit status is 0.
     mutating func childEnded(_ failure: String?)
-    /// The command got SIGINT or SIGTERM.
+    /// Handles SIGINT or SIGTERM.
     mutating func interrupted()
 }
 
 enum CommandEvent: Sendable {
     case began
     case answered(PlanAnswer, question: Int)
-    /// The time of `Agenda.alarm` has come.
+    /// The deadline in `nextDeadline` has passed.
     case alarm
     case childBegan(processID: Int32)
     case childEnded(String?)
@@ -28,7 +28,7 @@ enum CommandEvent: Sendable {
 
 enum CommandAction: Sendable {
     case ask(PlanQuestion, number: Int)
-    /// Starts the child process. Without input, it has ours.
+    /// Starts the child process. If `input` is nil, it inherits our standard input.
     case start(input: String?, variables: [String])
     case signalChild(Int32)
     case print(String)
@@ -41,19 +41,19 @@ struct PlanQuestion: Sendable {
     let method, path: String
     let query: ConsulClient.Query
     let body: JSONValue?
-    /// How long the agent may be silent.
+    /// The read timeout.
     let patience: Duration
 }
 
 struct PlanAnswer: Sendable {
-    /// 0 if there is no answer. The text is the error message then.
+    /// 0 if there was no response. `text` is then the error message.
     let status: Int
-    /// The answer's `X-Consul-Index`.
+    /// The response's `X-Consul-Index`.
     let index: UInt64
     let text: String
 
     var json: JSONValue { JSONValue.reading(Array(text.utf8)) ?? .null }
-    /// True if a write was carried out.
+    /// True if a write succeeded.
     var isTrue: Bool { status == 200 && text.hasPrefix("true") }
 
     /// The error message for any status but 200.
@@ -62,7 +62,7 @@ struct PlanAnswer: Sendable {
     }
 }
 
-/// The pending answers, timers and actions of a plan.
+/// The pending requests, timers and actions of a state machine.
 struct Agenda<Plan> {
     fileprivate(set) var now = Instant(nanoseconds: 0)
     fileprivate var actions: [CommandAction] = []
@@ -71,7 +71,7 @@ struct Agenda<Plan> {
     fileprivate var timers: [(time: Instant, act: (inout Plan) -> Void)] = []
     /// The process ID of the child process, while it runs.
     fileprivate(set) var child: Int32?
-    /// When the plan wants its next `CommandEvent.alarm`.
+    /// The time at which the state machine needs its next `CommandEvent.timerFired`.
     var alarm: Instant? { timers.map(\.time).min() }
 }
 
@@ -109,7 +109,7 @@ extension CommandPlan {
         agenda.timers.append((agenda.now + time, act))
     }
 
-    /// Drops all pending answers and waits.
+    /// Cancels all pending requests and timers.
     mutating func forget() {
         agenda.pending = [:]
         agenda.timers = []
@@ -136,10 +136,10 @@ extension CommandPlan {
         self.act(.ask(question, number: agenda.questions))
     }
 
-    /// Sends a blocking query, which is answered when the index moves or the time is over; without an index, at once.
+    /// Sends a blocking query, which returns when the index changes or the wait expires. Without an index, it returns
+    /// immediately.
     ///
-    /// If the answer comes at once although the index has not moved on, it is held back for a second. So no agent can
-    /// drive a plan into a busy loop.
+    /// An immediate response without a newer index is delayed by a second, so that no agent can cause a busy loop.
     mutating func follow(
         _ path: String,
         _ query: ConsulClient.Query,
@@ -153,7 +153,7 @@ extension CommandPlan {
         let query =
             query + (index.map { [("index", "\($0)")] } ?? []) + [("wait", "\(max(1, time.nanoseconds / 1_000_000))ms")]
 
-        // The agent adds up to a sixteenth to the time.
+        // The agent adds up to a sixteenth of the wait as jitter.
         ask("GET", path, query, patience: time * 17 / 16 + .seconds(15)) { plan, answer in
             let isIdle = answer.index <= index ?? 0 && plan.agenda.now - asked < .seconds(1)
             plan.wait(isIdle ? .seconds(1) : .zero) { act(&$0, answer) }
@@ -161,7 +161,7 @@ extension CommandPlan {
     }
 }
 
-/// Carries out a plan with an agent, a child process and the real time.
+/// Drives a state machine with a real agent, a real child process and the wall clock.
 final class PlanRunner: @unchecked Sendable {
     private let advance: (CommandEvent, Instant) -> (actions: [CommandAction], alarm: Instant?)
     private let consul: ConsulClient
@@ -188,7 +188,7 @@ final class PlanRunner: @unchecked Sendable {
         self.verb = verb
     }
 
-    /// Returns when the plan has ended.
+    /// Runs until the state machine exits.
     func run() throws(CommandError) {
         let signals = SignalSource([SIGCHLD, SIGINT, SIGTERM], on: loop) { [self] signal in
             guard signal == SIGCHLD else { return handle(.interrupted) }
@@ -247,7 +247,7 @@ final class PlanRunner: @unchecked Sendable {
     }
 
     private func start(_ input: String?, _ variables: [String]) -> CommandEvent {
-        // A file, as a pipe would block when it is full.
+        // Use a file, because writing to a full pipe would block.
         let file = input == nil ? nil : tmpfile()
         defer {
             if let file {

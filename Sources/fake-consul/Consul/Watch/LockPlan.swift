@@ -3,21 +3,21 @@
 import FakeConsul
 import LibC
 
-/// `consul lock`: takes a lock, or one of several slots of a semaphore, runs a child process, and gives it back.
+/// `consul lock`: acquires a lock or a semaphore slot, runs a child process, and then releases it.
 ///
-/// Like Consul's, it learns of a lost lock only from its blocking query on the key, never from a failed renewal. So the
-/// child process can run on without the lock, for example after a snapshot is restored.
+/// Like Consul's command, it detects a lost lock only through its blocking query on the key, never through a failed
+/// renewal. The child process can therefore keep running without the lock, for example after a snapshot is restored.
 struct LockPlan: CommandPlan {
     enum Phase {
         case waiting, holding, stopping, releasing
     }
 
     let prefix, sessionName: String
-    /// How many may hold the lock at a time. From 2 on it is a semaphore.
+    /// The maximum number of holders. A limit above 1 makes the lock a semaphore.
     var limit = 1
     /// How often a failed read is retried while the lock is held. Other requests are not retried.
     var retries = 3
-    /// How long to wait for the lock; zero for ever.
+    /// How long to wait for the lock; zero waits forever.
     var timeout = Duration.zero
     var isVerbose = false
     var passesStandardInput = false
@@ -38,9 +38,9 @@ struct LockPlan: CommandPlan {
     private static let monitorWait = Duration.seconds(300)
 
     private struct Lock {
-        /// The sessions that hold it and are alive.
+        /// The live sessions that hold the lock.
         var holders: Set<String> = []
-        /// Why it cannot be ours.
+        /// The reason why this command cannot use the key.
         var conflict: String?
         /// "0" if there is no such key.
         var modifyIndex = "0"
@@ -94,7 +94,7 @@ struct LockPlan: CommandPlan {
         }
     }
 
-    /// Renews the session until it is gone, or no renewal has succeeded for its TTL (`RenewPeriodic`).
+    /// Renews the session until it is gone, or no renewal has succeeded within its TTL (`RenewPeriodic`).
     private mutating func renewSession(after pause: Duration) {
         guard agenda.now - renewed <= Self.ttl else { return }
 
@@ -112,7 +112,8 @@ struct LockPlan: CommandPlan {
 
     // MARK: Lock
 
-    /// Reads the lock, and takes it once it is free. Later watches that it stays ours, and in the end deletes it.
+    /// Reads the lock and acts on the current phase: acquires it once it is free, monitors it while it is held, and
+    /// deletes it after the release.
     private mutating func look(after index: UInt64? = nil, wasRefused: Bool = false) {
         var time = phase == .holding ? Self.monitorWait : Self.ttl
         if phase == .waiting, timeout > .zero {
@@ -148,7 +149,7 @@ struct LockPlan: CommandPlan {
                 return plan.look(after: answer.index)
             }
 
-            // The lock-delay: Consul refuses the lock although it is free.
+            // Consul denied a free lock, so the lock-delay is in effect.
             if wasRefused, !plan.isSemaphore {
                 return plan.wait(.seconds(5)) { $0.look() }
             }
@@ -157,7 +158,7 @@ struct LockPlan: CommandPlan {
         }
     }
 
-    /// Returns what the keys say; nil for an error.
+    /// Parses the lock's state from a KV response; nil for an error.
     private func lock(in answer: PlanAnswer) -> Lock? {
         if answer.status == 404 {
             return Lock()
@@ -249,7 +250,7 @@ struct LockPlan: CommandPlan {
         forget()
         phase = .releasing
 
-        // Without its own key, a session holds no slot of a semaphore any more.
+        // Deleting the session's contender key releases its semaphore slot.
         let (method, key) = isSemaphore ? ("DELETE", key(session)) : ("PUT", key())
         ask(method, path(key), isSemaphore ? [] : [("release", session), flags]) {
             $1.status == 200 ? $0.look() : $0.close("Lock release failed: failed to release lock", $1)
@@ -265,7 +266,7 @@ struct LockPlan: CommandPlan {
         }
     }
 
-    /// Deletes the lock if nobody uses it.
+    /// Deletes the lock's key if it has no holders.
     private mutating func cleanUp(_ lock: Lock) {
         if !lock.holders.isEmpty || lock.modifyIndex == "0" {
             return finish(isClean: lock.holders.isEmpty)
@@ -284,7 +285,7 @@ struct LockPlan: CommandPlan {
         close("Lock \(phase == .waiting ? "acquisition" : "cleanup") failed: " + reason, answer)
     }
 
-    /// Ends the session and the command.
+    /// Destroys the session and exits.
     private mutating func close(_ failure: String? = nil, _ answer: PlanAnswer? = nil) {
         forget()
         phase = .releasing

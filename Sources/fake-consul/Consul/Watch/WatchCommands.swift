@@ -76,7 +76,7 @@ extension Subcommand {
         try PlanRunner(plan, call, consul, command: child, verb: "running").run()
     }
 
-    /// `exec`: leaves a job in the KV store and tells the agents with an event. They write the results beside it.
+    /// `exec`: writes a job to the KV store and notifies the agents with an event. They write their results next to it.
     static let exec: Subcommand = consul("exec", reach: .servers) { call in
         let wait = call.duration("wait") ?? .seconds(2)
         let job = try call.job(wait: wait)
@@ -146,7 +146,7 @@ extension CommandCall {
         return .object([command, ("Wait", .number("\(wait.nanoseconds)"))])
     }
 
-    /// Makes the session of `consul exec`. In another datacenter, it belongs to a server there.
+    /// Creates the session for `consul exec`. In a remote datacenter, it is bound to one of the servers there.
     fileprivate func createSession(_ consul: ConsulClient) throws -> String {
         let agent = try ask("/v1/agent/self", of: consul, or: "Error querying Consul agent")["Config"]
         let own = agent?.text("Datacenter") ?? ""
@@ -176,8 +176,8 @@ extension CommandCall {
         return answer.text("ID")
     }
 
-    /// Prints what the agents write beside a job: `NODE/ack`, `NODE/out/00000` ... and `NODE/exit`. Ends when they are
-    /// silent. A node at work may be silent for twice as long. Returns the exit status.
+    /// Prints what the agents write next to a job: `NODE/ack`, `NODE/out/00000` ... and `NODE/exit`. Stops after `wait`
+    /// without updates, or twice that while a node is still running the job. Returns the exit status.
     fileprivate func follow(
         _ session: String,
         _ folder: String,

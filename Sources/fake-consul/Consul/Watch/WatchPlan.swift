@@ -4,13 +4,13 @@ import FakeConsul
 import LibC
 import Scenarios
 
-/// `consul watch`: reports what a blocking query finds, and then every change of it.
+/// `consul watch`: reports the result of a blocking query, and then every change to it.
 ///
-/// Changes that follow each other quickly may become one report. An older state is never reported after a newer one.
+/// Rapid changes may be coalesced into one report. An older state is never reported after a newer one.
 struct WatchPlan: CommandPlan {
     var agenda = Agenda<WatchPlan>()
     let subject: WatchSubject
-    /// True if a child process gets the reports. Else the first one is printed, and the command ends.
+    /// True if a child process receives the reports. Otherwise the command prints the first one and exits.
     let hasHandler: Bool
     private(set) var index: UInt64 = 0
     private(set) var reported: JSONValue?
@@ -27,7 +27,7 @@ struct WatchPlan: CommandPlan {
         }
 
         let query = asksLeader ? subject.query.filter { $0.name != "stale" } + [("consistent", "")] : subject.query
-        // The agent answers once a minute, so a connection that broke silently is noticed.
+        // The agent responds at least once a minute, so a silently broken connection is detected.
         follow(subject.path, query, after: index, upTo: .seconds(60)) {
             $0.judge($1, isCertain: asksLeader)
         }
@@ -37,7 +37,8 @@ struct WatchPlan: CommandPlan {
         guard let state = subject.state(in: answer, after: reported) else { return retry(answer) }
 
         failures = 0
-        // Either the server lags behind, or a restore brought back old data. Only the leader can tell.
+        // Either the server is lagging, or a restore brought back old data. Only a consistent read can distinguish the
+        // two.
         if answer.index < index, !subject.isEvents, !isCertain {
             return ask(asksLeader: true)
         }
@@ -45,7 +46,7 @@ struct WatchPlan: CommandPlan {
         index = answer.index
         let isNews = reported == nil || (subject.isEvents ? !state.elements.isEmpty : state != reported)
         guard isNews else {
-            // The pause keeps an agent that does not wait from driving this into a busy loop.
+            // The delay prevents a busy loop if the agent does not block.
             return subject.hasHash ? wait(.seconds(1)) { $0.ask() } : ask(after: index)
         }
 
@@ -58,7 +59,7 @@ struct WatchPlan: CommandPlan {
         act(.end(0))
     }
 
-    /// Waits longer after each failure. Then it asks without an index, as the cluster may have been made anew.
+    /// Backs off after a failure, and then retries without an index, because the cluster may have been recreated.
     private mutating func retry(_ answer: PlanAnswer) {
         failures += 1
         let pause = min(failures * failures, 10)
@@ -88,7 +89,7 @@ struct WatchSubject {
     private let shape: JSONValue
     /// Events have no state: each report has the new ones. Their index is a hash, which does not grow.
     var isEvents: Bool { type == "event" }
-    /// True if the state belongs to the agent. It has a hash in place of an index.
+    /// True if the state is local to the agent, which uses hash-based blocking instead of an index.
     var hasHash: Bool { type == "agent_service" }
 
     /// - Parameter tags: the values of `tag`, which may be repeated.
@@ -168,7 +169,7 @@ struct WatchSubject {
         self.shape = shape
     }
 
-    /// Returns the state that an answer tells; nil if it tells none. Events that were reported are left out.
+    /// Returns the state in a response; nil if it has none. Events that were already reported are omitted.
     func state(in answer: PlanAnswer, after reported: JSONValue?) -> JSONValue? {
         if answer.status == 404, type.hasPrefix("key") {
             return .null
@@ -245,14 +246,14 @@ extension JSONValue {
     }
 }
 
-/// A watch in an agent's configuration (`consul agent/agent.go reloadWatches`). It does what `consul watch` does, but
-/// asks the agent within the process.
+/// A watch in an agent's configuration (`consul agent/agent.go reloadWatches`). It works like `consul watch`, but
+/// queries the agent in-process.
 final class AgentWatches {
     private let process: AgentProcess
     private let watch: ConfiguredWatch
     private var plan: WatchPlan
     private var isStopped = false
-    /// The number of the plan's run. News for an earlier one is too late.
+    /// Incremented on each restart of the watch. Events from an earlier generation are ignored.
     private var run = 0
 
     private init(_ watch: ConfiguredWatch, _ process: AgentProcess) {
@@ -261,7 +262,7 @@ final class AgentWatches {
         plan = WatchPlan(subject: watch.subject, hasHandler: true)
     }
 
-    /// Starts the watches. Throws before the first one if any of them is invalid.
+    /// Starts the watches. If any of them is invalid, it throws without starting any.
     static func start(_ process: AgentProcess, _ watches: [JSONValue]) throws -> () -> Void {
         let watches = try watches.map { AgentWatches(try ConfiguredWatch($0), process) }
         for watch in watches where watch.watch.hasOldHandler {
@@ -289,7 +290,7 @@ final class AgentWatches {
         handle(.began)
     }
 
-    /// A new process of the agent starts its watches anew.
+    /// Restarts the watch once the agent is running again.
     private func awaitAgent() {
         process.schedule(after: .milliseconds(200)) { [self] in
             if isStopped {
@@ -334,7 +335,7 @@ final class AgentWatches {
                 }
             case .start(let input, _):
                 if watch.subject.hasHash {
-                    // Consul logs this, and runs the handler all the same.
+                    // Consul logs this, but runs the handler anyway.
                     process.report(
                         "Handler only supports index-based  watches but non index-based watch run. Skipping Handler."
                     )
@@ -436,7 +437,7 @@ struct ConfiguredWatch {
         query = settings["datacenter"].map { [("dc", $0.text)] } ?? []
     }
 
-    /// The settings that are no parameters of the subject.
+    /// The settings that are not specific to a watch type.
     private static let generalNames: Set = [
         "datacenter", "token", "type", "handler_type", "http_handler_config", "handler", "args",
     ]

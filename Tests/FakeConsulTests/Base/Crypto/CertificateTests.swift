@@ -56,7 +56,7 @@ struct CertificateTests {
         try expectEqual(CertificateRequest(pem: request.pem).der, request.der)
     }
 
-    @Test func signedLeaf_saysWhatItsTemplateSays() throws {
+    @Test func signedLeaf_matchesItsTemplate() throws {
         let root = try Certificate(pem: CryptoSamples.root)
         let request = try CertificateRequest(pem: CryptoSamples.request)
         var template = CertificateTemplate(
@@ -94,11 +94,11 @@ struct CertificateTests {
         (CryptoSamples.rootKey, "first PEM-block should be CERTIFICATE type"),
         ("-----BEGIN CERTIFICATE-----\nMAA=\n-----END CERTIFICATE-----", "x509: malformed certificate"),
     ])
-    func whatIsNone_isRefused(_ pem: String, _ message: String) {
+    func malformedInput_isRejected(_ pem: String, _ message: String) {
         #expect(throws: CryptoError(message)) { try Certificate(pem: pem) }
     }
 
-    /// Hostile input: nothing of it crashes, and a bent certificate is not taken for signed.
+    /// Malicious input never crashes, and a tampered certificate never verifies.
     @Test func mutatedCertificates_neverCrash() throws {
         let root = try Certificate(pem: CryptoSamples.root)
         var random = SeededRandom(seed: 11)

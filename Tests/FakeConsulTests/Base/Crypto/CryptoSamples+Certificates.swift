@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 extension CryptoSamples {
-    /// A root of P-256 with a SPIFFE ID.
+    /// A P-256 root certificate with a SPIFFE ID.
     static let root = """
         -----BEGIN CERTIFICATE-----
         MIIB+DCCAZ6gAwIBAgIUHSHwBUhTYmaQvXtL3+bwg25MSTgwCgYIKoZIzj0EAwIw
@@ -36,7 +36,7 @@ extension CryptoSamples {
         -----END PRIVATE KEY-----
         """
 
-    /// A request of a P-384 key with a name, an address and a SPIFFE ID.
+    /// A certificate request for a P-384 key with a name, an address and a SPIFFE ID.
     static let request = """
         -----BEGIN CERTIFICATE REQUEST-----
         MIIBhzCCAQ0CAQAwDzENMAsGA1UEAwwEbGVhZjB2MBAGByqGSM49AgEGBSuBBAAi

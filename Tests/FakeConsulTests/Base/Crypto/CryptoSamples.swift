@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// Keys, signatures, tokens and certificates made with OpenSSL 3, to hold our own against.
+/// Reference keys, signatures, tokens and certificates, generated with OpenSSL 3.
 enum CryptoSamples {
     /// A key of 2048 bits.
     static let rsaPublic = """
@@ -15,7 +15,7 @@ enum CryptoSamples {
         -----END PUBLIC KEY-----
         """
 
-    /// The same key whole, as PKCS #1.
+    /// The matching private key, as PKCS #1.
     static let rsaPrivate = """
         -----BEGIN RSA PRIVATE KEY-----
         MIIEpAIBAAKCAQEAhDfD9ZGd1hI17iYVwo6rcgi6/1mo88AlIVmh5PRWSQLspipn

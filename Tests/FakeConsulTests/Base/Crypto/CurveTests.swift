@@ -63,7 +63,7 @@ struct CurveTests {
     ]
 
     @Test(arguments: vectors)
-    func signature_isThatOfRFC6979(_ vector: Vector) throws {
+    func signature_matchesRFC6979(_ vector: Vector) throws {
         let key = try Hex.decode(vector.key)
         let hash = vector.algorithm.hash(Array(vector.message.utf8))
         let group = vector.curve.group
@@ -90,9 +90,9 @@ struct CurveTests {
         )
     }
 
-    /// As the edge cases of Wycheproof: numbers out of range, and points that are none.
+    /// Like Wycheproof's edge cases: out-of-range numbers, and points that aren't on the curve.
     @Test(arguments: Curve.allCases)
-    func verify_refusesNumbersOutOfRange(_ curve: Curve) throws {
+    func verify_rejectsNumbersOutOfRange(_ curve: Curve) throws {
         let group = curve.group
         let key = group.privateKey(from: [UInt8](repeating: 9, count: curve.size + 8))
         let point = try require(group.publicKey(of: key))
@@ -119,8 +119,9 @@ struct CurveTests {
         expectNil(group.sign(hash, key: large, .sha256))
     }
 
-    /// The order's own multiple of the generator is the point at infinity: one less and one more lie opposite.
-    @Test func multiplication_holdsAtTheOrdersEdge() throws {
+    /// The order times the generator is the point at infinity, so the multiples just below and above it are opposite
+    /// points.
+    @Test func multiplication_isCorrectNearTheOrder() throws {
         let order = try Hex.decode("ffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551")
         let group = Curve.p256.group
         let first = try require(group.publicKey(of: [1]))

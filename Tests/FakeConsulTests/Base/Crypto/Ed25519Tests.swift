@@ -29,7 +29,7 @@ struct Ed25519Tests {
     ]
 
     @Test(arguments: vectors)
-    func verify_takesThoseOfRFC8032(key: String, message: String, signature: String) throws {
+    func verify_acceptsRFC8032Vectors(key: String, message: String, signature: String) throws {
         let (key, message, signature) = try (Hex.decode(key), Hex.decode(message), Hex.decode(signature))
         expect(Ed25519().verify(message, signature: signature, key: key))
         expect(!Ed25519().verify(message + [0], signature: signature, key: key))
@@ -41,8 +41,8 @@ struct Ed25519Tests {
         }
     }
 
-    /// The number may not be given in a second form: the order added to it (RFC 8032, 8.4).
-    @Test func verify_refusesANumberThatIsNotBelowTheOrder() throws {
+    /// Signatures must not be malleable: a scalar with the order added to it is invalid (RFC 8032, 8.4).
+    @Test func verify_rejectsANumberThatIsNotBelowTheOrder() throws {
         let (key, _, text) = Self.vectors[0]
         var signature = try Hex.decode(text)
         let order = try Hex.decode("edd3f55c1a631258d69cf7a2def9de1400000000000000000000000000000010")
@@ -57,7 +57,7 @@ struct Ed25519Tests {
         expect(!Ed25519().verify([], signature: signature, key: try Hex.decode(key)))
     }
 
-    @Test func verify_refusesWhatIsNoKeyOrSignature() throws {
+    @Test func verify_rejectsMalformedKeysAndSignatures() throws {
         let (key, _, signature) = Self.vectors[0]
         expect(!Ed25519().verify([], signature: [], key: try Hex.decode(key)))
         expect(!Ed25519().verify([], signature: try Hex.decode(signature), key: []))

@@ -74,7 +74,7 @@ struct JSONWebSignatureTests {
         ("e30.e30=.e30", "illegal base64 data at input byte 3"),
         ("eA.e30.e30", "invalid character 'x' looking for beginning of value"),
     ])
-    func malformedToken_isRefused(_ text: String, _ message: String) {
+    func malformedToken_isRejected(_ text: String, _ message: String) {
         #expect(throws: CryptoError(message)) { try JSONWebSignature(text) }
     }
 }

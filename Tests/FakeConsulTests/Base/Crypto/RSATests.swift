@@ -47,7 +47,7 @@ struct RSATests {
         expect(!key.verifyPKCS1(algorithm.hash(message), signature: signature, algorithm))
     }
 
-    @Test func signature_isThatOfOpenSSL() throws {
+    @Test func signature_matchesOpenSSL() throws {
         let key = try PrivateKey(pem: CryptoSamples.rsaPrivate)
         expectEqual(Hex.encode(key.sign(message)), CryptoSamples.pkcs1SHA256)
         expectEqual(key.pem, CryptoSamples.rsaPrivate + "\n")
@@ -81,7 +81,7 @@ struct RSATests {
         expectNil(try? RSAPrivateKey(pkcs1: key))
     }
 
-    @Test func strangeKeys_areRefused() {
+    @Test func invalidKeys_areRejected() {
         #expect(throws: CryptoError.self) { try RSAPublicKey(modulus: [], exponent: [3]) }
         #expect(throws: CryptoError.self) { try RSAPublicKey(modulus: [4], exponent: [3]) }
         #expect(throws: CryptoError.self) { try RSAPublicKey(modulus: [1], exponent: [3]) }

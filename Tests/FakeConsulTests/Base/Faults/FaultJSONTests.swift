@@ -141,7 +141,7 @@ struct FaultJSONTests {
         ("[]", "body: must be an object, not a list"),
         ("{", "invalid JSON: unexpected end of JSON input"),
     ])
-    func form_isRefused(_ text: String, _ words: String) {
+    func form_isRejected(_ text: String, _ words: String) {
         #expect { try Injection(body: Array(text.utf8)) } throws: { "\($0)".hasPrefix(words) }
     }
 }

@@ -47,7 +47,7 @@ struct FaultTargetTests {
         expectEqual(cuts.map { [$0.source.number, $0.target.number] }, [[0, 1], [0, 2]])
     }
 
-    @Test func partitions_areRefused_whenTheyMeanNothing() {
+    @Test func partitions_areRejected_whenTheyMeanNothing() {
         expectEqual(
             refusal(.partition([["s1"], [.leader]]), at: Self.three),
             "groups: s1 is in two groups"

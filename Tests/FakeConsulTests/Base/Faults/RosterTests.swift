@@ -90,7 +90,7 @@ struct RosterTests {
         #expect(throws: FaultRefusal.self) { try names("s1,s9") }
     }
 
-    @Test func leaderSelector_isRefused_duringAnElection() {
+    @Test func leaderSelector_isRejected_duringAnElection() {
         var aim = Aim(
             at: Roster(members: [Self.member("s1"), Self.member("s2")]),
             random: SeededRandom(seed: 1)
@@ -100,7 +100,7 @@ struct RosterTests {
         }
     }
 
-    @Test func refusal_listsTheAgents() {
+    @Test func error_listsTheAgents() {
         #expect { try names("s9") } throws: {
             "\($0)" == #"no agent matches "s9"; the agents are s1, s2 (leader), s3, s4, s5, c1, c2, "#
                 + "s1.dc2 (leader), s2.dc2, s3.dc2"
@@ -111,7 +111,7 @@ struct RosterTests {
         #expect(throws: FaultRefusal.self) { try names(.clients.in("dc2")) }
     }
 
-    @Test func minority_isRefused_withFewerThanTwoServers() {
+    @Test func minority_isRejected_withFewerThanTwoServers() {
         for members in [[Self.member("s1", leads: true)], [Self.member("c1")]] {
             var aim = Aim(at: Roster(members: members), random: SeededRandom(seed: 1))
             #expect(throws: FaultRefusal.self) { try aim.agents(.minority) }

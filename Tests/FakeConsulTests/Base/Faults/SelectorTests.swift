@@ -25,11 +25,11 @@ struct SelectorTests {
     }
 
     @Test(arguments: ["", "@dc1", "leader@"])
-    func text_isRefused_whenItNamesNobody(_ text: String) {
+    func text_isRejected_whenTheNameIsEmpty(_ text: String) {
         #expect(throws: FaultRefusal.self) { try Selector(text) }
     }
 
-    @Test func text_isRefused_whenItIsTooLong() {
+    @Test func text_isRejected_whenItIsTooLong() {
         let text = String(repeating: "s", count: 1000)
         #expect(throws: FaultRefusal.self) { try Selector(text) }
         let groups = [[Selector](repeating: .all, count: 1001)]

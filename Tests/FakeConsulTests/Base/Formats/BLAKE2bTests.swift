@@ -6,7 +6,7 @@ import Testing
 @testable import FakeConsul
 
 struct BLAKE2bTests {
-    /// Around the edges of the blocks.
+    /// Covers lengths around the block boundaries.
     @Test(arguments: [
         (0, "0e5751c026e543b2e8ab2eb06099daa1d1e5df47778f7787faab45cdf12fe3a8"),
         (1, "e88bd757ad5b9bedf372d8d3f0cf6c962a469db61a265f6418e1ffed86da29ec"),
@@ -23,7 +23,7 @@ struct BLAKE2bTests {
         (256, "fabff1fa6173588d4cecdeade31b3237760d62664249e44f621deba4b94367ad"),
         (1000, "655483217562ae552fae4c276411ebd441ae1615754212965b82aee8aa76e9d8"),
     ])
-    func hash256_isThatOfTheStandard(_ count: Int, _ expected: String) {
+    func hash256_matchesTheStandard(_ count: Int, _ expected: String) {
         let bytes = (0..<count).map { UInt8(($0 * 7 + 3) % 251) }
         expectEqual(Hex.encode(BLAKE2b.hash256(bytes)), expected)
     }

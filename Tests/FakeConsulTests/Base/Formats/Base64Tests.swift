@@ -34,7 +34,7 @@ struct Base64Tests {
         }
     }
 
-    /// What Go's decoder says; the first four are of the recorded cases.
+    /// The errors of Go's decoder; the first four come from the recorded cases.
     @Test(arguments: [
         ("not base64!", 3),
         ("notbase64!", 9),
@@ -51,7 +51,7 @@ struct Base64Tests {
         ("Zm9v!", 4),
         ("Zg\n=", 4),
     ])
-    func decode_refusesInGosWords(_ text: String, _ position: Int) {
+    func decode_throwsGoErrors(_ text: String, _ position: Int) {
         #expect(throws: FormatError("illegal base64 data at input byte \(position)")) {
             try Base64.standard.decode(text)
         }

@@ -43,7 +43,7 @@ struct BinaryCoderTests {
         expectEqual(Set(["b", "a", "é", "B"]).binaryForm, ["B", "a", "b", "é"].binaryForm)
     }
 
-    @Test func brokenInput_isRefused() {
+    @Test func brokenInput_isRejected() {
         func refusal<Value: BinaryCodable>(_ bytes: [UInt8], _: Value.Type) -> String? {
             do throws(FormatError) {
                 _ = try Value(binaryForm: bytes)
@@ -66,7 +66,7 @@ struct BinaryCoderTests {
         expectEqual(refusal([0x80, 0x80, 0x80, 0x80, 0x10], UInt32.self), "number too large at byte 5")
     }
 
-    /// The first error in a record counts, whatever the bytes after it are.
+    /// The first error in a record is reported, regardless of the bytes after it.
     @Test func records_throwTheFirstError() {
         #expect(throws: FormatError("neither true nor false at byte 3")) {
             try [Pair](binaryForm: [1, 0, 2, 0, 0])

@@ -6,7 +6,7 @@ import Testing
 @testable import FakeConsul
 
 struct ChecksumsTests {
-    @Test func crc32_isThatOfIEEE() {
+    @Test func crc32_matchesIEEE() {
         expectEqual(CRC32.checksum([]), 0)
         expectEqual(CRC32.checksum(Array("123456789".utf8)), 0xcbf4_3926)
         var sum = CRC32()

@@ -66,7 +66,7 @@ struct GoDurationTests {
         ("5é", "time: unknown unit \"\\xc3\\xa9\" in duration \"5\\xc3\\xa9\""),
         ("\"x\"", "time: invalid duration \"\\\"x\\\"\""),
     ])
-    func parse_refusesInGosWords(_ text: String, _ message: String) {
+    func parse_throwsGoErrors(_ text: String, _ message: String) {
         #expect(throws: FormatError(message)) { try GoDuration.parse(text) }
     }
 

@@ -27,7 +27,7 @@ struct GoNumberTests {
     }
 
     @Test(arguments: ["", "-", "x", "1.5", "08", "0x", "1__0", "_1", "1_", "--1", " 1", "٣"])
-    func int_refusesOtherText(_ text: String) {
+    func int_rejectsInvalidSyntax(_ text: String) {
         let message = "strconv.ParseInt: parsing \(GoQuote.quote(text)): invalid syntax"
         #expect(throws: FormatError(message)) { try GoNumber.int(text) }
     }
@@ -39,7 +39,7 @@ struct GoNumberTests {
         ("9223372036854775808", 64),
         ("99999999999999999999999", 64),
     ])
-    func int_refusesWhatDoesNotFit(_ text: String, bits: Int) {
+    func int_rejectsOutOfRangeValues(_ text: String, bits: Int) {
         let message = "strconv.ParseInt: parsing \"\(text)\": value out of range"
         #expect(throws: FormatError(message)) { try GoNumber.int(text, bits: bits) }
     }
@@ -76,7 +76,7 @@ struct GoNumberTests {
         try expectEqual(GoNumber.float(text), value)
     }
 
-    @Test func float_refusesOtherText() {
+    @Test func float_rejectsInvalidSyntax() {
         for text in [
             "",
             ".",

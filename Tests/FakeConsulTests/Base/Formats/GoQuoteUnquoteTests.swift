@@ -13,7 +13,7 @@ struct GoQuoteUnquoteTests {
         ("``", ""),
         (#""""#, ""),
     ])
-    func literal_meansItsText(_ literal: String, text: String) {
+    func literal_isUnquoted(_ literal: String, text: String) {
         expectEqual(GoQuote.unquote(Array(literal.utf8)), Array(text.utf8))
     }
 
@@ -21,7 +21,7 @@ struct GoQuoteUnquoteTests {
         "", "\"", "\"a", "a", #""\q""#, #""\'""#, #""\x4""#, #""\400""#, #""\ud800""#, #""\U00110000""#, "\"a\nb\"",
         "`a`b`", #""a"b""#,
     ])
-    func malformedLiteral_meansNothing(_ literal: String) {
+    func malformedLiteral_returnsNil(_ literal: String) {
         expectNil(GoQuote.unquote(Array(literal.utf8)))
     }
 }

@@ -8,7 +8,7 @@ import Testing
 struct GzipTests {
     private static let limit = 1 << 24
 
-    /// Files by other programs, whose data is compressed.
+    /// Compressed files written by other programs.
     static let compressedJSON = file(
         """
         H4sIAAAAAAAA/53SOwrDMAyA4btozmDLkh85RCn0BKE1JUtS4rRLyN3rsdgFgSYh0L986IDL+sgwwlKHgQFuefvM93xdtx1GU/d92t+l
@@ -49,7 +49,7 @@ struct GzipTests {
         }
     }
 
-    @Test func header_isThatOfGo() {
+    @Test func header_matchesGo() {
         expect(Gzip.store([]).prefix(10).elementsEqual([0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 0xff]))
     }
 
@@ -66,7 +66,7 @@ struct GzipTests {
         ("H4sIAAAAAAACA8tIzcnJ11HIQKHK84tyUrgAw3CjwhsAAAA=", "hello, hello, hello, world\n"),
         ("H4sIHgAAAAAA/wMAYWJjbmFtZQBjb21tZW50AHgYK88syVBIVMhITUxJLQIASh1+fw0AAAA=", "with a header"),
     ])
-    func files_ofOthersAreRead(_ file: String, _ text: String) throws {
+    func files_fromOtherProgramsAreRead(_ file: String, _ text: String) throws {
         try expectEqual(
             Gzip.decompress(Base64.standard.decode(file), limit: Self.limit),
             Array(text.utf8)
@@ -90,7 +90,7 @@ struct GzipTests {
         }
     }
 
-    @Test func brokenFiles_areRefusedInGosWords() {
+    @Test func corruptFiles_throwGoErrors() {
         let good = Self.compressedJSON
         expectEqual(refusal([]), "EOF")
         expectEqual(refusal([0x1f]), "unexpected EOF")
@@ -118,7 +118,7 @@ struct GzipTests {
         var mutator = Mutator(seed: 1, alphabet: Array(0...255))
         for round in 0..<2_000 {
             let file = files[round % files.count]
-            // The header stays whole in most, so that the compressed data is reached.
+            // Most mutations keep the header intact, so that the compressed data is reached.
             let broken =
                 round % 8 == 0
                 ? mutator.mutate(file)
@@ -137,7 +137,7 @@ struct GzipTests {
         }
     }
 
-    @Test func watcher_stopsOrRefuses() throws {
+    @Test func watcher_stopsOrRejects() throws {
         let bomb = Self.compressedZeros
         var sizes: [Int] = []
         let start = try Gzip.decompress(bomb, limit: 100_000) { output in

@@ -21,7 +21,7 @@ struct HexTests {
         ("00\u{1}0", "encoding/hex: invalid byte: U+0001"),
         ("00x", "encoding/hex: invalid byte: U+0078 'x'"),
     ])
-    func decode_refusesInGosWords(_ text: String, _ message: String) {
+    func decode_throwsGoErrors(_ text: String, _ message: String) {
         #expect(throws: FormatError(message)) { try Hex.decode(text) }
     }
 }

@@ -26,7 +26,7 @@ struct IPAddressTests {
         "", "1.2.3", "1.2.3.4.5", "256.1.1.1", "01.2.3.4", "+1.2.3.4", "1.2.3.4 ", ":::", "1::2::3", "1:2:3:4:5:6:7",
         "1:2:3:4:5:6:7:8:9", "::12345", "fe80::1%eth0", "::1.2.3.4:5", "1:2:3:4:5:6:7::8:9", ":1", "1:", "::g", "::-1",
     ])
-    func invalidText_isRefused(_ text: String) {
+    func invalidString_isRejected(_ text: String) {
         expectNil(IPAddress(text))
     }
 
@@ -37,7 +37,7 @@ struct IPAddressTests {
         expectNil(IPAddress(bytes: [1, 2, 3]))
     }
 
-    @Test func port_standsBehindBracketsInV6() {
+    @Test func port_followsBrackets_inV6() {
         expectEqual(IPAddress("::1")?.description(port: 80), "[::1]:80")
         expectEqual(IPAddress.loopbackV4.description(port: 80), "127.0.0.1:80")
     }

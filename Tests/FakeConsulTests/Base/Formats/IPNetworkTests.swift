@@ -14,7 +14,7 @@ struct IPNetworkTests {
         ("2001:db8::5/64", "2001:db8::", "2001:db8::ffff:ffff:ffff:ffff", "ffff:ffff:ffff:ffff::"),
         ("fe80::1/10", "fe80::", "febf:ffff:ffff:ffff:ffff:ffff:ffff:ffff", "ffc0::"),
     ])
-    func network_hasItsEnds(_ text: String, _ first: String, _ last: String, _ mask: String) {
+    func network_hasFirstAndLastAddress(_ text: String, _ first: String, _ last: String, _ mask: String) {
         let network = IPNetwork(text)
         expectEqual(network?.first.description, first)
         expectEqual(network?.last.description, last)
@@ -24,11 +24,11 @@ struct IPNetworkTests {
     @Test(arguments: [
         "", "10.0.0.0", "10.0.0.0/", "10.0.0.0/33", "10.0.0.0/-1", "10.0.0/8", "::/129", "::/x",
     ])
-    func invalidText_isRefused(_ text: String) {
+    func invalidString_isRejected(_ text: String) {
         expectNil(IPNetwork(text))
     }
 
-    @Test func containment_isOfOneFamily() {
+    @Test func contains_requiresTheSameAddressFamily() {
         let network = IPNetwork("10.0.0.0/8")
         expectEqual(network.map { $0.contains(IPAddress(v4: 0x0a01_0203)) }, true)
         expectEqual(network.map { $0.contains(IPAddress(v4: 0x0b01_0203)) }, false)

@@ -22,7 +22,7 @@ struct JSONObjectReaderScalarsTests {
         }
     }
 
-    /// The macro takes no closure with an inout parameter.
+    /// A workaround: the `#expect` macro doesn't accept a closure with an inout parameter.
     private func same<Value: Equatable>(
         _ a: Value,
         _ b: Value,
@@ -31,7 +31,7 @@ struct JSONObjectReaderScalarsTests {
         #expect(a == b, sourceLocation: place)
     }
 
-    @Test func numbers_areHeldToTheirRange() throws {
+    @Test func numbers_areRangeChecked() throws {
         same(try read(#"{"A":18446744073709551615}"#) { $0.uint64("A") }, .max)
         same(try read(#"{"A":-5}"#) { $0.int64("A") }, -5)
         same(try read(#"{"A":1.5e2}"#) { $0.double("A") }, 150)
@@ -56,7 +56,7 @@ struct JSONObjectReaderScalarsTests {
         )
     }
 
-    @Test func aliases_countWhereTheFirstNameIsEmpty() throws {
+    @Test func aliases_areUsed_whenThePrimaryFieldIsEmpty() throws {
         let text =
             #"{"Port":0,"local_port":9,"Args":[],"script_args":["x"],"On":false,"is_on":true,"Name":"n","snake":"s"}"#
         try read(text) { object in
@@ -74,7 +74,7 @@ struct JSONObjectReaderScalarsTests {
         same(try read("{}") { $0.bool("A", default: true) }, true)
     }
 
-    @Test func durations_areTextsOrNanoseconds() throws {
+    @Test func durations_areStringsOrNanoseconds() throws {
         same(try read(#"{"A":"1m30s"}"#) { $0.duration("A") }, .seconds(90))
         same(try read(#"{"A":1500000000}"#) { $0.duration("A") }, .milliseconds(1500))
         same(try read(#"{"A":true}"#) { $0.duration("A") }, nil)
@@ -111,7 +111,7 @@ struct JSONObjectReaderScalarsTests {
         )
     }
 
-    @Test func maps_keepTheirForm() throws {
+    @Test func maps_keepTheirStructure() throws {
         let text = #"{"H":{"a":["1","2"],"b":null},"C":{"k":{"x":1.0}},"T":{"lan":{"Address":"a"}}}"#
         try read(text) { object in
             same(object.stringListMap("H"), ["a": ["1", "2"], "b": []])

@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// The texts are those of the recorded cases where one has them, else of Go's `encoding/json`.
+/// The expected messages come from the recorded cases where available, and otherwise from Go's `encoding/json`.
 struct JSONObjectReaderTests {
     private struct Node: Equatable {
         var node = "", id: String?
@@ -107,12 +107,12 @@ struct JSONObjectReaderTests {
         (#"{"Nope":1}"#, "json: unknown field \"Nope\""),
         (#"{"No\"pe\u0001":1}"#, "json: unknown field \"No\\\"pe\\x01\""),
     ])
-    func refusals_areGos(_ text: String, _ message: String) {
+    func errors_matchGo(_ text: String, _ message: String) {
         expectEqual(refusal { () throws(JSONError) in _ = try read(text) }, message)
     }
 
-    /// Not the first that our code looks for.
-    @Test func refusal_isTheFirstInTheDocument() {
+    /// The order in which our code reads the fields doesn't matter.
+    @Test func error_isTheFirstInTheDocument() {
         let port = "json: cannot unmarshal string into Go struct field RegisterRequest.Port of type int"
         expectEqual(
             refusal { () throws(JSONError) in _ = try read(#"{"Port":"x","Node":5,"Nope":1}"#) },
@@ -181,8 +181,8 @@ struct JSONObjectReaderTests {
             "json: cannot unmarshal number -1 into Go struct field NodeService.Service.CreateIndex of type uint64"
         ),
         (#"{"Service":{"Nope":{}},"Node":1}"#, "json: unknown field \"Nope\""),
-        // An UnmarshalJSON's refusal comes before those that were only kept, and has the place that the decoder around
-        // it was at.
+        // An error from an `UnmarshalJSON` takes precedence over saved errors, and has the path of the enclosing
+        // decoder.
         (
             #"{"Node":5,"Service":{"Nope":1,"Checks":[{"Name":7}]}}"#,
             "json: cannot unmarshal number into Go struct field NodeService.Service.Checks.Alias.Name of type string"
@@ -195,11 +195,11 @@ struct JSONObjectReaderTests {
         // The duration is parsed only after the check has been decoded.
         (#"{"Service":{"Checks":[{"TTL":"abc","X":1}]}}"#, "json: unknown field \"X\""),
     ])
-    func nestedRefusals_nameTheirPlace(_ text: String, _ message: String) {
+    func nestedErrors_includeTheirPath(_ text: String, _ message: String) {
         expectEqual(refusal { () throws(JSONError) in _ = try service(text) }, message)
     }
 
-    /// As of agent/register-service-refusals: the auxiliary struct has no name.
+    /// As in agent/register-service-refusals: the auxiliary struct has no name.
     @Test func aliasedStruct_hasNoName() {
         let message = refusal { () throws(JSONError) in
             _ = try JSONObjectReader.read(

@@ -56,7 +56,7 @@ struct JSONParserTests {
         try expectEqual(parsed(text), .string(value))
     }
 
-    @Test func brokenUTF8_becomesOneReplacementAByte() throws {
+    @Test func invalidUTF8_becomesOneReplacementPerByte() throws {
         let bytes = [0x22, 0x61, 0xe2, 0x82, 0x62, 0xff, 0xed, 0xa0, 0x80, 0x22].map { UInt8($0) }
         let expected = "a\u{fffd}\u{fffd}b\u{fffd}\u{fffd}\u{fffd}\u{fffd}"
         try expectEqual(JSONParser.parse(bytes), .string(expected))
@@ -102,11 +102,11 @@ struct JSONParserTests {
         ("\u{20ac}", "invalid character 'â' looking for beginning of value"),
         ("\u{7f}", "invalid character '\\x7f' looking for beginning of value"),
     ])
-    func whole_refusesInGosWords(_ text: String, _ message: String) {
+    func whole_throwsGoErrors(_ text: String, _ message: String) {
         expectEqual(refusal(text, .whole), message)
     }
 
-    @Test func stream_distinguishesEmptyFromCut() {
+    @Test func stream_distinguishesEmptyFromTruncated() {
         expectEqual(refusal("", .stream), "EOF")
         expectEqual(refusal(" \n\t\r", .stream), "EOF")
         expectEqual(refusal("{\"a\":", .stream), "unexpected EOF")
@@ -136,7 +136,7 @@ struct JSONParserTests {
             "invalid character '{' exceeded max depth"
         )
 
-        // The refusal of what comes before the limit stays.
+        // Errors before the limit are still reported.
         expectEqual(
             refusal(String(repeating: "[", count: 10_000) + "x", .whole),
             "invalid character 'x' looking for beginning of value"
@@ -150,7 +150,7 @@ struct JSONParserTests {
         expectEqual(elements.count, 20_001)
     }
 
-    /// Whatever comes in, the parser answers or refuses.
+    /// The parser returns a value or throws, whatever the input.
     @Test func mutatedInput_neverTraps() {
         let seedText = #"{"Node":"n\u00e9","Tags":["a","b\n"],"Port":-80.5e2,"ok":true,"no":null,"m":{"k":{"x":[[]]}}}"#
         let original = Array(seedText.utf8)

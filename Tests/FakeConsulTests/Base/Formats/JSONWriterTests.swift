@@ -76,8 +76,8 @@ struct JSONWriterTests {
         expectEqual(written { $0.string(utf8: Array(text.utf8)) }, "\"\(escaped)\"")
     }
 
-    /// Each byte at each place of a word: the fast test of eight bytes and the slow one agree.
-    @Test func everyByte_isEscapedAtEveryPlace() {
+    /// The eight-byte fast path and the slow path must agree for every byte at every offset in a word.
+    @Test func everyByte_isEscapedAtEveryOffset() {
         for byte in UInt8.min...UInt8.max {
             let alone = written { $0.string(utf8: [byte]) }.dropFirst().dropLast()
             for place in 0..<16 {

@@ -28,7 +28,7 @@ struct LogFramesTests {
         expectEqual(end, Self.file.count)
     }
 
-    @Test func tornTail_isLeftOff_whereverItIsTorn() throws {
+    @Test func tornTail_isDropped_atEveryOffset() throws {
         let last = Self.file.count - 13
         for count in last..<Self.file.count {
             let (found, end) = try read(Array(Self.file[..<count]))
@@ -37,7 +37,7 @@ struct LogFramesTests {
         }
     }
 
-    @Test func tailOfZeroesOrRubbish_isLeftOff() throws {
+    @Test func tailOfZeroesOrGarbage_isDropped() throws {
         for tail in [[UInt8](repeating: 0, count: 5000), Array("rubbish that no record follows".utf8)] {
             let (found, end) = try read(Self.file + tail)
             expectEqual(found, Self.records)
@@ -45,7 +45,7 @@ struct LogFramesTests {
         }
     }
 
-    @Test func damageInTheMiddle_isRefused_whateverByteIsHit() {
+    @Test func corruptionInTheMiddle_isRejected_atEveryByte() {
         for position in 1..<Self.file.count - 13 {
             var file = Self.file
             file[position] ^= 0x40
@@ -54,7 +54,7 @@ struct LogFramesTests {
     }
 
     @Test func hostileFile_isReadInBoundedTime() {
-        // Each mark claims all that follows it.
+        // Each marker declares a length that covers the rest of the file.
         var file: [UInt8] = []
         for _ in 0..<40_000 {
             file += [0xfa, 0x6b, 0xc5, 0x0d, 0, 0, 1, 0, 0, 0, 0, 0]

@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// The texts are those of mapstructure 1.5.0, which Consul 1.16.4 uses.
+/// The expected messages are those of mapstructure 1.5.0, which Consul 1.16.4 uses.
 struct LooseObjectReaderTests {
     private struct Entry: Equatable {
         var name = "", protocolName = ""
@@ -54,7 +54,7 @@ struct LooseObjectReaderTests {
         expectEqual(unused, [])
     }
 
-    @Test func listOfOne_standsForItsValue() throws {
+    @Test func listOfOne_isUnwrapped() throws {
         let text = #"{"Name":["n"],"Listeners":{"Services":[{"Name":"s"}]},"Meta":{"a":[1.5]},"Timeout":5,"Tags":{}}"#
         let expected = Entry(
             name: "n",
@@ -72,7 +72,7 @@ struct LooseObjectReaderTests {
         expectEqual(unused, [])
     }
 
-    @Test func null_isAsGoodAsAbsent() throws {
+    @Test func null_isTreatedAsAbsent() throws {
         try expectEqual(
             read(#"{"Name":null,"Port":null,"Tags":null,"Meta":null,"Listeners":null}"#).value,
             Entry()
@@ -109,7 +109,7 @@ struct LooseObjectReaderTests {
                 + "value: '[]'"
         ),
     ])
-    func refusals_areMapstructures(_ text: String, _ message: String) {
+    func errors_matchMapstructure(_ text: String, _ message: String) {
         #expect(throws: FormatError(message)) { try read(text, .init(release: .v1_16)) }
     }
 

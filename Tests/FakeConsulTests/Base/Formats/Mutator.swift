@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// Makes broken inputs out of good ones, the same ones for a seed.
+/// Mutates valid inputs, deterministically for a seed.
 struct Mutator {
     private var state: UInt64
     private let alphabet: [UInt8]
@@ -15,7 +15,7 @@ struct Mutator {
         return bound < 1 ? 0 : Int((state >> 33) % UInt64(bound))
     }
 
-    /// The bytes with one to four of them removed, replaced, added, repeated or cut off.
+    /// Returns the bytes with one to four mutations: a removal, replacement, insertion, repetition or truncation.
     mutating func mutate(_ bytes: [UInt8]) -> [UInt8] {
         var bytes = bytes
         for _ in 0...below(4) {

@@ -40,7 +40,7 @@ struct ProtobufMessageTests {
             [0x0a, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1],
         ] as [[UInt8]]
     )
-    func brokenBytes_areRefused(_ bytes: [UInt8]) {
+    func brokenBytes_areRejected(_ bytes: [UInt8]) {
         do throws(FormatError) {
             _ = try ProtobufMessage(bytes)
             Issue.record("\(bytes) was taken")
@@ -49,7 +49,7 @@ struct ProtobufMessageTests {
         }
     }
 
-    @Test func invalidUTF8_isRefused() throws {
+    @Test func invalidUTF8_isRejected() throws {
         let message = try ProtobufMessage([0x0a, 1, 0xff])
         #expect(throws: FormatError("proto: field 1 contains invalid UTF-8")) { try message.text(1) }
     }

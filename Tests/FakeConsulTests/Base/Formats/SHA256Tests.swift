@@ -10,14 +10,14 @@ struct SHA256Tests {
         (0..<count).map { UInt8(($0 * 7 + 3) % 251) }
     }
 
-    @Test func hash_isThatOfTheStandard() {
+    @Test func hash_matchesTheStandard() {
         expectEqual(
             Hex.encode(SHA256.hash(Array("abc".utf8))),
             "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad"
         )
     }
 
-    /// Around the edges of the blocks.
+    /// Covers lengths around the block boundaries.
     @Test(arguments: [
         (0, "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"),
         (1, "084fed08b978af4d7d196a7446a86b58009e636b611db16211b65a9aadff29c5"),

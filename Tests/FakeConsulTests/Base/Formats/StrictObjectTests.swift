@@ -10,7 +10,7 @@ struct StrictObjectTests {
         try StrictObject(Array(json.utf8))
     }
 
-    @Test func fields_areTakenOnce_andTheRestIsRefused() throws {
+    @Test func fields_areTakenOnce_andTheRestIsRejected() throws {
         var object = try object(#"{"a": "x", "n": 7, "t": true, "d": "1.5s", "l": ["p"], "o": {"i": 1}, "null": null}"#)
         let text = try object.text("a")
         expectEqual(text, "x")

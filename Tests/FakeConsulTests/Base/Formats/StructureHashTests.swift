@@ -7,7 +7,7 @@ import Testing
 
 struct StructureHashTests {
     /// The published vectors of FNV-1.
-    @Test func textsAndNumbers_areHashedByTheirBytes() {
+    @Test func stringsAndNumbers_areHashedByTheirBytes() {
         expectEqual(StructureHash.string("").value, 0xcbf2_9ce4_8422_2325)
         expectEqual(StructureHash.string("a").value, 0xaf63_bd4c_8601_b7be)
         expectEqual(StructureHash.string("foobar").value, 0x340d_8765_a4dd_a9c2)

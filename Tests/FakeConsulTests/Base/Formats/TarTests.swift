@@ -44,7 +44,7 @@ struct TarTests {
         expectEqual(String(decoding: header[154..<156], as: UTF8.self), "\0 ")
     }
 
-    @Test func longNames_ofPAXAndGNU_areTaken() throws {
+    @Test func longNames_ofPAXAndGNU_areSupported() throws {
         var writer = TarWriter()
         writer.add(name: "x", content: Array("21 path=from-records\n".utf8), modified: 0)
         writer.add(name: "short", content: Array("1".utf8), modified: 0)
@@ -56,7 +56,7 @@ struct TarTests {
         try expectEqual(files(bytes).map(\.name), ["21 path=from-records\n"])
     }
 
-    /// Changes the type of the entry whose header is there.
+    /// Changes the type of the entry whose header is at the offset.
     private func retype(_ bytes: inout [UInt8], at offset: Int, _ type: Unicode.Scalar) {
         bytes[offset + 156] = UInt8(ascii: type)
         let sum = String(TarReader.checksum(Array(bytes[offset..<offset + 512])), radix: 8)
@@ -64,7 +64,7 @@ struct TarTests {
         bytes.replaceSubrange(offset + 148..<offset + 156, with: text)
     }
 
-    @Test func brokenArchives_areRefused() {
+    @Test func brokenArchives_areRejected() {
         var wrongSum = archive
         wrongSum[0] ^= 1
         var cut = archive

@@ -52,7 +52,7 @@ struct TimestampTests {
             (1_709_164_799_000_000_000, "2024-02-28T23:59:59Z"),
         ] as [(Int64, String)]
     )
-    func rfc3339_goesBothWays(_ nanoseconds: Int64, _ text: String) throws {
+    func rfc3339_roundTrips(_ nanoseconds: Int64, _ text: String) throws {
         expectEqual(Timestamp.rfc3339(nanoseconds: nanoseconds), text)
         try expectEqual(Timestamp.parseRFC3339(text), nanoseconds)
     }
@@ -76,7 +76,7 @@ struct TimestampTests {
         ),
         ("2026-11-24T10:00:00Zx", "parsing time \"2026-11-24T10:00:00Zx\": extra text: \"x\""),
     ])
-    func parse_refusesInGosWords(_ text: String, _ message: String) {
+    func parse_throwsGoErrors(_ text: String, _ message: String) {
         #expect(throws: FormatError(message)) { try Timestamp.parseRFC3339(text) }
     }
 }

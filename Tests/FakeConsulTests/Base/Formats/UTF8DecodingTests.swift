@@ -26,7 +26,7 @@ struct UTF8DecodingTests {
             [0xe2, 0x82],
         ] as [[UInt8]]
     )
-    func whatIsNoUTF8_isOneByteOfReplacement(_ bytes: [UInt8]) {
+    func invalidUTF8_decodesAsAOneByteReplacement(_ bytes: [UInt8]) {
         expectEqual(bytes.decodeScalar(at: 0), .invalid)
     }
 

@@ -19,7 +19,7 @@ struct UUIDTextTests {
         ("0123abcd04567-89ef-fedc-ba9876543210", "uuid is improperly formatted"),
         ("0123abcd-4567-89ef-fedc-ba987654321x", "encoding/hex: invalid byte: U+0078 'x'"),
     ])
-    func parse_refusesInTheLibrarysWords(_ text: String, _ message: String) {
+    func parse_throwsGoUUIDErrors(_ text: String, _ message: String) {
         #expect(throws: FormatError(message)) { try UUIDText.parse(text) }
         expect(!UUIDText.isValid(text))
     }

@@ -63,7 +63,7 @@ struct YAMLTests {
         ("? a", "1:1: keys must be simple texts"),
         (String(repeating: "- ", count: 40) + "a", "1:65: nested too deeply"),
     ])
-    func mistakesHaveAPlace(_ text: String, _ explanation: String) {
+    func syntaxErrors_haveAPosition(_ text: String, _ explanation: String) {
         let error = #expect(throws: LocatedDocument.Failure.self) {
             try LocatedDocument(parsingYAML: Array(text.utf8))
         }

@@ -39,7 +39,7 @@ struct ChunkedDecoderTests {
         ("3\r\nabc\n0\r\n\r\n", .malformed),
         ("0\r\nnot a field\r\n\r\n", .malformedTrailer),
     ])
-    func failure_isGos_whenChunksAreMalformed(_ text: String, _ failure: ChunkedDecoder.Failure) {
+    func failure_matchesGo_whenChunksAreMalformed(_ text: String, _ failure: ChunkedDecoder.Failure) {
         expectEqual(decode(text).0, .failed(failure))
     }
 

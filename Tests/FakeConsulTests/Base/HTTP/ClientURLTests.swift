@@ -6,7 +6,7 @@ import Testing
 @testable import FakeConsul
 
 struct ClientURLTests {
-    @Test func parts_areGos() throws {
+    @Test func parts_matchGo() throws {
         let url = try ClientURL(parsing: "HTTP://user:p%40ss@[::1]:8080/a b/c?q=1&r#frag")
         expectEqual(url.scheme, "http")
         expectEqual(url.userInfo, "user:p@ss")
@@ -29,7 +29,7 @@ struct ClientURLTests {
         ("http://a:b/", "invalid port \":b\" after host"),
         ("http://h/%4", "invalid URL escape \"%4\""),
     ])
-    func failure_isGos(_ text: String, _ reason: String) {
+    func failure_matchesGo(_ text: String, _ reason: String) {
         #expect(throws: FormatError(reason)) { try ClientURL(parsing: text) }
     }
 

@@ -26,7 +26,7 @@ struct GoPathTests {
         ("/a..", "/a.."),
         ("/..a", "/..a"),
     ])
-    func clean_isThatOfServeMux(_ path: String, _ cleaned: String) {
+    func clean_matchesServeMux(_ path: String, _ cleaned: String) {
         expectEqual(String(decoding: GoPath.clean(Array(path.utf8)), as: UTF8.self), cleaned)
     }
 
@@ -41,7 +41,7 @@ struct GoPathTests {
         ("./", "./"),
         ("..", ".."),
     ])
-    func tidied_isThatOfPathClean_withTheLastSlash(_ path: String, _ tidied: String) {
+    func cleanRelative_matchesPathClean_withTrailingSlash(_ path: String, _ tidied: String) {
         expectEqual(String(decoding: GoPath.tidied(Array(path.utf8)), as: UTF8.self), tidied)
     }
 }

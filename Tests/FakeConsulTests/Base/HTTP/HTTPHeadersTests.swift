@@ -30,7 +30,7 @@ struct HTTPHeadersTests {
         expectNil(headers[.host])
     }
 
-    @Test func canonicalName_isGos() {
+    @Test func canonicalName_matchesGo() {
         expectEqual(HTTPHeader(canonicalizing: "x-CONSUL-index".utf8).name, "X-Consul-Index")
     }
 }

@@ -2,13 +2,14 @@
 
 @testable import FakeConsul
 
-/// Feeds text to a parser in pieces of a given size and says in short words what comes out.
+/// Feeds input to a parser in pieces of a given size, and summarizes the output.
 struct ParserHarness {
     var limit = 100
     var pieceSize = Int.max
     var ends = false
 
-    /// `GET /path 1.1 body` for a request, `400` or `400: detail` for a refusal, `100` for a wanted continue, in order.
+    /// Returns, in order, `GET /path 1.1 body` for a request, `400` or `400: detail` for an error, and `100` for `100
+    /// Continue`.
     func outputs(of text: String) -> [String] {
         outputs(of: Array(text.utf8))
     }

@@ -12,7 +12,7 @@ struct PercentEncodingTests {
         expectNil(PercentEncoding.decodePath("%G0".utf8))
     }
 
-    @Test func encoding_isGos() {
+    @Test func encoding_matchesGo() {
         expectEqual(PercentEncoding.encodePath("/v1/a b?c#d&e!é"), "/v1/a%20b%3Fc%23d&e%21%C3%A9")
         expectEqual(PercentEncoding.encodeQueryPart("a b&c/~"), "a+b%26c%2F~")
     }

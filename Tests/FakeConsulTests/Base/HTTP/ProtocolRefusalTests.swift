@@ -16,7 +16,7 @@ struct ProtocolRefusalTests {
         (.headTooLarge, "431 Request Header Fields Too Large", "431 Request Header Fields Too Large"),
         (.unsupportedTransferEncoding, "501 Not Implemented", "Unsupported transfer encoding"),
     ])
-    func bytes_areGos(_ refusal: ProtocolRefusal, _ line: String, _ body: String) {
+    func bytes_matchGo(_ refusal: ProtocolRefusal, _ line: String, _ body: String) {
         let fields = "Content-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n"
         expectEqual(
             String(decoding: refusal.bytes, as: UTF8.self),
@@ -24,7 +24,7 @@ struct ProtocolRefusalTests {
         )
     }
 
-    @Test func asteriskForm_isAnsweredForTheServerAsAWhole() throws {
+    @Test func asteriskForm_getsAServerWideResponse() throws {
         let options = try require(ParserHarness().requests(in: "OPTIONS * HTTP/1.0\r\n\r\n").first?.request)
         expectEqual(options.asteriskFormResponse?.status, .ok)
         let get = try require(ParserHarness().requests(in: "GET * HTTP/1.0\r\n\r\n").first?.request)

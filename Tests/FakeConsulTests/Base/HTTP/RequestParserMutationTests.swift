@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// Whatever comes, the parser neither crashes nor depends on how the bytes are cut.
+/// The parser never crashes, and its output doesn't depend on how the input is split.
 struct RequestParserMutationTests {
     private static let corpus = [
         "GET /v1/kv/a%20b?raw&index=5 HTTP/1.1\r\nHost: localhost:8500\r\nAccept: */*\r\n\r\n",
@@ -18,13 +18,13 @@ struct RequestParserMutationTests {
     private static let spice = Array("\r\n \t:;,%?/#*0f9-+[]@\u{0}\u{7f}".utf8) + [0x80, 0xff]
 
     @Test(arguments: Effort.seeds(2))
-    func mutatedRequests_giveTheSame_howeverTheyAreCut(seed: UInt64) {
+    func mutatedRequests_parseTheSame_howeverTheyAreSplit(seed: UInt64) {
         var random = SplitMix(state: seed)
         for round in 0..<Effort.rounds(10_000) {
             let bytes = mutated(&random)
             let whole = ParserHarness(ends: true).outputs(of: bytes)
 
-            // Cutting is the dearer half: every eighth is enough to find a difference.
+            // Splitting is the more expensive half: every eighth input is enough to find a difference.
             if round % 8 == 0 {
                 let cut = ParserHarness(pieceSize: 1 + random.below(7), ends: true).outputs(of: bytes)
                 expectEqual(cut, whole, "seed \(seed) round \(round): \(bytes)")
@@ -49,7 +49,7 @@ struct RequestParserMutationTests {
     }
 }
 
-/// A small generator of the tests' own.
+/// A small random number generator for tests.
 struct SplitMix {
     var state: UInt64
 

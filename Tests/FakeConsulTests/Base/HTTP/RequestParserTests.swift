@@ -97,7 +97,7 @@ struct RequestParserTests {
     ]
 
     @Test(arguments: heads + targets + bodies)
-    func outcome_isGos(_ text: String, _ expected: [String]) {
+    func outcome_matchesGo(_ text: String, _ expected: [String]) {
         expectEqual(ParserHarness().outputs(of: text), expected)
     }
 
@@ -112,7 +112,7 @@ struct RequestParserTests {
         expectEqual(ParserHarness().outputs(of: one + two + one), ["GET /1", "PUT /2 [hi]", "GET /1"])
     }
 
-    @Test func head_isRefused_whenOverTheLimit() {
+    @Test func head_isRejected_whenOverTheLimit() {
         let long = String(repeating: "a", count: 1 << 20)
         let head = "GET / HTTP/1.1\r\nHost: x\r\nA: \(long)\r\n"
         expectEqual(ParserHarness().outputs(of: head + "\r\n"), ["GET /"])
@@ -140,7 +140,7 @@ struct RequestParserTests {
         expectEqual(ParserHarness().requests(in: large).first?.request.contentLength, 104_857_600)
     }
 
-    @Test func continue_isAsked_whenTheBodyIsWanted() {
+    @Test func continue_isSent_whenTheBodyIsAccepted() {
         let head = "PUT /a HTTP/1.1\r\nHost: x\r\nExpect: 100-Continue\r\nContent-Length: "
         expectEqual(ParserHarness(pieceSize: 1).outputs(of: head + "2\r\n\r\nhi"), ["100", "PUT /a [hi]"])
         expectEqual(
@@ -150,7 +150,7 @@ struct RequestParserTests {
         expectEqual(ParserHarness().outputs(of: head + "0\r\n\r\n"), ["PUT /a"])
     }
 
-    @Test func end_isAFault_whenTheBodyIsShort() {
+    @Test func end_isAnError_whenTheBodyIsShort() {
         let head = "PUT /a HTTP/1.1\r\nHost: x\r\n"
         let harness = ParserHarness(ends: true)
         let cut = ["PUT /a [abc] fault: unexpected EOF must close"]

@@ -6,7 +6,7 @@ import Testing
 @testable import FakeConsul
 
 struct ResponseParserTests {
-    /// `status|body|end`, the answer fed in pieces of a size.
+    /// Feeds a response in pieces of the given size, and returns `status|body|end`.
     private func read(_ text: String, isHead: Bool = false, pieces: Int = Int.max) -> String {
         var parser = ResponseParser(isHead: isHead)
         let bytes = Array(text.utf8)
@@ -51,12 +51,12 @@ struct ResponseParserTests {
         ("HTTX/1.1 200 OK\r\n\r\n", "|malformed HTTP version \"HTTX/1.1\""),
         ("HTTP/1.1 200 OK\r\nbroken\r\n\r\n", "|malformed MIME header line"),
     ])
-    func answer_isReadAsByGo(_ text: String, _ expected: String) {
+    func response_isParsedAsInGo(_ text: String, _ expected: String) {
         expectEqual(read(text), expected)
         expectEqual(read(text, pieces: 1), expected)
     }
 
-    @Test func headAnswer_hasNoBody() {
+    @Test func headResponse_hasNoBody() {
         expectEqual(read("HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\n", isHead: true), "200 OK||")
     }
 }

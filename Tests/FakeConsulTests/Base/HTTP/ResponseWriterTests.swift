@@ -17,7 +17,7 @@ struct ResponseWriterTests {
         return (String(decoding: output, as: UTF8.self), stays)
     }
 
-    @Test func answer_hasDateAndLength() {
+    @Test func response_hasDateAndLength() {
         let response = Response(
             headers: HTTPHeaders([(.contentType, "application/json")]),
             body: Array("true".utf8)
@@ -63,7 +63,7 @@ struct ResponseWriterTests {
         expectEqual(handler.text.components("Connection"), 1)
     }
 
-    @Test func oldClient_keepsTheConnection_onlyWhenItAsks() {
+    @Test func http10Client_keepsTheConnection_onlyWithKeepAlive() {
         let plain = write(Response(), MessageFraming(isHTTP11: false, wantsClose: true))
         expect(!plain.stays)
         expect(plain.text, hasPrefix: "HTTP/1.0 200 OK\r\n")
@@ -74,7 +74,7 @@ struct ResponseWriterTests {
         expect(kept.text, contains: "\r\nConnection: keep-alive\r\n")
     }
 
-    @Test func headAnswer_hasTheLengthButNoBody() {
+    @Test func headResponse_hasTheLengthButNoBody() {
         let answer = write(
             Response(status: .methodNotAllowed, body: Array("nope".utf8)),
             MessageFraming(method: .head)
@@ -122,7 +122,7 @@ struct ResponseWriterTests {
 }
 
 extension String {
-    /// How often a word occurs.
+    /// Counts the occurrences of a word.
     fileprivate func components(_ word: String) -> Int {
         let text = Array(utf8)
         let pattern = Array(word.utf8)

@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// The journal of a world: what it says of requests, and what it says to questions.
+/// The journal of a world: what it records, and how it is queried.
 struct JournalTests {
     private func world() throws -> TestWorld {
         let world = try TestWorld()
@@ -53,7 +53,7 @@ struct JournalTests {
         expect(verify(world, RequestMatch(token: ""), .exactly(1)).holds)
     }
 
-    /// The old ACL endpoints take the token in their path, and Go refuses a query with a semicolon.
+    /// The old ACL endpoints take the token in their path, and Go rejects a query with a semicolon.
     @Test(arguments: [
         ("/v1/acl/info/secret", "/v1/acl/info/<hidden>"),
         ("/v1/acl/clone/secret?x=1", "/v1/acl/clone/<hidden>"),
@@ -207,7 +207,7 @@ struct JournalTests {
         expectEqual(entries(world, JournalMatch(RequestMatch(path: "/v1/kv/a/b"))).map(\.number), [3])
     }
 
-    @Test func matchThatNoRequestMeets_isRefused() throws {
+    @Test func matchThatNoRequestMeets_isRejected() throws {
         let world = try world()
         let refusals = [
             ("agent=nope", #"there is no agent "nope"; the agents are node1"#),
@@ -333,7 +333,7 @@ struct JournalTests {
         ),
         (#"{"exactly":-1}"#, "exactly: must be a whole number from 0 to 1000000000, not -1"),
     ])
-    func wrongCheck_isRefused(_ text: String, _ reason: String) {
+    func wrongCheck_isRejected(_ text: String, _ reason: String) {
         #expect(throws: (any Error).self) { try JournalCheck(json: Array(text.utf8)) }
         do {
             _ = try JournalCheck(json: Array(text.utf8))
@@ -342,7 +342,7 @@ struct JournalTests {
         }
     }
 
-    @Test func summary_groupsRequests_andMeasuresPausesAfterAnswers() throws {
+    @Test func summary_groupsRequests_andMeasuresPausesAfterResponses() throws {
         let world = try world()
         for (number, pause) in [1, 2, 4].enumerated() {
             _ = world.send("GET", "/v1/kv/orders/\(number)?raw")
@@ -366,7 +366,7 @@ struct JournalTests {
         )
         expectEqual(missing.perMinute, 40)
 
-        // The second query follows the answer at once, not after the wait.
+        // The second query follows the response immediately, not after the wait.
         expectEqual(groups.first { $0.path == "/v1/kv/a" && $0.method == "GET" }?.pauses?.longest, .zero)
         let json = try world.json("/sim/v1/journal/summary?path=/v1/kv/orders/*")
         expectEqual(json.elements.map { $0["median_pause"]?.text }, ["2s"])

@@ -2,7 +2,7 @@
 
 @testable import FakeConsul
 
-/// One node on the bench: facts go in by hand, the effects of the last fact lie open.
+/// A harness for a single node. The test passes inputs and inspects the effects of the last one.
 struct NodeBench {
     static let s1 = ServerID("s1"), s2 = ServerID("s2"), s3 = ServerID("s3")
 
@@ -10,12 +10,12 @@ struct NodeBench {
     var now = Instant(nanoseconds: 0)
     private(set) var effects: [RaftEffect<String>] = []
 
-    /// Server s1 with nothing, of a cluster yet to be made.
+    /// Creates the server s1 with an empty log, before its cluster is bootstrapped.
     init(timings: RaftTimings = .standard, seed: UInt64 = 1) {
         node = RaftNode(id: Self.s1, timings: timings, random: SeededRandom(seed: seed))
     }
 
-    /// s1, started, a follower in term 1 of a cluster of so many voters.
+    /// Returns s1 as a started follower in term 1, in a cluster with the given number of voters.
     static func follower(
         of voters: Int = 3,
         timings: RaftTimings = .standard,
@@ -84,7 +84,7 @@ struct NodeBench {
         give { node in node.receive(message, from: sender) }
     }
 
-    /// Lets time pass until the timer is due, and fires it.
+    /// Advances time until the timer is due, and fires it.
     mutating func fire(_ timer: RaftTimer) {
         if let deadline = node.deadlines[timer] {
             now = max(now, deadline)
@@ -92,7 +92,7 @@ struct NodeBench {
         give { node in node.timerFired(timer) }
     }
 
-    /// The follower has all, and knows what the leader knows to be committed.
+    /// Acknowledges the leader's whole log and commit index on behalf of a follower.
     mutating func acknowledge(from follower: ServerID, upTo index: LogIndex? = nil) {
         let reply = AppendReply(
             term: node.term,
@@ -125,7 +125,7 @@ struct NodeBench {
         receive(.appendReply(reply), from: follower)
     }
 
-    /// What a leader s2 sends in the term.
+    /// Delivers entries from the leader s2 in the given term.
     mutating func append(
         _ commands: [String] = [],
         term: Term = 2,
@@ -164,10 +164,10 @@ struct NodeBench {
     }
 }
 
-// MARK: What came out
+// MARK: Effects
 
 extension NodeBench {
-    /// The effects in short.
+    /// Short descriptions of the effects.
     var summary: [String] { effects.map(\.summary) }
 
     func summary(of prefix: String) -> [String] {

@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// Whole clusters against what was measured on real ones: three servers, `raft_multiplier` 1.
+/// Compares simulated clusters with measurements of real ones: three servers, `raft_multiplier` 1.
 struct RaftBehaviourTests {
     private static let seeds = UInt64(0)..<40
 
@@ -33,7 +33,7 @@ struct RaftBehaviourTests {
         simulation.servers.firstIndex { $0.node?.isLeader == true }
     }
 
-    /// How long after now the condition holds, to 5 ms.
+    /// Returns the time until the condition is true, with a resolution of 5 ms.
     private func wait(_ simulation: RaftSimulation, until condition: () -> Bool) -> Duration {
         let start = simulation.now
         while !condition(), simulation.now - start < .seconds(60) {
@@ -55,7 +55,7 @@ struct RaftBehaviourTests {
         expectLessThan(times[times.count / 2], .milliseconds(1_600), "\(times)")
     }
 
-    /// Measured: the first survivor notices after 1.03/1.36/2.01 s, a new leader stands after 2.17/2.88/3.85 s.
+    /// Measured: the first survivor notices after 1.03/1.36/2.01 s, a new leader is elected after 2.17/2.88/3.85 s.
     @Test(arguments: [false, true])
     func leaderLoss_takesTwoToFourSeconds(rests: Bool) {
         var noticed: [Duration] = []
@@ -103,7 +103,7 @@ struct RaftBehaviourTests {
         }
     }
 
-    @Test func followerLoss_leavesTheLeader() {
+    @Test func followerLoss_keepsTheLeader() {
         let simulation = settled(3, rests: false)
         let leader = leader(of: simulation)
         simulation.crash((leader! + 1) % 3)
@@ -128,7 +128,7 @@ struct RaftBehaviourTests {
         )
     }
 
-    @Test func isolatedFollower_leavesTheLeader_withPreVotes() {
+    @Test func isolatedFollower_doesNotDeposeTheLeader_withPreVotes() {
         for seed in Self.seeds {
             let simulation = settled(seed, rests: true, preVote: .asks)
             let leader = leader(of: simulation)!
@@ -148,7 +148,7 @@ struct RaftBehaviourTests {
         }
     }
 
-    @Test func handOver_isQuick() {
+    @Test func leadershipTransfer_isQuick() {
         let simulation = settled(5, rests: true)
         let old = leader(of: simulation)!
         simulation.act(old) { node in try? node.transferLeadership() }

@@ -2,7 +2,7 @@
 
 @testable import FakeConsul
 
-/// Something that happened in a simulation and that a law may forbid.
+/// An event in a simulation that may violate an invariant.
 enum RaftObservation {
     case becameLeader(server: Int, term: Term, log: RaftLog<Int>)
     /// An entry was written to a server's log, after one of the previous term.
@@ -10,20 +10,20 @@ enum RaftObservation {
     case applied(server: Int, LogEntry<Int>)
     /// A server's state was replaced by a snapshot.
     case restored(server: Int, index: LogIndex)
-    /// A server's process began, with an empty state.
+    /// A server's process started with an empty state.
     case started(server: Int)
-    /// The end of a run: what each server's state holds, and what clients were told is done.
+    /// The end of a run: each server's state, and the commands that were acknowledged to clients.
     case ended(states: [[Int]], acknowledged: [Int])
 }
 
-/// A law that always holds, with a name to report it by.
+/// An invariant, with a name for reports.
 protocol RaftChecker: Sendable {
     static var name: String { get }
-    /// The violation, in words; nil when all is well.
+    /// Returns a description of the violation, or nil if there is none.
     mutating func observe(_ observation: RaftObservation) -> String?
 }
 
-/// What an entry says, to compare two by.
+/// Returns an entry's content in a comparable form.
 private func fingerprint(_ entry: LogEntry<Int>) -> String {
     switch entry.kind {
     case .command(let command):
@@ -49,8 +49,8 @@ struct OneLeaderPerTerm: RaftChecker {
     }
 }
 
-/// Entries of the same index and term are equal, and so are all before them: by induction it is enough to look at the
-/// one before.
+/// Entries with the same index and term are equal, and so are all earlier entries. By induction, it is enough to check
+/// the previous one.
 struct LogMatching: RaftChecker {
     static let name = "LogMatching"
 

@@ -27,7 +27,7 @@ struct RaftConfigurationTests {
         )
     }
 
-    @Test func addNonvoter_leavesAVote() throws {
+    @Test func addNonvoter_keepsAnExistingVote() throws {
         let moved = try three.applying(.addNonvoter(NodeBench.s2, address: "b:1"))
         expectEqual(
             moved.server(NodeBench.s2),
@@ -35,14 +35,14 @@ struct RaftConfigurationTests {
         )
     }
 
-    @Test func demoteAndRemove_ignoreStrangers() throws {
+    @Test func demoteAndRemove_ignoreUnknownServers() throws {
         try expectEqual(three.applying(.demoteVoter(s4)), three)
         try expectEqual(three.applying(.remove(s4)), three)
         try expectEqual(three.applying(.demoteVoter(NodeBench.s2)).hasVote(NodeBench.s2), false)
         try expectEqual(three.applying(.remove(NodeBench.s2)).contains(NodeBench.s2), false)
     }
 
-    @Test func invalidConfigurations_areRefusedInGosWords() {
+    @Test func invalidConfigurations_areRejectedWithGosMessages() {
         let one = NodeBench.configuration(1)
         #expect(throws: RaftError("need at least one voter in configuration: {[{Nonvoter s1 10.0.0.1:8300}]}")) {
             try one.applying(.demoteVoter(NodeBench.s1))

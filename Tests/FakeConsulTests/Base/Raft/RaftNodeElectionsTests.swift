@@ -25,7 +25,7 @@ struct RaftNodeElectionsTests {
         return bench.voteReply
     }
 
-    @Test func follower_stands_whenItHasNoLeader() {
+    @Test func follower_startsAnElection_whenItHasNoLeader() {
         var bench = NodeBench.follower()
         bench.fire(.heartbeatTimeout)
         expectEqual(
@@ -56,14 +56,14 @@ struct RaftNodeElectionsTests {
         expectLessThan(bench.now - Instant(nanoseconds: 0), .seconds(4))
     }
 
-    @Test func heartbeatTimer_isNotSetAnewByContact() {
+    @Test func heartbeatTimer_isNotResetByContact() {
         var bench = NodeBench.follower()
         let deadline = bench.node.deadlines[.heartbeatTimeout]
         bench.heartbeat()
         expectEqual(bench.node.deadlines[.heartbeatTimeout], deadline)
     }
 
-    @Test func follower_doesNotStand_whenItHasNoVote() {
+    @Test func follower_startsNoElection_whenItHasNoVote() {
         var bench = NodeBench.follower(of: 3)
         bench.append(["x"])
         let change = LogEntry<String>(
@@ -95,7 +95,7 @@ struct RaftNodeElectionsTests {
         expectNil(bench.node.leader)
     }
 
-    @Test func follower_doesNotStand_whenItKnowsNoCluster() {
+    @Test func follower_startsNoElection_whenItKnowsNoCluster() {
         var bench = NodeBench()
         bench.give { node in node.start() }
         bench.fire(.heartbeatTimeout)
@@ -117,7 +117,7 @@ struct RaftNodeElectionsTests {
         expectEqual(bench.summary(of: "became"), ["became leader 2"])
     }
 
-    @Test func candidate_standsAgainInTheNextTerm_whenTheElectionTimesOut() {
+    @Test func candidate_retriesInTheNextTerm_whenTheElectionTimesOut() {
         var bench = NodeBench.follower()
         bench.fire(.heartbeatTimeout)
         let stood = bench.now
@@ -161,33 +161,33 @@ struct RaftNodeElectionsTests {
         expectEqual(ask(&bench, term: 3, from: NodeBench.s2)?.isGranted, true)
     }
 
-    @Test func vote_isRefused_inAnOldTerm() {
+    @Test func vote_isRejected_inAnOldTerm() {
         var bench = NodeBench.follower()
         bench.node.term = 5
         expectEqual(ask(&bench, term: 4), VoteReply(term: 5, isGranted: false))
     }
 
     /// "rejecting vote request since we have a leader": the term does not rise either.
-    @Test func vote_isRefused_whileALeaderIsKnown() {
+    @Test func vote_isRejected_whileALeaderIsKnown() {
         var bench = NodeBench.follower()
         bench.heartbeat()
         expectEqual(ask(&bench, term: 7), VoteReply(term: 2, isGranted: false))
         expectEqual(ask(&bench, term: 7, from: NodeBench.s2)?.isGranted, true)
     }
 
-    @Test func vote_isRefusedByALeader() {
+    @Test func vote_isRejectedByALeader() {
         var bench = NodeBench.leader()
         expectEqual(ask(&bench, term: 7, lastIndex: 9, lastTerm: 2), VoteReply(term: 2, isGranted: false))
         expect(bench.node.isLeader)
     }
 
-    @Test func vote_isGranted_whenTheLeaderHandsOver() {
+    @Test func vote_isGranted_duringALeadershipTransfer() {
         var bench = NodeBench.leader()
         expectEqual(ask(&bench, term: 3, lastIndex: 2, lastTerm: 2, isTransfer: true)?.isGranted, true)
         expectEqual(bench.node.role, .follower)
     }
 
-    @Test func vote_isRefused_toWhoeverLagsBehind() {
+    @Test func vote_isRejected_whenTheCandidateLagsBehind() {
         var bench = NodeBench.follower()
         bench.append(["a", "b"], term: 2)
         bench.fire(.heartbeatTimeout)
@@ -233,7 +233,7 @@ struct RaftNodeElectionsTests {
         )
         expectEqual(bench.summary.first, "persist term 2 vote s1")
 
-        // A late answer to the question is no vote.
+        // A late pre-vote reply does not count as a vote.
         bench.receive(
             .voteReply(VoteReply(term: 2, isGranted: true, isPreVote: true)),
             from: NodeBench.s3
@@ -257,7 +257,7 @@ struct RaftNodeElectionsTests {
         expectEqual(bench.node.role, .follower)
     }
 
-    @Test func preVote_isAnsweredWithoutAVote() {
+    @Test func preVote_getsAReply_withoutAVote() {
         var bench = preVoter()
         bench.receive(.requestVote(preVote), from: NodeBench.s3)
         expectEqual(bench.voteReply, VoteReply(term: 9, isGranted: true, isPreVote: true))
@@ -268,20 +268,20 @@ struct RaftNodeElectionsTests {
         bench.receive(.requestVote(preVote), from: NodeBench.s3)
         expectEqual(bench.voteReply?.isGranted, false)
 
-        // An older release does not understand the question, and closes the connection.
+        // An older release does not support pre-votes, and closes the connection.
         bench.node.preVote = .unknown
         bench.receive(.requestVote(preVote), from: NodeBench.s3)
         expectEqual(bench.voteReply, nil)
     }
 
-    @Test func handover_needsNoPreVote() {
+    @Test func leadershipTransfer_needsNoPreVote() {
         var bench = preVoter()
         bench.heartbeat()
         bench.receive(.timeoutNow(term: 2), from: NodeBench.s2)
         expectEqual(bench.summary(of: "send requestVote").count, 2)
     }
 
-    @Test func vote_isRefused_toStrangers() {
+    @Test func vote_isRejected_forUnknownServers() {
         var bench = NodeBench.follower()
         let reply = ask(&bench, term: 9, lastIndex: 9, lastTerm: 9, from: ServerID("x"))
         expectEqual(reply, VoteReply(term: 1, isGranted: false))

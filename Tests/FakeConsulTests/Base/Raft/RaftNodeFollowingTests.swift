@@ -64,7 +64,7 @@ struct RaftNodeFollowingTests {
         expectEqual(bench.commands, ["a", "c"])
     }
 
-    @Test func entries_areRefused_whenTheOnesBeforeAreMissing() {
+    @Test func entries_areRejected_whenTheOnesBeforeAreMissing() {
         var bench = NodeBench.follower()
         bench.append(["x"], after: 5, of: 2)
         expectEqual(bench.appendReply?.isAccepted, false)
@@ -94,7 +94,7 @@ struct RaftNodeFollowingTests {
         expectEqual(bench.node.leader, NodeBench.s2)
     }
 
-    @Test func configuration_countsAtOnce_andGoesWithItsEntry() {
+    @Test func configuration_appliesImmediately_andIsRemovedWithItsEntry() {
         var bench = NodeBench.follower()
         let smaller = try! NodeBench.configuration(3).applying(.remove(NodeBench.s3))
         let entry = LogEntry<String>(

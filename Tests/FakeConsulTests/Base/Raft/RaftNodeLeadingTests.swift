@@ -43,7 +43,7 @@ struct RaftNodeLeadingTests {
         expectEqual(bench.node.commitIndex, 3)
     }
 
-    @Test func lease_isRenewed_whileAQuorumAnswers() {
+    @Test func lease_isRenewed_whileAQuorumResponds() {
         var bench = NodeBench.leader()
         let before = bench.now
         bench.advance(by: .milliseconds(400))
@@ -53,11 +53,11 @@ struct RaftNodeLeadingTests {
         expectEqual(bench.now - before, .milliseconds(500))
         expect(bench.node.isLeader)
 
-        // Again when they will have been silent for a lease.
+        // The timer fires again one lease timeout after their last contact.
         expectEqual(bench.node.deadlines[.leaderLease], before + .milliseconds(900))
     }
 
-    @Test func leader_stepsDown_whenTheLeaseRunsOut() {
+    @Test func leader_stepsDown_whenTheLeaseExpires() {
         var bench = NodeBench.leader()
         bench.give { node in _ = try? node.propose("x") }
         bench.fire(.leaderLease)

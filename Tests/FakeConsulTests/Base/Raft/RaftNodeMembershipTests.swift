@@ -21,7 +21,7 @@ struct RaftNodeMembershipTests {
         return refusal
     }
 
-    @Test func newVoter_countsAtOnce() {
+    @Test func newVoter_countsImmediately() {
         var bench = NodeBench.leader()
         expectNil(change(&bench, .addVoter(s4, address: "10.0.0.4:8300")))
         expectEqual(bench.summary(of: "send"), ["send entries s2", "send entries s3", "send entries s4"])
@@ -57,7 +57,7 @@ struct RaftNodeMembershipTests {
         expectEqual(bench.node.commitIndex, 3)
     }
 
-    @Test func removedServer_learnsOfIt_andIsLeftAlone() {
+    @Test func removedServer_getsTheChange_andNoFurtherMessages() {
         var bench = NodeBench.leader()
         _ = change(&bench, .remove(NodeBench.s3))
         expectEqual(bench.summary(of: "send entries s3").count, 1)
@@ -77,7 +77,7 @@ struct RaftNodeMembershipTests {
         expectEqual(bench.node.role, .follower)
     }
 
-    @Test func loneServer_takesNewMembers() {
+    @Test func loneServer_acceptsNewMembers() {
         var bench = NodeBench.leader(of: 1)
         expectNil(change(&bench, .addVoter(NodeBench.s2, address: "10.0.0.2:8300")))
         expectEqual(bench.node.commitIndex, 2)

@@ -31,7 +31,7 @@ struct RaftNodeProposalsTests {
         }
     }
 
-    @Test func follower_refuses() {
+    @Test func follower_rejectsProposals() {
         var bench = NodeBench.follower()
         #expect(throws: RaftError("node is not the leader")) { try bench.node.propose("x") }
         #expect(throws: RaftError("node is not the leader")) { _ = try bench.node.verifyLeader() }
@@ -43,7 +43,7 @@ struct RaftNodeProposalsTests {
         expectEqual(bench.summary, ["verified 1"])
     }
 
-    @Test func verification_needsAQuorumThatAnswersLaterMessages() {
+    @Test func verification_needsAQuorumThatRepliesToLaterMessages() {
         var bench = NodeBench.leader(of: 5)
         let before = bench.node.sequence
         bench.give { node in _ = try? node.verifyLeader() }
@@ -67,7 +67,7 @@ struct RaftNodeProposalsTests {
         expectEqual(bench.summary(of: "not verified"), ["not verified 1: node is not the leader"])
     }
 
-    @Test func verification_fails_whenTheLeaseRunsOut() {
+    @Test func verification_fails_whenTheLeaseExpires() {
         var bench = NodeBench.leader()
         bench.give { node in _ = try? node.verifyLeader() }
         bench.fire(.leaderLease)

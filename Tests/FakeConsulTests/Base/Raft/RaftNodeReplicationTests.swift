@@ -24,7 +24,7 @@ struct RaftNodeReplicationTests {
         bench.receive(.appendReply(reply), from: NodeBench.s2)
     }
 
-    @Test func entries_goOutAtOnce_withoutWaitingForTheRepliesBefore() {
+    @Test func entries_areSentImmediately_withoutWaitingForEarlierReplies() {
         var bench = NodeBench.leader()
         propose(&bench, "a")
         propose(&bench, "b")
@@ -109,7 +109,7 @@ struct RaftNodeReplicationTests {
         expectEqual(bench.appends.map(\.entries.count), [2])
     }
 
-    @Test func silentFollower_isServedAtOnce_whenItAnswersAgain() {
+    @Test func silentFollower_getsEntriesImmediately_whenItRespondsAgain() {
         var bench = NodeBench.leader()
         propose(&bench, "a")
 

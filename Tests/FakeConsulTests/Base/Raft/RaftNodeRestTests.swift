@@ -21,7 +21,7 @@ struct RaftNodeRestTests {
         return bench
     }
 
-    @Test func leader_sendsNoHeartbeats_whileItRests() {
+    @Test func leader_sendsNoHeartbeats_whileQuiescent() {
         var bench = NodeBench.leader()
         rest(&bench, with: NodeBench.s2, NodeBench.s3)
         expectEqual(bench.summary, ["cancel heartbeat s2", "cancel leaderLease", "cancel heartbeat s3"])
@@ -32,7 +32,7 @@ struct RaftNodeRestTests {
         expectNil(bench.node.deadlines[.replication(to: NodeBench.s2)])
     }
 
-    @Test func leader_keepsItsLease_untilAQuorumRests() {
+    @Test func leader_keepsItsLease_untilAQuorumIsQuiescent() {
         var bench = NodeBench.leader(of: 5)
         rest(&bench, with: NodeBench.s2)
         expect(bench.node.deadlines[.leaderLease] != nil)
@@ -40,7 +40,7 @@ struct RaftNodeRestTests {
         expectNil(bench.node.deadlines[.leaderLease])
     }
 
-    @Test func leader_replicatesWithoutWaking() {
+    @Test func leader_replicatesWhileQuiescent() {
         var bench = NodeBench.leader()
         rest(&bench, with: NodeBench.s2, NodeBench.s3)
         bench.give { node in _ = try? node.propose("x") }
@@ -49,7 +49,7 @@ struct RaftNodeRestTests {
         expectEqual(bench.summary(of: "apply"), ["apply 3...3"])
     }
 
-    @Test func leader_heartbeatsAgain_whenItWakes() {
+    @Test func leader_heartbeatsAgain_afterQuiescence() {
         var bench = NodeBench.leader()
         rest(&bench, with: NodeBench.s2, NodeBench.s3)
         bench.advance(by: .seconds(86_400))
@@ -68,7 +68,7 @@ struct RaftNodeRestTests {
         expect(!bench.node.isLeader)
     }
 
-    @Test func leader_endsTheRest_whenItStepsDown() {
+    @Test func leader_endsQuiescence_whenItStepsDown() {
         var bench = NodeBench.leader()
         rest(&bench, with: NodeBench.s2)
         bench.heartbeat(term: 3, from: NodeBench.s3)
@@ -84,7 +84,7 @@ struct RaftNodeRestTests {
         expectLessThan(silence, .milliseconds(75))
     }
 
-    @Test func follower_noticesADeadLeader_afterItWoke() {
+    @Test func follower_noticesADeadLeader_afterQuiescence() {
         for seed in UInt64(0)..<50 {
             var bench = NodeBench.follower(seed: seed)
             bench.append(["a"], committed: 2)
@@ -102,28 +102,28 @@ struct RaftNodeRestTests {
         }
     }
 
-    @Test func follower_endsTheRest_whenItFollowsAnotherLeader() {
+    @Test func follower_endsQuiescence_whenItFollowsAnotherLeader() {
         var bench = restingFollower()
         bench.heartbeat(term: 3, from: NodeBench.s3)
         expectEqual(bench.summary(of: "end"), ["end rest s2"])
         expect(bench.node.deadlines[.heartbeatTimeout] != nil)
     }
 
-    @Test func follower_endsTheRest_whenItStandsForElection() {
+    @Test func follower_endsQuiescence_whenItStartsAnElection() {
         var bench = restingFollower()
         bench.receive(.timeoutNow(term: 2), from: NodeBench.s2)
         expectEqual(bench.summary(of: "end"), ["end rest s2"])
         expectNil(bench.node.deadlines[.heartbeatTimeout])
     }
 
-    @Test func follower_ignoresRest_fromAnotherServer() {
+    @Test func follower_doesNotQuiesce_withAnotherServer() {
         var bench = NodeBench.follower()
         bench.heartbeat()
         rest(&bench, with: NodeBench.s3)
         expect(bench.summary.isEmpty)
     }
 
-    @Test func canRest_onlyWhenNothingIsUnderWay() {
+    @Test func canQuiesce_onlyWhenNothingIsInProgress() {
         var leader = NodeBench.leader()
         var follower = RaftNode<String>(
             id: NodeBench.s2,

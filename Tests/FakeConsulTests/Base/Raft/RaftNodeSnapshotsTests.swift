@@ -42,7 +42,7 @@ struct RaftNodeSnapshotsTests {
         expectEqual(bench.node.log.firstIndex, 4)
     }
 
-    @Test func compact_isRefused_whenThereIsNothingNew() {
+    @Test func compact_isRejected_whenThereIsNothingNew() {
         var bench = bench(of: 1, commands: 1)
         for index: LogIndex in [0, 4] {
             #expect(throws: RaftError("nothing new to snapshot")) { try bench.node.compact(upTo: index) }
@@ -131,7 +131,7 @@ struct RaftNodeSnapshotsTests {
         expectEqual(bench.summary(of: "apply"), ["apply 7...8"])
     }
 
-    @Test func userRestore_burnsAnIndexAndReachesFollowersAsASnapshot() {
+    @Test func userRestore_skipsAnIndexAndReachesFollowersAsASnapshot() {
         var bench = NodeBench.leader()
         bench.give { node in _ = try? node.propose("x") }
         bench.give { node in expectEqual(try? node.restoreUserSnapshot(takenAt: 50), 52) }

@@ -13,21 +13,21 @@ struct RaftNodeTests {
         expectEqual(bench.node.membership.latest, NodeBench.configuration(3))
     }
 
-    @Test func bootstrap_isRefused_whenThereIsState() {
+    @Test func bootstrap_isRejected_whenThereIsState() {
         var bench = NodeBench.follower()
         #expect(throws: RaftError("bootstrap only works on new clusters")) {
             try bench.node.bootstrap(NodeBench.configuration(3))
         }
     }
 
-    @Test func bootstrap_isRefused_withoutAVote() {
+    @Test func bootstrap_isRejected_withoutAVote() {
         var bench = NodeBench()
         #expect(throws: RaftError("node is not a voter")) {
             try bench.node.bootstrap(RaftConfiguration())
         }
     }
 
-    /// The shape that every Consul has after its start: configuration at 1, the first leader's noop at 2, in term 2.
+    /// The initial log of every Consul cluster: the configuration at 1, and the first leader's noop at 2, in term 2.
     @Test func loneServer_leadsAndCommits_whenItsTimerFires() {
         var bench = NodeBench.follower(of: 1)
         bench.fire(.heartbeatTimeout)
@@ -66,7 +66,7 @@ struct RaftNodeTests {
         expectNil(restarted.silence(at: bench.now))
     }
 
-    @Test func timer_isIgnored_whenItWasSetAnewOrCancelled() {
+    @Test func timer_isIgnored_whenItWasResetOrCancelled() {
         var bench = NodeBench.follower()
         bench.give { node in node.timerFired(.heartbeatTimeout) }
         expect(bench.summary.isEmpty)

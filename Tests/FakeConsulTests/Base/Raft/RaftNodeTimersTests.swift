@@ -6,7 +6,7 @@ import Testing
 @testable import FakeConsul
 
 struct RaftNodeTimersTests {
-    @Test func spread_isBetweenOnceAndTwice() {
+    @Test func randomTimeout_isBetweenOnceAndTwiceTheBase() {
         var node = NodeBench().node
         for _ in 0..<200 {
             let duration = node.spread(.seconds(1))
@@ -15,8 +15,8 @@ struct RaftNodeTimersTests {
         }
     }
 
-    /// The mean rest of an interval under way: E[L²] / 2E[L] = (7/3) / 3.
-    @Test func residual_hasTheMeanOfAnIntervalUnderWay() {
+    /// The mean remaining time of a running interval: E[L²] / 2E[L] = (7/3) / 3.
+    @Test func remainingTimeout_hasTheMeanOfARunningInterval() {
         var node = NodeBench().node
         var sum = Duration.zero
         for _ in 0..<4_000 {

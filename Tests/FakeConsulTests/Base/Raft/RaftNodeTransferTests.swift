@@ -19,7 +19,7 @@ struct RaftNodeTransferTests {
         return refusal
     }
 
-    @Test func target_isAskedToStand_whenItsLogIsComplete() {
+    @Test func target_getsTimeoutNow_whenItsLogIsComplete() {
         var bench = NodeBench.leader()
         expectNil(transfer(&bench))
         expectEqual(bench.summary, ["set leadershipTransfer", "send timeoutNow s2"])
@@ -36,7 +36,7 @@ struct RaftNodeTransferTests {
         expectEqual(bench.summary(of: "send timeoutNow"), ["send timeoutNow s3"])
     }
 
-    @Test func proposalsAndTransfers_areRefused_duringATransfer() {
+    @Test func proposalsAndTransfers_areRejected_duringATransfer() {
         var bench = NodeBench.leader()
         _ = transfer(&bench)
         expectEqual(transfer(&bench), .leadershipTransferInProgress)
@@ -85,7 +85,7 @@ struct RaftNodeTransferTests {
         expectEqual(transfer(&follower), .notLeader)
     }
 
-    @Test func target_standsAtOnce() {
+    @Test func target_startsAnElectionImmediately() {
         var bench = NodeBench.follower()
         bench.heartbeat()
         bench.receive(.timeoutNow(term: 2), from: NodeBench.s2)

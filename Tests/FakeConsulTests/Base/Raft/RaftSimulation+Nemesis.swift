@@ -6,7 +6,8 @@ import Testing
 @testable import FakeConsul
 
 extension RaftSimulation {
-    /// Chaos for a while, then peace until all agree. Nil when all went well, otherwise a report with the seed.
+    /// Injects faults for a while, then heals them and runs until all servers agree. Returns nil on success, otherwise
+    /// a report with the seed.
     func runToTheEnd(chaos: Duration) -> String? {
         queue.schedule(at: now + .milliseconds(500), .nemesis)
         run(for: chaos)
@@ -73,7 +74,7 @@ extension RaftSimulation {
         isAtPeace = true
     }
 
-    /// One fault, or the end of one, at random.
+    /// Starts or ends a random fault.
     func strike() {
         if isAtPeace {
             return
@@ -138,7 +139,7 @@ extension RaftSimulation {
         }
     }
 
-    /// Changes something outside the nodes; none may rest through it.
+    /// Changes something outside the nodes, which must not be quiescent meanwhile.
     func change(_ body: () -> Void) {
         for number in servers.indices {
             for other in servers.indices where other != number {
@@ -224,7 +225,7 @@ extension RaftSimulation {
         }
     }
 
-    /// Hands leadership over, or changes the members of a cluster that can spare one.
+    /// Transfers leadership, or changes the membership if the cluster can spare a server.
     private func disturbLeader(_ number: Int) {
         guard let leader = leaderNumber, links[MachineID(leader)] == .running else { return }
 
@@ -244,7 +245,7 @@ extension RaftSimulation {
         }
     }
 
-    /// A line of the trace for what shows outside.
+    /// Writes a trace line for an externally visible event.
     func note(_ effect: RaftEffect<Int>, of number: Int) {
         switch effect {
         case .became(let role, let term):

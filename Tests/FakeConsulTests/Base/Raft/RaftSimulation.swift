@@ -13,15 +13,15 @@ extension RaftTimings {
 
 /// A cluster of nodes over simulated links and disks, watched by the checkers at every step.
 final class RaftSimulation {
-    /// A broken part that the checkers must notice.
+    /// An injected bug that the checkers must detect.
     enum Sabotage: CaseIterable {
-        /// Refused votes arrive as granted: in effect a quorum of one.
+        /// Denied votes arrive as granted, which amounts to a quorum of one.
         case forgedVotes
-        /// Lost entries are acknowledged all the same.
+        /// Lost entries are acknowledged anyway.
         case forgedAcknowledgements
         /// A crash loses the last entries that were reported written.
         case forgetfulDisks
-        /// A server skips what it should apply, now and then.
+        /// A server occasionally skips an entry that it should apply.
         case skippedApplies
         /// Commands change on the wire.
         case garbledCommands
@@ -72,7 +72,7 @@ final class RaftSimulation {
     private var nextCommand = 1
     var proposes = true
     var isAtPeace = false
-    /// Every snapshot ever taken. Its bytes travel beside the messages; here they lie in one place.
+    /// Every snapshot ever taken. A real cluster sends the data with the messages; here all servers share it.
     var snapshots: [LogIndex: [Int]] = [:]
 
     init(
@@ -185,7 +185,7 @@ final class RaftSimulation {
 
     // MARK: Nodes
 
-    /// Calls a node and carries out what it asks for.
+    /// Calls a node and performs its effects.
     func act(_ number: Int, _ fact: (inout RaftNode<Int>) -> Void) {
         guard servers[number].node != nil else { return }
         servers[number].node!.now = now

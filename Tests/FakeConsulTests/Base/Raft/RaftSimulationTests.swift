@@ -5,10 +5,10 @@ import Testing
 
 @testable import FakeConsul
 
-/// Clusters under crashes, freezes, partitions, loss, compaction, hand-overs and changes of members.
+/// Clusters under crashes, freezes, partitions, message loss, compaction, leadership transfers and membership changes.
 struct RaftSimulationTests {
     @Test(arguments: 0..<10)
-    func threeServers_keepAllLaws(block: UInt64) {
+    func threeServers_keepAllInvariants(block: UInt64) {
         for seed in (block * 15)..<(block * 15 + 15) {
             let simulation = RaftSimulation(servers: 3, seed: seed, rests: seed % 2 == 1)
             if let report = simulation.runToTheEnd(chaos: .seconds(4)) {
@@ -18,7 +18,7 @@ struct RaftSimulationTests {
     }
 
     @Test(arguments: 0..<10)
-    func fiveServers_keepAllLaws(block: UInt64) {
+    func fiveServers_keepAllInvariants(block: UInt64) {
         for seed in (1_000 + block * 15)..<(1_000 + block * 15 + 15) {
             let simulation = RaftSimulation(servers: 5, seed: seed, rests: seed % 2 == 1)
             if let report = simulation.runToTheEnd(chaos: .seconds(4)) {
@@ -28,7 +28,7 @@ struct RaftSimulationTests {
     }
 
     @Test(arguments: [[PreVote.asks], [.unknown, .asks], [.answers, .asks, .unknown]])
-    func mixedReleases_keepAllLaws(preVotes: [PreVote]) {
+    func mixedReleases_keepAllInvariants(preVotes: [PreVote]) {
         for seed in UInt64(2_000)..<2_030 {
             let simulation = RaftSimulation(
                 servers: 3,
@@ -43,7 +43,7 @@ struct RaftSimulationTests {
         }
     }
 
-    /// A checker that never fires proves nothing.
+    /// Verifies that the checkers can fail, by injecting bugs.
     @Test(arguments: [
         (RaftSimulation.Sabotage.forgedVotes, OneLeaderPerTerm() as any RaftChecker),
         (.garbledCommands, LogMatching()),
@@ -51,7 +51,7 @@ struct RaftSimulationTests {
         (.forgetfulDisks, CommittedNeverLost()),
         (.skippedApplies, StateMachinesAgree()),
     ])
-    func checker_noticesABrokenPart(sabotage: RaftSimulation.Sabotage, checker: any RaftChecker) {
+    func checker_detectsAnInjectedBug(sabotage: RaftSimulation.Sabotage, checker: any RaftChecker) {
         let caught = (UInt64(0)..<40).contains { seed in
             let simulation = RaftSimulation(
                 servers: 3,
@@ -77,7 +77,7 @@ struct RaftSimulationTests {
         expectNotEqual(hash(7), hash(8))
     }
 
-    @Test func chaos_letsClientsGetThingsDone() {
+    @Test func clients_makeProgress_underChaos() {
         let simulation = RaftSimulation(servers: 3, seed: 1)
         _ = simulation.runToTheEnd(chaos: .seconds(15))
         expectGreaterThan(simulation.acknowledged.count, 50)

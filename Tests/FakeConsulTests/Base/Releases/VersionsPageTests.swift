@@ -9,7 +9,7 @@ import Testing
 struct VersionsPageTests {
     private static let labels: [Change.Effect: String] = [.refuses: "**Refused**", .changes: "Changed", .adds: "New"]
 
-    /// `docs/versions.md` lists all changes. With `UPDATE_DOCUMENTS=1` in the environment the list is written anew.
+    /// `docs/versions.md` lists all changes. Set `UPDATE_DOCUMENTS=1` in the environment to regenerate the list.
     @Test func versionsPage_hasEveryChange() throws {
         let path = SourceFile.root + "/docs/versions.md"
         let old = try String(contentsOfFile: path, encoding: .utf8)

@@ -64,7 +64,7 @@ struct LinksTests {
         expect(links.isFlawless(between: a, and: b))
     }
 
-    @Test mutating func refusal_isLost_whenItsWayBackIsCut() {
+    @Test mutating func connectionReset_isLost_whenTheReturnLinkIsCut() {
         let links = Links()
         links[b] = .dead
         links.cut(.oneWay(from: [b], to: [a]))

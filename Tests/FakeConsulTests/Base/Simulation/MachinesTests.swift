@@ -95,7 +95,7 @@ struct MachinesTests {
         expectEqual(log.lines, ["dropped"])
     }
 
-    @Test func processThatEnds_asItGoesOn_losesItsEvents_too() {
+    @Test func processThatExits_whileResuming_losesItsEvents() {
         machines.links[machine] = .frozen
         machines.hold(on: machine, {}, dropped: { [log] in log.lines.append("dropped") })
         machines.links[machine] = .running

@@ -17,7 +17,7 @@ struct RatioTextTests {
     @Test(arguments: [
         "", "-0.1", "1.1", "nan", "inf", "1/0", "2/1", "1/2/3", "x", "1/", "99999999999999999999/1",
     ])
-    func nonsense_isRefused(_ text: String) {
+    func invalidInput_isRejected(_ text: String) {
         expectNil(Ratio(text))
     }
 }

@@ -8,7 +8,7 @@ import Testing
 struct WireLimiterTests {
     private let start = Instant(nanoseconds: 0)
 
-    /// How many of so many requests at once are admitted.
+    /// Returns how many requests of a burst are admitted.
     private func admitted(
         _ limiter: inout WireLimiter,
         _ client: Substring,
@@ -34,7 +34,7 @@ struct WireLimiterTests {
         expectEqual(counts, [3, 1, 1, 3])
     }
 
-    @Test func zero_admitsNobody() {
+    @Test func zero_admitsNothing() {
         var limiter = WireLimiter()
         let count = admitted(&limiter, "a", of: 3, perSecond: 0, at: start)
         expectEqual(count, 0)

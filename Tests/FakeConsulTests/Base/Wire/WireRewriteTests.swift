@@ -61,7 +61,7 @@ struct WireRewriteTests {
         ("/v1/kv/a/?keys", 404, ""),
         ("/v1/kv/?keys", 200, "[]"),
     ])
-    func emptyList_ofKeys_isConsulsAnswerForNone(target: String, status: Int, body: String) {
+    func emptyList_ofKeys_isConsulsResponseForNone(target: String, status: Int, body: String) {
         let empty = applied(.emptyList, to: response("[1]"), for: target)
         expectEqual(empty.status.code, status)
         expectEqual(empty.text, body)

@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// Rules as JSON: what is read, what is refused, and that what is written is read again.
+/// Rules as JSON: what is read, what is rejected, and that what is written is read again.
 struct WireRuleTests {
     private func rule(_ json: String) throws -> WireRule {
         try WireRule(json: Array(json.utf8))
@@ -179,7 +179,7 @@ struct WireRuleTests {
             #"match: the client "c1" must be an IP address, with or without a port"#
         ),
     ])
-    func wrongRule_isRefusedByTheNameOfItsField(_ json: String, _ reason: String) {
+    func wrongRule_isRejectedByTheNameOfItsField(_ json: String, _ reason: String) {
         expectEqual(refusal(json), reason)
     }
 

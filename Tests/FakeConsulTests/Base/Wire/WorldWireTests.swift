@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// Rules on their way through a world: what a client gets, and when.
+/// Wire rules in a world: what a client receives, and when.
 struct WorldWireTests {
     private func world() throws -> TestWorld {
         let world = try TestWorld()
@@ -13,7 +13,7 @@ struct WorldWireTests {
         return world
     }
 
-    @Test func delay_putsTheAnswerOff_inVirtualTime() throws {
+    @Test func delay_postponesTheResponse_inVirtualTime() throws {
         let world = try world()
         try world.add(WireRule("", RequestMatch(path: "/v1/kv/*"), .delay(.fixed(.seconds(2)))))
         let start = world.now
@@ -26,7 +26,7 @@ struct WorldWireTests {
         expectEqual(world.send("GET", "/v1/status/leader").status, .ok)
     }
 
-    /// When the rule ends, the query is asked anew with the client's own token.
+    /// When the rule ends, the query runs again with the client's own token.
     @Test func blockingQuery_endsInTime_ifItsACLFilterEndsBefore() throws {
         let world = try world()
         let index = try require(world.index("/v1/catalog/nodes"))
@@ -97,7 +97,7 @@ struct WorldWireTests {
         expect(first.filter { $0 == 500 }.count, isIn: 30...70)
     }
 
-    @Test func brokenWrite_isCarriedOut_onlyIfTheRuleAllowsIt() throws {
+    @Test func brokenWrite_isExecuted_onlyIfTheRuleAllowsIt() throws {
         let world = try world()
         for carriesOut in [false, true] {
             let id = try world.add(
@@ -145,7 +145,7 @@ struct WorldWireTests {
         }
     }
 
-    @Test func rateLimit_refusesWhatIsOverIt_inConsulsWords() throws {
+    @Test func rateLimit_rejectsExcessRequests_withConsulsMessage() throws {
         let world = try world()
         try world.add(WireRule("", .all, .rateLimit(perSecond: 2)))
         let statuses = (0..<3).map { _ in world.send("GET", "/v1/kv/a").status.code }
@@ -156,7 +156,7 @@ struct WorldWireTests {
         expectEqual(world.world.wire.desk.entries[0].acted, 1)
     }
 
-    @Test func staleAnswer_repeatsTheFirst() throws {
+    @Test func staleResponse_repeatsTheFirst() throws {
         let world = try world()
         try world.add(WireRule("", RequestMatch(path: "/v1/kv/*"), .staleAnswer))
         let first = world.send("GET", "/v1/kv/a")
@@ -166,7 +166,7 @@ struct WorldWireTests {
         expectEqual(world.send("GET", "/v1/kv/a?raw").body, Array("two".utf8))
     }
 
-    @Test func blockingQuery_isAnsweredEarly_unchanged() throws {
+    @Test func blockingQuery_returnsEarly_unchanged() throws {
         let world = try world()
         let index = try require(world.index("/v1/kv/a"))
         try world.add(WireRule("", RequestMatch(query: [.present("index")]), .answerEarly()))
@@ -179,7 +179,7 @@ struct WorldWireTests {
         expect(world.world.cluster.parked.isEmpty)
     }
 
-    @Test func agentCall_thatBlocksOnItsHash_isAnsweredEarly() throws {
+    @Test func agentCall_thatBlocksOnItsHash_returnsEarly() throws {
         let world = try world()
         _ = world.text("PUT", "/v1/agent/service/register", #"{"Name":"web"}"#)
         let hash = try require(world.send("GET", "/v1/agent/service/web").headers[.consulContentHash])
@@ -210,7 +210,8 @@ struct WorldWireTests {
         expectEqual(world.send("GET", "/v1/kv/a?index=\(index)").headers[.consulIndex], String(index - 3))
     }
 
-    /// A new rule answers a query that would wait for another minute. Each case has the seconds until then.
+    /// A new rule responds to a query that would block for another minute. Each case has the seconds until the
+    /// response.
     @Test(arguments: [
         (WireAction.answer(status: 500, body: "boom"), 0, 500, "boom"),
         (.reset(), 0, 0, ""),
@@ -252,7 +253,7 @@ struct WorldWireTests {
         expect(world.world.wire.waiting.isEmpty)
     }
 
-    @Test func queryThatOutlivesItsRule_isAnsweredNormally() throws {
+    @Test func queryThatOutlivesItsRule_completesNormally() throws {
         let world = try world()
         let index = try require(world.index("/v1/kv/a"))
         for action in [WireAction.truncateBody(), .aclFilter, .answerEarly(after: .seconds(50))] {

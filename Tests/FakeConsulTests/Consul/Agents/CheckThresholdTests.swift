@@ -34,7 +34,7 @@ struct CheckThresholdTests {
         expectEqual(threshold.receive(.critical), .critical)
     }
 
-    @Test func successes_mustComeInARow() {
+    @Test func successes_mustBeConsecutive() {
         var threshold = Self.threshold(success: 2)
         _ = threshold.receive(.critical)
         expectEqual(threshold.receive(.passing), nil)

@@ -38,7 +38,7 @@ struct ExposedChecksTests {
         expectEqual(ports, [21500, 21501, 0])
         expectEqual(targets, ["http://10.0.0.1:21500/a?b", "10.0.0.1:21501/s", "web:82"])
 
-        // Consul gives out the last port several times.
+        // Consul reuses the last port.
         let check = #"{"ID":"x","Name":"x","ServiceID":"web","HTTP":"http://w","Interval":"9s"}"#
         _ = world.text("PUT", "/v1/agent/check/register", check)
         expectEqual(ports, [21500, 21501, 0, 21501])

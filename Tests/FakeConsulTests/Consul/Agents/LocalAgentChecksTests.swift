@@ -50,7 +50,7 @@ struct LocalAgentChecksTests {
         }
     }
 
-    @Test func probes_beginWithinTheInterval_andFollowEachOther() throws {
+    @Test func probes_startWithinTheInterval_andRepeat() throws {
         try register("c", #"{"TCP":"x:1","Interval":"10s"}"#)
         harness.advance(by: .seconds(10))
         expectEqual(harness.probes.count, 1)
@@ -102,12 +102,12 @@ struct LocalAgentChecksTests {
         ),
         (#"{"OSService":"x","Interval":"1s"}"#, "not implemented"),
     ])
-    func forbiddenKinds_areRefused(json: String, message: String) {
+    func forbiddenKinds_areRejected(json: String, message: String) {
         #expect(throws: ConsulError.internal(message)) { try register("c", json) }
         expect(harness.agent.state.allChecks.isEmpty)
     }
 
-    @Test func aliases_follow_atOnce() throws {
+    @Test func aliases_updateImmediately() throws {
         harness.start()
         for name in ["db", "front"] {
             let registration = ServiceRegistration(service: NodeService(id: name, name: name))

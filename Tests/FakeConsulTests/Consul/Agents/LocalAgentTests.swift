@@ -58,7 +58,7 @@ struct LocalAgentTests {
         expectEqual(harness.agent.state.services["web"]?.isInSync, true)
     }
 
-    @Test func checksAndRequests_wait_whileASyncIsUnderWay() throws {
+    @Test func checksAndRequests_wait_whileASyncIsInProgress() throws {
         harness.start()
         try harness.request {
             try $0.add(try Self.registration("web", #"{"TTL":"10s","Status":"passing"}"#), at: $1)
@@ -88,7 +88,7 @@ struct LocalAgentTests {
         expect(harness.writes.contains { $0.target == .removedService("foreign") })
     }
 
-    @Test func refusedRegistration_changesNothing() throws {
+    @Test func rejectedRegistration_changesNothing() throws {
         harness.start()
         #expect(throws: ConsulError.self) {
             try harness.perform {
@@ -103,7 +103,7 @@ struct LocalAgentTests {
         expect(harness.agent.runners.isEmpty)
     }
 
-    @Test func checks_keepTheirStatus_whenRegisteredAgain_andGoWhenReplaced() throws {
+    @Test func checks_keepTheirStatus_whenRegisteredAgain_andAreRemovedWhenReplaced() throws {
         harness.start()
         try harness.request {
             try $0.add(

@@ -26,7 +26,7 @@ struct LocalAntiEntropyTests {
         expectLessThan(delay, .seconds(120))
     }
 
-    @Test mutating func changes_waitForTheFullSync_thenGoAtOnce() {
+    @Test mutating func changes_waitForTheFullSync_thenSyncImmediately() {
         _ = antiEntropy.start()
         let actions1 = antiEntropy.changed()
         expect(actions1.isEmpty)
@@ -47,7 +47,7 @@ struct LocalAntiEntropyTests {
         expectEqual(actions6, [.syncChanges])
     }
 
-    @Test mutating func failure_isTriedAgainAfterFifteenSecondsOrMore_andChangesWait() throws {
+    @Test mutating func failure_isRetriedAfterFifteenSecondsOrMore_andChangesWait() throws {
         _ = antiEntropy.start()
         let failed = antiEntropy.finished(inFull: true, successfully: false)
         let retry = try require(Self.delay(failed, of: .retry))

@@ -2,21 +2,21 @@
 
 @testable import FakeConsul
 
-/// A local part without a cluster: time is moved by hand, writes succeed or fail as told.
+/// A `LocalAgent` without a cluster. The test advances time, and decides whether writes succeed.
 final class LocalHarness {
     var agent: LocalAgent
     private(set) var now = Instant(nanoseconds: 1_764_000_000_000_000_000)
     private var timers: [LocalTimer: Instant] = [:]
-    /// What was sent to the servers, in order.
+    /// The writes that were sent to the servers, in order.
     private(set) var writes: [LocalWrite] = []
     private(set) var probes: [CheckRun] = []
     private(set) var files: [LocalFile] = []
     private(set) var lines: [AgentLog.Line] = []
     var logged: [String] { lines.map(\.message) }
     var catalog = CatalogNodeView()
-    /// Why the servers cannot be reached, or nil.
+    /// The error for unreachable servers; nil if they are reachable.
     var failure: String?
-    /// Keeps writes under way until `release`.
+    /// Keeps writes in flight until `release`.
     var holdsWrites = false
     private var held: [LocalWrite] = []
 
@@ -39,7 +39,7 @@ final class LocalHarness {
         try body(&agent, now)
     }
 
-    /// Changes something as a request does, and says whether its sync is through.
+    /// Makes a change as a request would. Returns true if its sync has finished.
     @discardableResult
     func request(_ body: (inout LocalAgent, Instant) throws -> Void) rethrows -> UInt64 {
         var ticket: UInt64 = 0

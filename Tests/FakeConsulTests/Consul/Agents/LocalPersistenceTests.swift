@@ -52,7 +52,7 @@ struct LocalPersistenceTests {
         expectEqual(after.agent.state.checks(ofService: "p").count, getsThem ? 3 : 1)
     }
 
-    /// Else the agent would write it to the catalog again.
+    /// Otherwise, the agent would write the service to the catalog again.
     @Test func service_isTheSame_afterARestart() throws {
         let before = LocalHarness { $0.dataDirectory = "/data" }
         var service = NodeService(id: "web", name: "web")
@@ -82,7 +82,7 @@ struct LocalPersistenceTests {
         expectEqual(after.status("c"), "critical")
     }
 
-    @Test func configuration_winsOverFiles_andBrokenFilesAreLeftOut() throws {
+    @Test func configuration_overridesFiles_andBrokenFilesAreSkipped() throws {
         let harness = LocalHarness { $0.dataDirectory = "/data" }
         var service = NodeService(id: "web", name: "web")
         service.port = 1
@@ -111,7 +111,7 @@ struct LocalPersistenceTests {
         )
     }
 
-    /// For the agent's next simulated process.
+    /// The agent needs the files after a simulated restart.
     @Test func files_areWritten_withoutADataDirectory() throws {
         let harness = LocalHarness()
         try harness.request {

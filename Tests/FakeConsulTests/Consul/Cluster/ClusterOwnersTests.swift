@@ -3,7 +3,7 @@
 import TestSupport
 import Testing
 
-/// "Who may change this?" `Cluster.swift` says it for each variable, and is right.
+/// Checks that the comments in `Cluster.swift` correctly list the folders that change each variable.
 struct ClusterOwnersTests {
     private static let sources = SourceFile.all(under: "Sources/FakeConsul").map { ($0.path, $0.text) }
 

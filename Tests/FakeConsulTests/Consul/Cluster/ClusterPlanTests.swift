@@ -22,7 +22,7 @@ struct ClusterPlanTests {
         expectEqual(client.expectedServers, 0)
         expectEqual(client.configuration.identity.dataDirectory, "/d")
 
-        // Asked for as a cluster of one, it leads.
+        // Configured as a cluster of one, it becomes the leader.
         try expect(plans(["-data-dir=/d", "-sim-servers=1"])[0].bootstrapsAlone)
         try expect(!plans(["-data-dir=/d", "-server"])[0].bootstrapsAlone)
     }

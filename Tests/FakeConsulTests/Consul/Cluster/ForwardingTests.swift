@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// Three servers and a client agent: who answers, who forwards, and what clients hear when something is wrong.
+/// Three servers and a client agent: which agent responds, which forwards, and which errors clients get.
 struct ForwardingTests {
     private func started(seed: UInt64 = 1) throws -> TestWorld {
         let harness = try TestWorld.deployed(servers: 3, clients: 1, seed: seed)
@@ -23,7 +23,7 @@ struct ForwardingTests {
         }
     }
 
-    @Test func deadLeader_refusesAtOnce_thenCallsAreHeldAndAnswered() throws {
+    @Test func deadLeader_refusesConnections_thenCallsAreHeldAndSucceed() throws {
         let harness = try started()
         let leader = try require(harness.leader)
         let follower = try require(harness.cluster.serverAgents.first { $0 !== leader })
@@ -45,7 +45,7 @@ struct ForwardingTests {
         let held = try require(harness.send("PUT", "/v1/kv/k", "3", at: follower.name))
         expectEqual(held.text, "true")
 
-        // A client agent whose own server died hears of it once, and asks another from then on.
+        // A client agent whose server has died gets one error, and uses another server from then on.
         _ = harness.send("GET", "/v1/kv/k?raw", at: "c1")
         expectEqual(harness.send("GET", "/v1/kv/k?raw", at: "c1")?.text, "3")
     }

@@ -47,7 +47,7 @@ struct WaitingTokenTests {
         world.answer(to: id, within: limit).map { ($0.0.status.code, $0.0.text) }
     }
 
-    @Test func list_isRefused_whenItWakesWithoutItsToken() {
+    @Test func list_isRejected_whenItWakesWithoutItsToken() {
         let id = wait("/v1/catalog/nodes")
         removeToken()
         expect(world.isWaiting(id))
@@ -61,7 +61,7 @@ struct WaitingTokenTests {
         expectEqual(answer(id)?.0, 403)
     }
 
-    @Test func key_isAnswered_asItsTokenWasResolvedBeforeItWaited() {
+    @Test func key_isReturned_becauseItsTokenWasResolvedBeforeItWaited() {
         let id = wait("/v1/kv/a")
         removeToken()
         _ = world.send("PUT", "/v1/kv/a", headers: manager, body: [0x32])
@@ -72,7 +72,7 @@ struct WaitingTokenTests {
         )
     }
 
-    @Test func list_isAnswered_whenItTimesOutAfterItsTokenWasDeleted() {
+    @Test func list_isReturned_whenItTimesOutAfterItsTokenWasDeleted() {
         let id = wait("/v1/catalog/nodes")
         removeToken()
         let end = answer(id, within: .seconds(70))
@@ -80,7 +80,7 @@ struct WaitingTokenTests {
         expectEqual(end?.1.contains("10.0.0.1"), true)
     }
 
-    @Test func streamedHealth_isRefusedAtOnce() {
+    @Test func streamedHealth_isRejectedImmediately() {
         let id = wait("/v1/health/service/web")
         expect(world.isWaiting(id))
         removeToken()

@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// Go's template language in addresses. The expected texts and errors are those of go-sockaddr, built with Go 1.26.
+/// Go's template language in addresses. The expected output and errors are those of go-sockaddr, built with Go 1.26.
 struct AddressTemplateLanguageTests {
     private func failure(_ template: String) -> String {
         do {
@@ -77,7 +77,7 @@ struct AddressTemplateLanguageTests {
     ]
 
     @Test(arguments: errors)
-    func mistake_hasGosError(_ template: String, _ message: String) {
+    func invalidTemplate_hasGosError(_ template: String, _ message: String) {
         expect(failure(template), hasSuffix: ": " + message, failure(template))
     }
 

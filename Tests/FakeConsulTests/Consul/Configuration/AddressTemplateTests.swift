@@ -40,7 +40,7 @@ struct AddressTemplateTests {
         ("{{ (GetPrivateIP }}", "unclosed left paren"),
         ("{{ $x }}", "undefined variable \"$x\""),
     ])
-    func mistakes_areRefused(_ template: String, _ message: String) {
+    func invalidTemplates_areRejected(_ template: String, _ message: String) {
         let quoted = AddressTemplate.quoted(template)
         #expect(throws: FormatError("unable to parse template \(quoted): template: sockaddr.Parse:1: \(message)")) {
             try AddressTemplate.expand(template, with: TestMachine.interfaces)
@@ -57,7 +57,7 @@ struct AddressTemplateTests {
         #"{{ GetAllInterfaces | offset 9 }}"#,
         #"{{ GetAllInterfaces | math "address" "1" }}"#,
     ])
-    func misuse_isRefused(_ template: String) {
+    func misuse_isRejected(_ template: String) {
         #expect(throws: FormatError.self) {
             try AddressTemplate.expand(template, with: TestMachine.interfaces)
         }
@@ -80,7 +80,7 @@ struct AddressTemplateTests {
         )
     }
 
-    @Test func deepParentheses_areRefused() {
+    @Test func deepParentheses_areRejected() {
         let template = "{{ " + String(repeating: "(", count: 5000) + " }}"
         #expect(throws: FormatError.self) {
             try AddressTemplate.expand(template, with: TestMachine.interfaces)

@@ -6,7 +6,7 @@ import Testing
 @testable import FakeConsul
 
 struct AgentConfigurationBannerTests {
-    @Test func banner_saysWhatConsulSays() throws {
+    @Test func banner_matchesConsul() throws {
         let flags = [
             "-dev",
             "-node-id=11111111-2222-3333-4444-555555555555",

@@ -96,7 +96,7 @@ struct AgentConfigurationLoadingTests {
         expectEqual(dns.soa, AgentConfiguration.DNS.SOA(refresh: 3600, retry: 3))
     }
 
-    @Test func everyDuration_isReadAndRefusedByName() throws {
+    @Test func everyDuration_isReadAndRejectedByName() throws {
         let json = #"{"acl": {"token_ttl": "5s"}, "dns_config": {"service_ttl": {"*": "1m"}, "node_ttl": "10s"}}"#
         let configuration = try load(["-dev"], json: [json]).configuration
         expectEqual(configuration.acl.tokenTTL, .seconds(5))
@@ -157,7 +157,7 @@ struct AgentConfigurationLoadingTests {
         )
     }
 
-    @Test func newKeys_areKnownToTheirReleases_whereverThatIsNamed() throws {
+    @Test func newKeys_areAcceptedByTheirRelease_whicheverSourceSetsIt() throws {
         let json = #"{"disable_kv_key_validation": true}"#
         expectEqual(
             refusal(["-dev", "-sim-consul-version=1.20"], json: [json]),
@@ -170,7 +170,7 @@ struct AgentConfigurationLoadingTests {
         expect(try load(["-dev", "-hcl", hcl], json: [json]).configuration.http.disableKVKeyValidation)
     }
 
-    @Test func errors_haveTheWordsOfTheRelease() {
+    @Test func errorMessages_matchTheRelease() {
         let flags = ["-dev"]
         let old = ["-dev", "-sim-consul-version=1.16"]
         expectEqual(

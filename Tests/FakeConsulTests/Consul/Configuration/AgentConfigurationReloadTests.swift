@@ -6,7 +6,7 @@ import Testing
 @testable import FakeConsul
 
 struct AgentConfigurationReloadTests {
-    @Test func reload_takesWhatCanChange_andKeepsTheRest() throws {
+    @Test func reload_appliesReloadableSettings_andKeepsTheRest() throws {
         let old = try load(["-dev"], json: [#"{"services": [{"name": "a"}]}"#]).configuration
         let new = try load(
             ["-dev"],

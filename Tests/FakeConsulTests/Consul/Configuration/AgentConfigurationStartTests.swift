@@ -10,7 +10,7 @@ struct AgentConfigurationStartTests {
         (["-log-level=loud"], "Invalid log level: loud. Valid log levels are: [TRACE DEBUG INFO WARN ERR ERROR]"),
         (["-node-id=a"], "failed to setup node ID: specified NodeID is invalid: uuid string is wrong length"),
     ])
-    func beforeTheBanner_isRefusedInConsulsWords(_ flags: [String], _ message: String) throws {
+    func invalidSetting_isRejectedWithConsulsError_beforeTheBanner(_ flags: [String], _ message: String) throws {
         let configuration = try load(["-dev"] + flags).configuration
         #expect(throws: FormatError(message)) { try configuration.checkBeforeStart() }
     }
@@ -38,7 +38,7 @@ struct AgentConfigurationStartTests {
             ),
         ] as [([String], String?)]
     )
-    func behindTheBanner_isRefusedInConsulsWords(_ flags: [String], _ message: String?) throws {
+    func invalidSetting_isRejectedWithConsulsError_afterTheBanner(_ flags: [String], _ message: String?) throws {
         try expectEqual(load(flags).configuration.startRefusal, message)
     }
 }

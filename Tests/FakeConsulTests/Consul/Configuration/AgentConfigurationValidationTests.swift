@@ -62,7 +62,7 @@ struct AgentConfigurationValidationTests {
             (["-dev", "-config-format=yaml"], nil),
         ] as [([String], String?)]
     )
-    func flags_areRefusedInConsulsWords(_ flags: [String], _ message: String?) {
+    func flags_areRejectedWithConsulsError(_ flags: [String], _ message: String?) {
         expectEqual(refusal(flags), message)
     }
 
@@ -150,7 +150,7 @@ struct AgentConfigurationValidationTests {
             "1 error occurred:\n\t* allow_write_http_from: invalid cidr: x\n\n"
         ),
     ])
-    func files_areRefusedInConsulsWords(_ json: String, _ message: String) {
+    func files_areRejectedWithConsulsError(_ json: String, _ message: String) {
         expectEqual(refusal(["-dev"], json: [json]), message)
     }
 
@@ -173,11 +173,11 @@ struct AgentConfigurationValidationTests {
             "client_addr is empty, client services (DNS, HTTP, HTTPS, GRPC) will not be listening for connections"
         ),
     ])
-    func flags_areWarnedOfInConsulsWords(_ flags: [String], _ warning: String) throws {
+    func flags_produceConsulsWarnings(_ flags: [String], _ warning: String) throws {
         try expectEqual(load(flags).warnings, [warning])
     }
 
-    @Test func twoServers_areWarnedOfTwice() throws {
+    @Test func twoServers_produceTwoWarnings() throws {
         try expectEqual(
             load(["-data-dir=/d", "-server", "-bootstrap-expect=2"]).warnings,
             [
@@ -188,7 +188,7 @@ struct AgentConfigurationValidationTests {
         )
     }
 
-    @Test func advertisedAddress_isDetectedOrRefused() {
+    @Test func advertisedAddress_isDetectedOrRejected() {
         func facts(_ addresses: [InterfaceAddress]) -> ConfigurationFacts {
             ConfigurationFacts(hostName: "h", interfaces: NetworkInterfaces(addresses: addresses))
         }

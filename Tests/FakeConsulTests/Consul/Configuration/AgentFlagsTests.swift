@@ -35,11 +35,11 @@ struct AgentFlagsTests {
             "invalid value \"-1\" for flag -sim-seed: strconv.ParseUint: parsing \"-1\": invalid syntax"
         ),
     ])
-    func mistakes_areRefusedAsGoDoes(_ flags: [String], _ message: String) {
+    func invalidFlags_areRejectedWithGosError(_ flags: [String], _ message: String) {
         #expect(throws: FlagSet.Refusal.invalid(message)) { try AgentFlags(parsing: flags) }
     }
 
-    @Test func help_isAskedForByName() {
+    @Test func helpFlag_requestsHelp() {
         for flag in ["-h", "-help", "--help"] {
             #expect(throws: FlagSet.Refusal.help) { try AgentFlags(parsing: [flag]) }
         }
@@ -61,13 +61,13 @@ struct AgentFlagsTests {
         expectEqual(configuration.identity.nodeMeta, ["a": "b:c", "d": ""])
     }
 
-    @Test func everyFlagOfConsul_isThere() {
+    @Test func everyConsulFlag_isDefined() {
         let names = AgentFlags.table.map(\.flag.name).filter { !$0.hasPrefix("sim-") }
         expectEqual(names.count, 68)
         expectEqual(Set(names).count, 68)
     }
 
-    @Test func argumentsBehindTheFlags_areRefused() {
+    @Test func argumentsAfterTheFlags_areRejected() {
         #expect(throws: FlagSet.Refusal.extra(["extra", "-server"])) {
             try AgentFlags(parsing: ["-dev", "extra", "-server"])
         }

@@ -6,7 +6,7 @@ import Testing
 @testable import FakeConsul
 
 struct ClientConfigEntryTests {
-    /// A file in both spellings, and what Consul's Go client makes of it.
+    /// A file in both formats, and the result that Consul's Go client produces.
     struct Sample: Sendable, CustomTestStringConvertible {
         let snake: String
         let camel: String
@@ -112,7 +112,7 @@ struct ClientConfigEntryTests {
 
     @Test(arguments: samples)
     func file_becomesWhatTheClientSends(_ sample: Sample) throws {
-        // The client also takes back what it has printed.
+        // The client also accepts its own output.
         for text in [sample.snake, sample.camel, sample.json] {
             try expectEqual(
                 ClientConfigEntry(parsing: Array(text.utf8), .v1_16).json.orderedJSON,
@@ -121,7 +121,7 @@ struct ClientConfigEntryTests {
         }
     }
 
-    @Test func names_ofTheKindsThatHaveOnlyOne() throws {
+    @Test func singletonKinds_haveFixedNames() throws {
         for (kind, name) in [("proxy-defaults", "global"), ("mesh", "mesh"), ("service-defaults", "")] {
             let entry = try ClientConfigEntry(parsing: Array("Kind = \"\(kind)\"".utf8), .v1_16)
             expectEqual(entry.kind, kind)
@@ -129,7 +129,7 @@ struct ClientConfigEntryTests {
         }
     }
 
-    @Test func answer_isPutIntoTheClientsOrder() throws {
+    @Test func response_isReorderedLikeTheClientsStruct() throws {
         let answer = """
             {"Kind": "service-intentions", "Name": "db", "Sources": [{"Name": "web", "Action": "allow", "Precedence": 9,
               "LegacyID": "x", "Type": "consul", "Description": "d", "Peer": "east"}],
@@ -151,12 +151,12 @@ struct ClientConfigEntryTests {
         ("kind = \"bound-api-gateway\"", "invalid config entry kind: bound-api-gateway"),
         ("kind = \"toaster\"", "invalid config entry kind: toaster"),
     ])
-    func whatTheClientDoesNotKnow_isRefused(_ text: String, _ words: String) {
+    func unknownKindOrKey_isRejected(_ text: String, _ words: String) {
         #expect(throws: FormatError(words)) { try ClientConfigEntry(parsing: Array(text.utf8), .v1_16) }
     }
 
     @Test(arguments: ["kind = }", "{\"Kind\": "])
-    func brokenFile_isRefused(_ text: String) {
+    func brokenFile_isRejected(_ text: String) {
         #expect { try ClientConfigEntry(parsing: Array(text.utf8), .v1_16) } throws: { error in
             (error as? FormatError)?.message.hasPrefix("Failed to decode config entry input: ") == true
         }

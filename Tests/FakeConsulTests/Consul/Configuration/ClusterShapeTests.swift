@@ -103,7 +103,7 @@ struct ClusterShapeTests {
         (["-sim-servers=3", "-bootstrap"], "simulation: bootstrap mode only works with one server per datacenter"),
         (["-sim-servers=3", "-bootstrap-expect=3"], "'bootstrap_expect > 0' not allowed in dev mode"),
     ])
-    func whatMakesNoCluster_isRefused(_ flags: [String], _ words: String) {
+    func invalidTopology_isRejected(_ flags: [String], _ words: String) {
         expectEqual(refusal(["-dev"] + flags), words)
     }
 
@@ -116,7 +116,7 @@ struct ClusterShapeTests {
         "dc1=1=2",
         "dc1=99999999999999999999",
     ])
-    func malformedDatacenters_areRefused(_ text: String) {
+    func malformedDatacenters_areRejected(_ text: String) {
         let words =
             "simulation.datacenters must name each datacenter with its number of servers, and optionally of clients, "
             + #"such as "dc1=3,dc2=3+2""#
@@ -133,7 +133,7 @@ struct ClusterShapeTests {
         )
     }
 
-    @Test func cluster_isOfServers_withDeployedTimings() throws {
+    @Test func cluster_hasServers_withProductionTimings() throws {
         let (configuration, warnings) = try load(["-data-dir=/d", "-sim-servers=3"])
         expect(configuration.server.isEnabled)
         expectEqual(warnings, [])

@@ -46,7 +46,7 @@ struct ConfigurationDecoderTests {
             "'limits.kv_max_value_size' expected type 'uint64', got unconvertible type 'string'"
         ),
     ])
-    func wrongTypes_areRefusedAsGoDoes(_ json: String, _ point: String) {
+    func wrongTypes_areRejectedWithGosError(_ json: String, _ point: String) {
         expectEqual(
             refusal(["-dev"], json: [json]),
             "failed to parse 0.json: decoding failed due to the following error(s):\n\n" + point
@@ -63,7 +63,7 @@ struct ConfigurationDecoderTests {
         )
     }
 
-    @Test func keys_compareWithoutCase() throws {
+    @Test func keys_areCaseInsensitive() throws {
         let loaded = try load(
             ["-dev"],
             json: [#"{"Datacenter": "one", "DNS_Config": {"Only_Passing": true}}"#]
@@ -80,7 +80,7 @@ struct ConfigurationDecoderTests {
         expectEqual(configuration.join.lan, ["a"])
     }
 
-    @Test func nestedListWithOneElement_becomesTheElement_inFreeSettings() throws {
+    @Test func nestedListWithOneElement_becomesTheElement_inFreeFormSettings() throws {
         let json = #"{"watches": [{"type": "key", "args": [["a"]], "deep": [{"list": ["x"], "two": [1, 2]}]}]}"#
         let watches = try load(["-dev"], json: [json]).configuration.watches
         let deep = JSONValue.object([
@@ -93,7 +93,7 @@ struct ConfigurationDecoderTests {
         )
     }
 
-    @Test func sameMemberTwice_countsTheLast() throws {
+    @Test func duplicateMember_usesTheLastValue() throws {
         let configuration = try load(
             ["-dev"],
             json: [#"{"node_name": "a", "node_name": "b"}"#]
@@ -106,7 +106,7 @@ struct ConfigurationDecoderTests {
         ("{", "unexpected end of JSON input"),
         (#"{"a" 1}"#, "invalid character '1' after object key"),
     ])
-    func brokenJSON_isRefusedAsGoDoes(_ json: String, _ message: String) {
+    func brokenJSON_isRejectedWithGosError(_ json: String, _ message: String) {
         expectEqual(refusal(["-dev"], json: [json]), "failed to parse 0.json: " + message)
     }
 

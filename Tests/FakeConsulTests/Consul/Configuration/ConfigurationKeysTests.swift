@@ -6,7 +6,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// Every key of the configuration has an effect, or says why it has none.
+/// Every configuration key either has an effect or declares why it has none.
 struct ConfigurationKeysTests {
     /// A key with its path, such as `acl.tokens.agent`.
     private struct Key {
@@ -16,7 +16,7 @@ struct ConfigurationKeysTests {
         var setting = ""
     }
 
-    @Test func everyKey_isReadSomewhere_orSaysWhyNot() {
+    @Test func everyKey_isReadSomewhere_orHasAnIgnoreReason() {
         let code = Self.readers()
         var refusals: [String] = []
         for key in Self.keys(of: .root) {
@@ -34,7 +34,7 @@ struct ConfigurationKeysTests {
         expectEqual(refusals, [])
     }
 
-    /// `docs/compatibility.md` lists the settings without effect. UPDATE_DOCUMENTS=1 writes the list anew.
+    /// `docs/compatibility.md` lists the settings without effect. UPDATE_DOCUMENTS=1 regenerates the list.
     @Test func settingsWithoutEffect_areInTheDocuments() throws {
         var reasons: [(reason: String, paths: [String])] = []
         for key in Self.keys(of: .root) {
@@ -91,7 +91,7 @@ struct ConfigurationKeysTests {
         }
     }
 
-    /// The code that can read settings: all but their declarations, and the page that shows them to clients.
+    /// Returns the code that can read settings: everything except their declarations and the endpoint that shows them.
     private static func readers() -> String {
         let others = [
             "/Configuration/Stanzas/",
@@ -106,7 +106,7 @@ struct ConfigurationKeysTests {
             .joined()
     }
 
-    /// Returns true if the code names a setting. Common names need the one before them, as in `ui.isEnabled`.
+    /// Returns true if the code mentions a setting. Common names must be qualified, as in `ui.isEnabled`.
     private static func isNamed(_ setting: String, in code: String) -> Bool {
         let names = setting.split(separator: ".").map(String.init)
         let last = names[names.count - 1]

@@ -66,7 +66,7 @@ func load(
     return try AgentConfiguration.load(inputs)
 }
 
-/// Why the load is refused; nil where it is not.
+/// Returns the error from loading the configuration, or nil if it loads.
 func refusal(_ flags: [String] = [], json: [String] = [], hcl: [String] = []) -> String? {
     do {
         _ = try load(flags, json: json, hcl: hcl)

@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// The configurations of the deployment guide, as they stand but for the gossip key, for which it has a placeholder.
+/// The configurations of the deployment guide, unchanged except for the gossip key, which is a placeholder there.
 struct DeploymentGuideTests {
     static let consulHCL = """
         datacenter = "ish-chat-dc1"
@@ -118,7 +118,7 @@ struct DeploymentGuideTests {
         }
         """
 
-    @Test func placeholderOfTheKey_isRefusedAsConsulDoes() {
+    @Test func placeholderOfTheKey_isRejectedAsConsulDoes() {
         expectEqual(
             refusal(hcl: [Self.consulHCL]),
             "encrypt has invalid key: illegal base64 data at input byte 4"
@@ -244,7 +244,7 @@ struct DeploymentGuideTests {
             "'limits.kv_max_value_size' cannot parse value as 'uint64': -5 overflows uint"
         ),
     ])
-    func wrongTypes_ofHCL_areRefusedAsGoDoes(_ hcl: String, _ point: String) {
+    func wrongTypes_ofHCL_areRejectedWithGosError(_ hcl: String, _ point: String) {
         expectEqual(
             refusal(["-dev"], hcl: [hcl]),
             "failed to parse 0.hcl: decoding failed due to the following error(s):\n\n" + point

@@ -35,7 +35,7 @@ struct FlagSetTests {
         expectEqual(hints, expected + [nil])
     }
 
-    @Test func flagError_hasGosForm() {
+    @Test func flagError_hasGosFormat() {
         expectEqual(
             Self.flags.explanation(of: .invalid("bad")),
             """
@@ -55,7 +55,7 @@ struct FlagSetTests {
         )
     }
 
-    @Test func parse_handsFlagsOnInOrder() throws {
+    @Test func parse_reportsFlagsInOrder() throws {
         var seen: [String] = []
         let rest = try Self.flags.parse(["-name", "-a=b", "--all=false", "-x", "key", "-all"]) {
             seen += ["\($0)=\($1)"]

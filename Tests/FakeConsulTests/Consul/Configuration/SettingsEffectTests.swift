@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// Settings whose effect is easily forgotten, because hardly anybody changes them.
+/// Settings whose effect is easily overlooked, because they are rarely changed.
 struct SettingsEffectTests {
     private func text(_ world: TestWorld, _ target: String) -> String {
         String(decoding: world.send("GET", target).body, as: UTF8.self)
@@ -24,7 +24,7 @@ struct SettingsEffectTests {
         }
     }
 
-    @Test func cacheThatFetchesSlowly_showsOldAnswers() throws {
+    @Test func rateLimitedCache_returnsStaleResponses() throws {
         let world = try TestWorld(json: #"{"cache":{"entry_fetch_rate":0.5,"entry_fetch_max_burst":1}}"#)
         func register(_ service: String) {
             let body = #"{"Node":"n","Address":"1.1.1.1","Service":{"Service":"web","ID":"\#(service)"}}"#
@@ -44,7 +44,7 @@ struct SettingsEffectTests {
         }
     }
 
-    @Test func hostMetrics_areShownIfWanted() throws {
+    @Test func hostMetrics_areShown_whenEnabled() throws {
         expect(!text(try TestWorld(), "/v1/agent/metrics").contains("consul.host."))
         let world = try TestWorld(json: #"{"telemetry":{"enable_host_metrics":true,"disable_hostname":true}}"#)
         expect(text(world, "/v1/agent/metrics"), contains: "consul.host.memory.used_percent")
@@ -65,7 +65,7 @@ struct SettingsEffectTests {
         expectEqual(GossipTimings(lan: AgentConfiguration()), .lan)
     }
 
-    @Test func settingsWithoutEffect_areWarnedOf() throws {
+    @Test func settingsWithoutEffect_produceWarnings() throws {
         let tls = #"{"internal_rpc":{"verify_server_hostname":true}}"#
         let json = #"{"disable_update_check":true,"ports":{"grpc":8502},"tls":\#(tls)}"#
         let warnings = try load(["-data-dir=/d"], json: [json]).warnings

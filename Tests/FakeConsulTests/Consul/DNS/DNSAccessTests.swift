@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// DNS speaks with the agent's own token (consul agent/dns_test.go TestDNS_ServiceLookup_FilterACL).
+/// DNS lookups use the agent's own token (consul agent/dns_test.go TestDNS_ServiceLookup_FilterACL).
 struct DNSAccessTests {
     private func world(token: String, policy: String = "deny") throws -> TestWorld {
         let world = try TestWorld(

@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// DNS in a cluster that has lost its leader, or its servers (measured: `DNS` in the facts about clusters).
+/// DNS in a cluster that has lost its leader, or its servers (see `DNS` in the cluster measurements).
 struct DNSClusterTests {
     private func lab(_ json: String = "") -> ClusterLab {
         let lab = ClusterLab(servers: 3, clients: 1, seed: 3, json: json)
@@ -16,7 +16,7 @@ struct DNSClusterTests {
         return lab
     }
 
-    /// The two servers that are not asked die.
+    /// Crashes the two servers that the test does not query.
     private func loseQuorum(_ lab: ClusterLab) {
         lab.crash(1)
         lab.crash(2)
@@ -49,7 +49,7 @@ struct DNSClusterTests {
         }
     }
 
-    @Test func withoutQuorum_staleAnswersForbidden_isAFailureAfterTheHold() throws {
+    @Test func withoutQuorumOrAllowStale_queryFailsAfterTheHoldTimeout() throws {
         let lab = lab(#""dns_config": {"allow_stale": false}"#)
         loseQuorum(lab)
 
@@ -67,7 +67,7 @@ struct DNSClusterTests {
         expect(zone.authorities.isEmpty)
     }
 
-    @Test func withoutServers_clientAgentsFailAtOnce() throws {
+    @Test func withoutServers_clientAgentsFailImmediately() throws {
         let lab = lab()
         for server in lab.servers {
             lab.crash(server)
@@ -86,7 +86,7 @@ struct DNSClusterTests {
         expect(servers.answers.isEmpty)
     }
 
-    @Test func cache_answersWhereNoServerCan() throws {
+    @Test func cache_isUsed_whenNoServerResponds() throws {
         let lab = lab(#""dns_config": {"use_cache": true}"#)
         expectEqual(lab.askDNS("web.service.consul", at: 3)?.reply.answers.count, 1)
 
@@ -128,7 +128,7 @@ struct DNSClusterTests {
         expectEqual(lab.askDNS("q.query.consul", at: 3)?.reply.code == .noError, isAnsweredWithoutServers)
     }
 
-    @Test func staleAnswer_isRefused_beyondMaxStale() throws {
+    @Test func staleAnswer_isRejected_beyondMaxStale() throws {
         let lab = lab(#""dns_config": {"max_stale": "5s"}"#)
         loseQuorum(lab)
         let (reply, after) = try require(lab.askDNS("web.service.consul", at: 0))
@@ -159,7 +159,7 @@ struct DNSClusterTests {
         lab.cluster.undo(slow.id)
     }
 
-    @Test func deadProcess_answersNothing() {
+    @Test func deadProcess_doesNotRespond() {
         let lab = lab()
         lab.freeze(0)
         lab.after(.seconds(1)) { lab.crash(0) }

@@ -20,7 +20,7 @@ struct DNSGateTests {
         }
     }
 
-    @Test func answersAndHalfHeaders_areIgnored() throws {
+    @Test func responsesAndPartialHeaders_areIgnored() throws {
         for change: (inout [UInt8]) -> Void in [
             { $0[2] |= 0x80 },
             { $0 = Array($0.prefix(11)) },
@@ -49,7 +49,7 @@ struct DNSGateTests {
         }
     }
 
-    @Test func packetsThatAreCutOff_areAFormatError() throws {
+    @Test func truncatedPackets_areAFormatError() throws {
         let refusal = try require(refusal { $0.removeLast(3) })
         expectEqual(refusal.code, .formatError)
         expect(refusal.flags.contains(.recursionDesired))

@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// Broken packets against the decoder and against the whole interface: no crash, no hang, no answer that is none.
+/// Mutated packets must not make the decoder or the agent crash, hang or send an invalid response.
 struct DNSMutationTests {
     private static let alphabet: [UInt8] = [
         0, 1, 2, 3, 6, 12, 16, 33, 41, 63, 64, 0x80, 0xc0, 0xc1, 0xff, 0x61, 0x2e,
@@ -41,7 +41,7 @@ struct DNSMutationTests {
             guard let message = try? DNSDecoder.decode(bytes) else { continue }
 
             read += 1
-            // What was read can be written, and reads the same.
+            // A decoded message survives a round trip.
             if round % 8 == 0,
                 message.responseCode < 16,
                 let again = DNSEncoder.encode(message, compresses: true)

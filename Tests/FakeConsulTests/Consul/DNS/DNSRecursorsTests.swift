@@ -25,7 +25,7 @@ struct DNSRecursorsTests {
         return try require(DNSEncoder.encode(reply, compresses: true))
     }
 
-    @Test func otherNames_arePassedOn_andTheAnswerBack() throws {
+    @Test func otherNames_areForwarded_andTheResponseIsReturned() throws {
         let world = try TestWorld(json: Self.two)
         let question = try packet("example.com")
         expectNil(world.sendDNS(question, isTCP: true))
@@ -45,7 +45,7 @@ struct DNSRecursorsTests {
         expectEqual(world.takeDNSAnswer(), .some(answer))
     }
 
-    @Test func nextRecursor_isAsked_whereOneFailsOrRefuses() throws {
+    @Test func nextRecursor_isQueried_whenOneFailsOrRefuses() throws {
         let world = try TestWorld(json: Self.two)
         expectNil(world.sendDNS(try packet("example.com")))
 
@@ -59,7 +59,7 @@ struct DNSRecursorsTests {
         expectEqual(answer.flags, [.response, .recursionDesired, .recursionAvailable])
     }
 
-    @Test func resolverAnswer_isIgnored_whenItsIDIsWrong() throws {
+    @Test func resolverResponse_isIgnored_whenItsIDIsWrong() throws {
         let world = try TestWorld(json: #"{"recursors": ["10.9.9.1"]}"#)
         expectNil(world.sendDNS(try packet("example.com")))
 
@@ -99,7 +99,7 @@ struct DNSRecursorsTests {
         expectEqual(world.resolverCalls.count, 1)
     }
 
-    @Test func resolverAnswer_isDropped_whenTheAgentCrashed() throws {
+    @Test func resolverResponse_isDropped_whenTheAgentCrashed() throws {
         let world = try TestWorld(json: #"{"recursors": ["10.9.9.1"]}"#)
         expectNil(world.sendDNS(try packet("example.com")))
         world.world.cluster.crash(world.world.cluster.agents[0])

@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// What agents answer beyond the recorded cases (consul agent/dns_test.go).
+/// DNS behavior that the recorded cases do not cover (consul agent/dns_test.go).
 struct DNSDeskTests {
     private func world(_ json: String = "{}", _ registrations: String...) throws -> TestWorld {
         let world = try TestWorld(json: json)
@@ -53,7 +53,7 @@ struct DNSDeskTests {
         )
     }
 
-    @Test func circularCNAMEs_end() throws {
+    @Test func circularCNAMEs_terminate() throws {
         let world = try world(
             "{}",
             #"{"Node": "n1", "Address": "b.node.consul", "Service": {"Service": "a", "Address": "b.service.consul"}}"#,
@@ -95,7 +95,7 @@ struct DNSDeskTests {
         )
     }
 
-    @Test func maintenanceAndCriticalChecks_takeInstancesOut() throws {
+    @Test func maintenanceAndCriticalChecks_excludeInstances() throws {
         let world = try world(
             "{}",
             #"""
@@ -141,7 +141,7 @@ struct DNSDeskTests {
         )
     }
 
-    @Test func order_isDrawn_andTheSameForASeed() throws {
+    @Test func order_isRandom_andTheSameForASeed() throws {
         func orders(_ seed: UInt64) throws -> [[String]] {
             let world = try TestWorld(json: "{}", seed: seed)
             for number in 1...3 {
@@ -187,7 +187,7 @@ struct DNSDeskTests {
         expectEqual(world.ask("_web._tcp.consul", .a).code, .nameError)
     }
 
-    @Test func otherDomains_areServedAsTheyAreAsked() throws {
+    @Test func otherDomains_areServedAsQueried() throws {
         let world = try world(
             #"{"domain": "test", "alt_domain": "alt.test"}"#,
             #"{"Node": "n1", "Address": "10.0.0.1", "Service": {"Service": "web", "Port": 1}}"#
@@ -209,7 +209,7 @@ struct DNSDeskTests {
         expectEqual(world.ask("a.0a000001.addr.consul").code, .nameError)
     }
 
-    @Test func transfersOfTheZone_areNotImplemented() throws {
+    @Test func zoneTransfers_areNotImplemented() throws {
         try expectEqual(world().ask("consul", .axfr).code, .notImplemented)
     }
 
@@ -226,7 +226,7 @@ struct DNSDeskTests {
         expectEqual(texts(world.ask(service, .ptr).answers), ["\(service) 0 PTR six.service.dc1.consul."])
     }
 
-    @Test func subnets_areEchoed_withTheScopeThatHolds() throws {
+    @Test func subnets_areEchoed_withTheirScope() throws {
         let world = try world()
         var request = DNSSamples.question("consul.service.consul")
         let subnet = DNSClientSubnet(
@@ -308,7 +308,7 @@ struct DNSDeskTests {
         expect(names, contains: "dns.ptr_query")
     }
 
-    @Test func reload_takesTheNewSettings() throws {
+    @Test func reload_appliesTheNewSettings() throws {
         let world = try world()
         expectEqual(world.ask("node1.node.consul").answers.first?.ttl, 0)
         let agent = world.world.cluster.agents[0]

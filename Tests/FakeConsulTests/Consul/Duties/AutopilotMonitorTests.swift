@@ -122,7 +122,7 @@ struct AutopilotMonitorTests {
         expectEqual(autopilot.promotions(configuration, at: start + .seconds(74)), [id(3)])
     }
 
-    @Test mutating func nonvoter_getsAVoteAtOnce_whileAutopilotIsNew() {
+    @Test mutating func nonvoter_getsAVoteImmediately_whileAutopilotIsNew() {
         autopilot.update(
             findings(group(.voter, .voter, .nonvoter), known(.alive, .alive, .alive)),
             at: start

@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// The duties of a secondary datacenter's leader, which follow the primary one.
+/// The leader routines of a secondary datacenter, which replicate from the primary one.
 struct ReplicationDutiesTests {
     private let leader: TestLeader
 

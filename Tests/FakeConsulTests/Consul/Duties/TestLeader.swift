@@ -2,7 +2,7 @@
 
 @testable import FakeConsul
 
-/// A leader without a cluster. Commands are applied at once, and the test moves the time.
+/// A leader without a cluster. Commands are applied immediately, and the test advances the time.
 final class TestLeader: Leader {
     private(set) var now = Instant(nanoseconds: 1_764_000_000_000_000_000)
     let since = Instant(nanoseconds: 1_764_000_000_000_000_000)
@@ -122,7 +122,7 @@ final class TestLeader: Leader {
     }
 }
 
-/// A primary datacenter whose answers the test chooses.
+/// A primary datacenter whose responses the test supplies.
 final class TestPrimary: PrimaryDatacenter {
     var configEntries: Result<(entries: [ConfigEntry], index: UInt64), ConsulError> = .failure(.noPathToDatacenter)
     var accessControl: PrimaryACLs?

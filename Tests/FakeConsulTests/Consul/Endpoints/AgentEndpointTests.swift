@@ -5,13 +5,13 @@ import Testing
 
 @testable import FakeConsul
 
-/// What the recorded cases of the areas agent and event do not say.
+/// Behavior that the contract cases in `agent` and `event` don't cover.
 struct AgentEndpointTests {
     private static func world(_ json: String = "{}") throws -> TestWorld {
         try TestWorld(flags: ["-dev"], json: json)
     }
 
-    @Test func definitionsOfTheConfiguration_areRegisteredAtTheStart() throws {
+    @Test func configuredDefinitions_areRegisteredAtStartup() throws {
         let world = try Self.world(
             #"{"service":{"name":"web","port":80,"tagged_addresses":{"lan_ipv4":{"address":"10.0.0.1","port":1}},"#
                 + #""check":{"id":"c1","ttl":"10s","success_before_passing":3}},"check":{"name":"mem","ttl":"1h"}}"#
@@ -43,7 +43,7 @@ struct AgentEndpointTests {
         "PUT service/deregister/web",
         "PUT service/maintenance/web?enable=true",
     ])
-    func namespaceOrPartition_isRefused(_ line: String) throws {
+    func namespaceOrPartition_isRejected(_ line: String) throws {
         let world = try Self.world()
         let parts = line.split(separator: " ").map(String.init)
         for (name, feature) in [("ns", "Namespaces"), ("partition", "Partitions")] {
@@ -56,13 +56,13 @@ struct AgentEndpointTests {
     }
 
     @Test(arguments: ["GET members", "PUT join/127.0.0.1", "PUT force-leave/n1"])
-    func partitionOfMembers_isRefused(_ line: String) throws {
+    func partitionOfMembers_isRejected(_ line: String) throws {
         let world = try Self.world()
         let parts = line.split(separator: " ").map(String.init)
         expectEqual(world.text(parts[0], "/v1/agent/\(parts[1])?partition=team1").status, 400)
     }
 
-    @Test func host_isTheSimulatedMachine_whoseTimeIsTheClusters() throws {
+    @Test func host_isTheSimulatedMachine_withTheClustersTime() throws {
         let world = try Self.world(#"{"node_name":"n1"}"#)
         let before = try world.json("/v1/agent/host")
         world.advance(by: .seconds(90))
@@ -172,13 +172,13 @@ struct AgentEndpointTests {
         expectNotEqual(answer.0.headers[.consulIndex], index)
     }
 
-    @Test func leave_endsTheAgent() throws {
+    @Test func leave_stopsTheAgent() throws {
         let world = try Self.world()
         let id = world.submit("PUT", "/v1/agent/leave")
         let asked = world.now
         let answer = try require(world.answer(to: id, within: .seconds(20)))
 
-        // Three seconds in each of two pools, and five for those who still ask.
+        // Three seconds for each of the two gossip pools, and five to drain requests.
         expectEqual(answer.0.status, .ok)
         expectEqual(answer.1 - asked, .seconds(11))
         expectEqual(world.cluster.links[world.cluster.agents[0].machine], .dead)
@@ -220,8 +220,8 @@ struct AgentEndpointTests {
         try expectEqual(output(), #"Aliased check "x" failing: o"#)
     }
 
-    /// As agent/members-tags, with what its agent lacks.
-    @Test func serversIntroduceThemselves_withTheirSettings() throws {
+    /// Like the contract case agent/members-tags, but with the settings that its agent doesn't use.
+    @Test func serverTags_reflectTheirSettings() throws {
         func tags(_ flags: [String], _ json: String = "{}") throws -> JSONValue? {
             let members = try TestWorld(
                 flags: ["-server", "-bind=127.0.0.1", "-data-dir=/none"] + flags,
@@ -245,7 +245,7 @@ struct AgentEndpointTests {
         expectNil(three?["use_tls"])
     }
 
-    @Test func itself_hasTheStatisticsOfRaftAndTheRuntime() throws {
+    @Test func agentSelf_hasRaftAndRuntimeStatistics() throws {
         let world = try Self.world()
         let statistics = try require(world.json("/v1/agent/self").at("/Stats"))
         let id = AgentPlan.inProcessNodeID
@@ -264,8 +264,8 @@ struct AgentEndpointTests {
         expectEqual(statistics.at("/runtime/version")?.text, "go1.25.3")
     }
 
-    /// Consul tells a stranger nothing about what is wrong with the check.
-    @Test func unknownToken_isRefused_beforeTheDetails() throws {
+    /// Consul reveals nothing about an invalid check to an unknown token.
+    @Test func unknownToken_isRejected_beforeTheDetails() throws {
         let world = try Self.world(#"{"acl":{"enabled":true}}"#)
         let stranger = [("X-Consul-Token", "11111111-2222-3333-4444-555555555555")]
         for (path, body) in [

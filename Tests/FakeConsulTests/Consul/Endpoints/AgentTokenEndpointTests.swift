@@ -41,7 +41,7 @@ struct AgentTokenEndpointTests {
         )
     }
 
-    @Test func agentToken_synchronisesInFull() throws {
+    @Test func agentToken_triggersAFullSync() throws {
         let world = try TestWorld(
             json: """
                 {"acl": {"enabled": true, "default_policy": "deny", "tokens":
@@ -70,7 +70,7 @@ struct AgentTokenEndpointTests {
         expect(seen.text, contains: #""web""#)
     }
 
-    @Test func unknownNameAndInvalidBody_areRefused() {
+    @Test func unknownNameAndInvalidBody_areRejected() {
         expect(set("bogus", "{}") == (404, #"Token "bogus" is unknown"#))
         expectEqual(set("default", "junk").status, 400)
         expect(set("default", "junk").text, hasPrefix: "Request decode failed: ")

@@ -69,7 +69,7 @@ struct BuiltInFileTests {
         }
     }
 
-    @Test func bookmarksOfConsulsUI_haveThePage_andItsFiles() {
+    @Test func consulUIPaths_serveTheWebUI_andItsFiles() {
         expectEqual(BuiltInFile.ui("/ui/dc1/services/web")?.name, "ui.html")
         expectEqual(BuiltInFile.ui("/ui/dc1/services/ui.js")?.name, "ui.js")
         expectEqual(BuiltInFile.simulation("/")?.name, "index.html")

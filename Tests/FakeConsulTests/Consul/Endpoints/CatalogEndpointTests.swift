@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// What the recorded cases of the area catalog do not say.
+/// Behavior that the contract cases in `catalog` don't cover.
 struct CatalogEndpointTests {
     let world: TestWorld
 
@@ -29,7 +29,7 @@ struct CatalogEndpointTests {
         ("/v1/catalog/node-services/", "Missing node name"),
         ("/v1/catalog/gateway-services/", "Missing gateway name"),
     ])
-    func read_isRefused(_ target: String, _ message: String) {
+    func read_isRejected(_ target: String, _ message: String) {
         let answer = world.text("GET", target)
         expectEqual(answer.status, 400)
         expectEqual(answer.text, message)
@@ -39,7 +39,7 @@ struct CatalogEndpointTests {
         expectEqual(world.text("GET", "/v1/catalog/nodes?ns=x").status, 200)
     }
 
-    @Test func namespaceHeader_isRefused() {
+    @Test func namespaceHeader_isRejected() {
         let answer = world.send("GET", "/v1/catalog/services", headers: [("X-Consul-Namespace", "a")])
         expectEqual(
             answer.text,
@@ -77,13 +77,13 @@ struct CatalogEndpointTests {
                 + "this index"
         ),
     ])
-    func registration_isRefused(_ body: String, _ status: Int, _ message: String) {
+    func registration_isRejected(_ body: String, _ status: Int, _ message: String) {
         let answer = register(body)
         expectEqual(answer.status, status)
         expectEqual(answer.text, message)
     }
 
-    @Test func refusedRegistration_leavesNothing() {
+    @Test func rejectedRegistration_storesNothing() {
         expectEqual(
             register(#"{"Node":"n","Address":"a","Service":{"Service":"w","Meta":{"consul-x":""}}}"#).status,
             500
@@ -91,7 +91,7 @@ struct CatalogEndpointTests {
         expectEqual(world.text("GET", "/v1/catalog/node/n").text, "null")
     }
 
-    @Test func token_andIndexes_mayStandInARegistration() {
+    @Test func registration_acceptsATokenAndIndexes() {
         expectEqual(
             register(#"{"Node":"n","Address":"a","Token":"t","CreateIndex":1,"ModifyIndex":2}"#).status,
             200
@@ -149,7 +149,7 @@ struct CatalogEndpointTests {
         expectNil(world.send("GET", "/v1/catalog/datacenters").headers[.cache])
     }
 
-    @Test func checkOfAService_doesNotWakeWhoWatchesItsInstances() {
+    @Test func serviceCheck_doesNotWakeInstanceQueries() {
         _ = register(#"{"Node":"n","Address":"a","Service":{"Service":"w"}}"#)
         let index = world.index("/v1/catalog/service/w") ?? 0
         let id = world.submit("GET", "/v1/catalog/service/w?index=\(index)&wait=60s")
@@ -160,8 +160,8 @@ struct CatalogEndpointTests {
         expect(!world.isWaiting(id))
     }
 
-    /// Consul's handler writes the refusal, and goes on.
-    @Test func datacenters_followTheRefusalOfTheirParameters() throws {
+    /// Consul's handler writes the error, and then continues.
+    @Test func datacenters_areWrittenAfterAParameterError() throws {
         let world = try TestWorld()
         let text = "Cannot specify ?stale with ?consistent, conflicting semantics.Invalid Cache-Control header."
         for (encoding, type) in [("", "text/plain; charset=utf-8"), ("gzip", "application/json")] {
@@ -174,7 +174,7 @@ struct CatalogEndpointTests {
             expectEqual(answer.headers[.contentType], type)
             expectEqual(answer.text, text + "[\n    \"dc1\"\n]")
 
-            // The headers are sent with the refusal, unless compression holds them back.
+            // The headers are sent with the error, unless compression buffers them.
             let cached = world.send(
                 "GET",
                 "/v1/catalog/datacenters?cached&consistent",

@@ -22,7 +22,7 @@ struct CatalogRulesTests {
         expectEqual(service.id, "web")
     }
 
-    @Test func service_isRefused_inConsulsWords() {
+    @Test func service_isRejected_withConsulsMessages() {
         var service = NodeService(id: "web", name: "")
         expectEqual(
             CatalogRules.settle(&service, .standard),

@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// What the recorded cases of the area config do not say.
+/// Behavior that the contract cases in `config` don't cover.
 struct ConfigEndpointTests {
     let world: TestWorld
 
@@ -34,8 +34,8 @@ struct ConfigEndpointTests {
         expect(entry, contains: #""LoadBalancer":{"Policy":"maglev"}"#)
     }
 
-    /// HCL makes such lists of single blocks, so Consul unpacks them in settings that it does not know.
-    @Test func listWithOneElement_becomesTheElement_inFreeSettings() throws {
+    /// HCL turns single blocks into such lists, so Consul unwraps them in opaque settings.
+    @Test func listWithOneElement_becomesTheElement_inOpaqueSettings() throws {
         expectEqual(
             put(#"{"Kind":"proxy-defaults","Name":"global","Config":{"tags":["a=b"],"more":["a","b"]}}"#),
             "true"
@@ -50,9 +50,9 @@ struct ConfigEndpointTests {
         try expectEqual(get("service-defaults/a"), before)
     }
 
-    /// The route's status cannot be written any more after the last entry. The leader must not try without end.
-    /// Only releases that read the protocol of `proxy-defaults` after their checks accept that entry.
-    @Test func refusedStatusOfARoute_isNotWrittenAgain() throws {
+    /// After the last entry, the route's status can no longer be written. The leader must not retry forever. Only
+    /// releases that read the protocol of `proxy-defaults` after validation accept that entry.
+    @Test func rejectedStatusOfARoute_isNotWrittenAgain() throws {
         let world = try TestWorld(flags: ["-dev", "-sim-consul-version=1.16.4"])
         let entries = [
             #"{"Kind":"service-resolver","Name":"web","Redirect":{"Service":"db"}}"#,
@@ -69,7 +69,7 @@ struct ConfigEndpointTests {
         expect(world.text("PUT", "/v1/kv/after", "x").text, hasPrefix: "true")
     }
 
-    @Test func unknownNames_areRefused() {
+    @Test func unknownNames_areRejected() {
         expectEqual(
             put(#"{"Kind":"service-defaults","Name":"a","Namespace":"x","Bogus":1}"#),
             "Request decoding failed: 2 errors occurred:\n\t* invalid config key \"Namespace\", namespaces are a "
@@ -88,11 +88,11 @@ struct ConfigEndpointTests {
                 + "strconv.ParseInt: invalid syntax"
         ),
     ])
-    func whatIsNoEntry_isRefused(body: String, refusal: String) {
+    func invalidEntry_isRejected(body: String, refusal: String) {
         expectEqual(put(body), "Request decoding failed: " + refusal)
     }
 
-    @Test func deletion_saysWhetherItTookPlace_onlyWithCAS() {
+    @Test func deletion_reportsSuccess_onlyWithCAS() {
         _ = put(#"{"Kind":"service-defaults","Name":"a"}"#)
         expectEqual(world.text("DELETE", "/v1/config/service-defaults/a?cas=1").text.trimmed, "false")
         expectEqual(world.text("DELETE", "/v1/config/service-defaults/b?cas=1").text.trimmed, "true")
@@ -101,7 +101,7 @@ struct ConfigEndpointTests {
         expectEqual(world.text("GET", "/v1/config/service-defaults/a").status, 404)
     }
 
-    @Test func boundGateways_areTheControllersAlone() {
+    @Test func boundGateways_areWritableOnlyByTheController() {
         expect(
             world.text("PUT", "/v1/config", #"{"Kind":"bound-api-gateway","Name":"a"}"#) == (
                 403,

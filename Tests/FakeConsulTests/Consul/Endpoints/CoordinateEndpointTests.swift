@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// What the recorded case of the area coordinate does not say.
+/// Behavior that the contract case in `coordinate` doesn't cover.
 struct CoordinateEndpointTests {
     let world: TestWorld
 
@@ -66,7 +66,7 @@ struct CoordinateEndpointTests {
         expectEqual(nodes("/v1/coordinate/nodes"), ["b", "d"])
     }
 
-    @Test func agent_sendsItsOwn_afterAWhile() {
+    @Test func agent_sendsItsCoordinate_afterAWhile() {
         expectEqual(world.text("GET", "/v1/coordinate/node/node1").status, 404)
         world.advance(by: .seconds(31))
         let answer = world.text("GET", "/v1/coordinate/node/NODE1?pretty=false")
@@ -87,7 +87,7 @@ struct CoordinateEndpointTests {
         expect(text, contains: "\"Node\": \"node1\"")
     }
 
-    @Test func disabled_isRefused() throws {
+    @Test func disabled_isRejected() throws {
         let world = try TestWorld(json: #"{"disable_coordinates": true}"#)
         for path in ["datacenters", "nodes", "node/x"] {
             let answer = world.text("GET", "/v1/coordinate/" + path)
@@ -99,7 +99,7 @@ struct CoordinateEndpointTests {
         expect(world.text("GET", "/v1/agent/self").text, contains: "\"Coord\": null")
     }
 
-    @Test func update_withoutACoordinate_endsTheConnection() {
+    @Test func update_withoutACoordinate_closesTheConnection() {
         let id = world.submit("PUT", "/v1/coordinate/update", body: Array(#"{"Node":"x"}"#.utf8))
         expectEqual(world.hangUps[id], .emptyReply)
     }

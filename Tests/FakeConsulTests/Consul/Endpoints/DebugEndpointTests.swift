@@ -5,9 +5,9 @@ import Testing
 
 @testable import FakeConsul
 
-/// Headers and refusals are those of Go's `net/http/pprof` behind Consul's own check.
+/// Headers and errors match Go's `net/http/pprof`, behind Consul's own access check.
 struct DebugEndpointTests {
-    @Test func profiles_areThere_withDebugEnabled() throws {
+    @Test func profiles_areServed_withDebugEnabled() throws {
         let world = try TestWorld(json: #"{"enable_debug":true}"#)
         for name in [
             "allocs", "block", "goroutine", "heap", "mutex", "profile?seconds=1", "threadcreate",

@@ -56,7 +56,7 @@ struct EventEndpointTests {
         expectEqual(names.last, "e299")
     }
 
-    @Test func eventWithoutAName_isRefused() {
+    @Test func eventWithoutAName_isRejected() {
         let response = world.send("PUT", "/v1/event/fire/")
         expectEqual(response.status, .badRequest)
         expectEqual(response.text, "Missing name")

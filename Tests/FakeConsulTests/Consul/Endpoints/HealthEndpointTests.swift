@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// What the recorded cases of the area health do not say.
+/// Behavior that the contract cases in `health` don't cover.
 struct HealthEndpointTests {
     let world: TestWorld
 
@@ -27,7 +27,7 @@ struct HealthEndpointTests {
         world.write("/v1/catalog/register", body)
     }
 
-    /// The nodes of a health answer, in its order.
+    /// Returns the nodes in a health response, in order.
     private func nodes(_ target: String) -> [String] {
         guard case .array(let entries)? = try? world.json(target) else { return ["broken"] }
         return entries.map { entry in
@@ -36,15 +36,15 @@ struct HealthEndpointTests {
         }
     }
 
-    @Test func passing_putsTheLastInTheGap_asConsulDoes() {
+    @Test func passing_swapsInTheLastInstance_asConsulDoes() {
         expectEqual(nodes("/v1/health/service/w"), ["n0", "n1", "n2", "n3", "n4"])
         expectEqual(nodes("/v1/health/service/w?passing"), ["n4", "n1", "n2"])
         expectEqual(nodes("/v1/health/service/w?passing=T"), ["n4", "n1", "n2"])
         expectEqual(nodes("/v1/health/service/w?passing=F").count, 5)
     }
 
-    /// A blocking query is answered by the streaming backend, which sorts, filters and writes in its own way.
-    @Test func blockingQuery_isAnsweredFromTheStream() {
+    /// A blocking query is served by the streaming backend, which sorts, filters and encodes differently.
+    @Test func blockingQuery_isServedFromTheStream() {
         register(
             #"{"Node":"N9","Address":"a","NodeMeta":{"zone":"west1","env-x":"p"},"Service":{"Service":"w","Meta":{}}}"#
         )
@@ -68,7 +68,7 @@ struct HealthEndpointTests {
         )
     }
 
-    @Test func invalidPassing_isToldWithoutTheIndex() {
+    @Test func invalidPassing_isReportedWithoutTheIndex() {
         let answer = world.send("GET", "/v1/health/service/w?passing=perhaps")
         expectEqual(answer.status, .badRequest)
         expectNil(answer.headers[.consulIndex])
@@ -86,7 +86,7 @@ struct HealthEndpointTests {
         expect(text(), contains: #""Port": 99"#)
     }
 
-    @Test func compactAndPrettyAnswers_areEqual() throws {
+    @Test func compactAndPrettyResponses_areEqual() throws {
         let pretty = world.send("GET", "/v1/health/service/w?pretty").body
         let index = world.index("/v1/health/service/w") ?? 0
         expectGreaterThan(index, 0)
@@ -121,7 +121,7 @@ struct HealthEndpointTests {
         expectEqual(nodes("/v1/health/ingress/t?tag=X"), ["n1"])
     }
 
-    @Test func streaming_isNamed_whereTheReadBlocksOrIsCached() {
+    @Test func streaming_isNamed_whenTheReadBlocksOrIsCached() {
         let backend = { (target: String) in world.send("GET", target).headers[.consulQueryBackend] }
         expectEqual(backend("/v1/health/service/w"), "blocking-query")
         expectEqual(backend("/v1/health/service/w?index=1"), "streaming")
@@ -148,7 +148,7 @@ struct HealthEndpointTests {
         expect(!world.isWaiting(id))
     }
 
-    @Test func newProxy_wakesWhoWatchesTheMesh() {
+    @Test func newProxy_wakesConnectQueries() {
         let target = "/v1/health/connect/w"
         let id = world.submit("GET", target + "?index=\(world.index(target) ?? 0)&wait=60s")
         register(#"{"Node":"n1","Address":"a","Service":{"Service":"other"}}"#)

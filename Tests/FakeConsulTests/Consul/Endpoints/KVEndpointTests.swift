@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// What the recorded cases of the area kv do not say.
+/// Behavior that the contract cases in `kv` don't cover.
 struct KVEndpointTests {
     let world: TestWorld
 
@@ -13,7 +13,7 @@ struct KVEndpointTests {
         world = try TestWorld(flags: ["-server", "-bootstrap", "-bind=127.0.0.1", "-data-dir=/data"])
     }
 
-    @Test func answer_isWithoutSpaces_whereNobodyAsksForThem() {
+    @Test func response_isCompact_byDefault() {
         expect(world.text("PUT", "/v1/kv/a?flags=7", "x").text, hasPrefix: "true")
         let index = world.index("/v1/kv/a") ?? 0
         expectEqual(
@@ -29,7 +29,7 @@ struct KVEndpointTests {
         ("flags=%2B1", #"strconv.ParseUint: parsing "+1": invalid syntax"#),
         ("cas=1_0", #"strconv.ParseUint: parsing "1_0": invalid syntax"#),
     ])
-    func numbers_areRefusedInGosWords(query: String, message: String) {
+    func numbers_areRejectedWithGosMessages(query: String, message: String) {
         let answer = world.text("PUT", "/v1/kv/a?" + query, "x")
         expectEqual(answer.status, 500)
         expectEqual(answer.text, message)
@@ -41,12 +41,12 @@ struct KVEndpointTests {
         expectEqual(answer.text, "Conflicting flags: acquire=b&acquire=a&cas=1&release=x%26y\n")
     }
 
-    @Test func sharedParameters_areRefused_onWritesToo() {
+    @Test func sharedParameters_areRejected_onWritesToo() {
         expectEqual(world.text("PUT", "/v1/kv/a?wait=abc", "x").text, "Invalid wait time")
         expectEqual(world.text("DELETE", "/v1/kv/a?index=abc").text, "Invalid index")
     }
 
-    @Test func acquire_withoutASession_isRefused() {
+    @Test func acquire_withoutASession_isRejected() {
         expectEqual(
             world.text("PUT", "/v1/kv/a?acquire=", "x").text,
             "raft apply failed: missing session"
@@ -68,7 +68,7 @@ struct KVEndpointTests {
         expectEqual(keys("&separator=&seperator=/"), #"["a-d","a/b","a/c"]"#)
     }
 
-    @Test func lockDelay_refusesOtherSessions() {
+    @Test func lockDelay_rejectsOtherSessions() {
         let holder = world.session(#"{"LockDelay":"5s"}"#)
         let other = world.session()
         expect(world.text("PUT", "/v1/kv/l?acquire=" + holder, "1").text, hasPrefix: "true")
@@ -82,7 +82,7 @@ struct KVEndpointTests {
         expect(world.text("PUT", "/v1/kv/l?acquire=" + other, "2").text, hasPrefix: "true")
     }
 
-    @Test func namespaces_areEnterprises_butAMissingKeyIsSaidFirst() {
+    @Test func namespaces_needEnterprise_butAMissingKeyIsReportedFirst() {
         let refusal = #"Invalid query parameter: "ns" - Namespaces are a Consul Enterprise feature"#
         for target in ["/v1/kv/a?ns=x", "/v1/kv/?keys&ns=x", "/v1/kv/?recurse&ns=x"] {
             expectEqual(world.text("GET", target).text, refusal)
@@ -138,7 +138,7 @@ struct KVEndpointTests {
         _ = world.send("PUT", "/v1/kv/z", body: [1])
         let newest = try require(world.index("/v1/kv/z"))
 
-        // A change only makes Consul look again for absent keys that could be beside the changed one in its radix tree.
+        // Consul only reruns queries for missing keys that would be next to the changed key in its radix tree.
         for (query, expected) in zip(queries, [newest, index]) {
             let answer = try require(world.answer(to: query, within: .seconds(3))).0
             expectEqual(answer.status, .notFound)

@@ -25,7 +25,7 @@ struct KVKeyRulesTests {
         ("2.0", "%2Fa", 500, []),
         ("1.22", "a%252e%252e", 500, []),
     ])
-    func key_isStoredOrRefused(release: String, key: String, status: Int, stored: [String]) throws {
+    func key_isStoredOrRejected(release: String, key: String, status: Int, stored: [String]) throws {
         let world = try self.world(release)
         expectEqual(world.text("PUT", "/v1/kv/\(key)", "x").status, status)
         expectEqual(try world.json("/v1/kv/?keys").elements.map(\.shown), stored)

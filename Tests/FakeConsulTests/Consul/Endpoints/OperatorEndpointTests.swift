@@ -15,7 +15,7 @@ struct OperatorEndpointTests {
 
     private var follower: Agent { harness.cluster.serverAgents.first { !$0.isLeader }! }
 
-    @Test func raftConfiguration_namesAllServers_askedOfAnyAgent() throws {
+    @Test func raftConfiguration_listsAllServers_onAnyAgent() throws {
         for agent in harness.cluster.agents {
             let answer = try require(
                 harness.send(
@@ -49,7 +49,7 @@ struct OperatorEndpointTests {
         expect(!old.isLeader)
     }
 
-    @Test func transfer_isRefused_toAnUnknownServer() throws {
+    @Test func transfer_isRejected_toAnUnknownServer() throws {
         let leader = try require(harness.leader)
         let answer = try require(
             harness.send(
@@ -62,7 +62,7 @@ struct OperatorEndpointTests {
         expectEqual(answer.text, "Could not find address for server id nope")
     }
 
-    @Test func peer_isRemoved_andComesBackWhenMembersAreLookedThrough() throws {
+    @Test func peer_isRemoved_andReturnsWhenMembersAreReconciled() throws {
         let leader = try require(harness.leader)
         let peer = follower
         let answer = try require(
@@ -124,7 +124,7 @@ struct OperatorEndpointTests {
 }
 
 extension String {
-    /// How often a text is in this one.
+    /// Counts the occurrences of a substring.
     fileprivate func components(of text: String) -> Int {
         var count = 0
         var rest = utf8[...]
@@ -138,7 +138,7 @@ extension String {
         return count
     }
 
-    /// At most two seconds old, on a lone server as well.
+    /// This also holds for a single server.
     @Test func lastIndex_isAtMostTwoSecondsOld() throws {
         let world = try TestWorld()
         func lastIndex() throws -> Int64? {

@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// What the recorded cases do not say.
+/// Behavior that the contract cases don't cover.
 struct OperatorKeyringEndpointTests {
     let world: TestWorld
 
@@ -35,7 +35,7 @@ struct OperatorKeyringEndpointTests {
                 + "* node1: No keyring to modify (encryption not enabled)\n\n"
         ),
     ])
-    func answers_areConsuls(method: String, query: String, status: Int, text: String) {
+    func responses_matchConsul(method: String, query: String, status: Int, text: String) {
         let answer = world.text(method, "/v1/operator/keyring" + query, method == "GET" ? "" : "{}")
         expectEqual(answer.status, status)
         expectEqual(answer.text, text)

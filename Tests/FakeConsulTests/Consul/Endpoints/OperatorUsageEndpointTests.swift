@@ -6,7 +6,7 @@ import Testing
 @testable import FakeConsul
 
 struct OperatorUsageEndpointTests {
-    @Test func counts_areOfNamesInstancesAndKinds() throws {
+    @Test func usage_countsNamesInstancesAndKinds() throws {
         let world = try TestWorld()
         for (node, service) in [
             ("a", #"{"Service":"web"}"#),

@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// What the recorded cases of the area query do not say.
+/// Behavior that the contract cases in `query` don't cover.
 struct PreparedQueryEndpointTests {
     let world: TestWorld
 
@@ -33,7 +33,7 @@ struct PreparedQueryEndpointTests {
         return (json?["Nodes"]?.elements ?? []).compactMap { $0["Node"]?["Node"]?.text }
     }
 
-    @Test func execute_narrowsByTagsAndMetadata() {
+    @Test func execute_filtersByTagsAndMetadata() {
         register("n", #"{"Service":"web","Tags":["A"],"Meta":{"v":"1"}}"#, meta: #"{"r":"1"}"#)
         register("nn", #"{"Service":"web","Tags":["a","b"]}"#, meta: #"{"r":"2"}"#)
         _ = create(#"{"Name":"tags","Service":{"Service":"web","Tags":["a","!B"]}}"#)
@@ -90,7 +90,7 @@ struct PreparedQueryEndpointTests {
         ("connect=x", 500, "Error parsing 'connect' value: strconv.ParseBool: parsing \"x\": invalid syntax"),
         ("wait=x", 400, "Invalid wait time"),
     ])
-    func execute_refusesItsParameters(parameter: String, status: Int, text: String) {
+    func execute_rejectsItsParameters(parameter: String, status: Int, text: String) {
         let answer = world.text("GET", "/v1/query/q/execute?" + parameter)
         expectEqual(answer.status, status)
         expectEqual(answer.text, text)
@@ -132,11 +132,11 @@ struct PreparedQueryEndpointTests {
         (#"{"Name":"x","Service":{"Service":"w"},"DNS":{"TTL":"x"}}"#, "Bad DNS TTL 'x': time: invalid duration \"x\""),
         (#"{"Name":"x","Service":{"Service":"w"},"DNS":{"TTL":"-1s"}}"#, "DNS TTL '-1000000000', must be >=0"),
     ])
-    func create_refusesInConsulsWords(body: String, text: String) {
+    func create_rejectsWithConsulsMessages(body: String, text: String) {
         expectEqual(world.text("POST", "/v1/query", body).text, "Invalid prepared query: " + text)
     }
 
-    @Test func create_ofNull_endsTheConnection() {
+    @Test func create_ofNull_closesTheConnection() {
         let id = world.submit("POST", "/v1/query", body: Array("null".utf8))
         expectEqual(world.hangUps[id], .emptyReply)
         let update = world.text("PUT", "/v1/query/x", "null").text
@@ -165,7 +165,7 @@ struct PreparedQueryEndpointTests {
         expect(world.text("GET", "/v1/query/none/execute?cached") == (500, "Query not found"))
     }
 
-    @Test func session_endsItsQueries() {
+    @Test func sessionInvalidation_deletesItsQueries() {
         let session = world.session(#"{"NodeChecks":[]}"#)
         let id = create(#"{"Session":"\#(session)","Service":{"Service":"w"}}"#)
         expectEqual(world.text("GET", "/v1/query/" + id).status, 200)

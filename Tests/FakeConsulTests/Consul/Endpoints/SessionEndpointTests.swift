@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// What the recorded cases of the area session do not say.
+/// Behavior that the contract cases in `session` don't cover.
 struct SessionEndpointTests {
     let world: TestWorld
 
@@ -13,7 +13,7 @@ struct SessionEndpointTests {
         world = try TestWorld()
     }
 
-    /// A member of the session, as JSON.
+    /// Returns a field of the session as JSON.
     private func member(_ name: String, of id: String) -> String {
         let body = world.send("GET", "/v1/session/info/" + id).body
         guard case .array(let list)? = try? JSONParser.parse(body),
@@ -55,7 +55,7 @@ struct SessionEndpointTests {
         expectEqual(member("LockDelay", of: id), kept)
     }
 
-    @Test func node_mustBeNamed_butItsAbsenceIsTheAgents() {
+    @Test func node_mustNotBeEmpty_andDefaultsToTheAgents() {
         expectEqual(world.text("PUT", "/v1/session/create", #"{"Node":""}"#).text, "Must provide Node")
         expectEqual(member("Node", of: world.session(#"{"Node":null}"#)), "\"node1\"")
     }
@@ -80,14 +80,14 @@ struct SessionEndpointTests {
         ),
         ("[]", "json: cannot unmarshal array into Go value of type struct { LockDelay interface {}; *structs.Alias }"),
     ])
-    func decoding_refusesInGosWords(body: String, message: String) {
+    func decoding_rejectsWithGosMessages(body: String, message: String) {
         let answer = world.text("PUT", "/v1/session/create", body)
         expectEqual(answer.status, 400)
         expectEqual(answer.text, "Request decode failed: " + message)
     }
 
-    /// A check that follows one session can end others, and so on.
-    @Test func followingChecks_endTheSessionsThatDependOnThem() throws {
+    /// A check that tracks one session can invalidate others, transitively.
+    @Test func sessionChecks_invalidateDependentSessions() throws {
         let world = try TestWorld(json: #"{"simulation":{"consul_version":"1.21"}}"#)
         for (check, session) in [("a", "first"), ("b", "second")] {
             let body =
@@ -109,7 +109,7 @@ struct SessionEndpointTests {
         world.write("/v1/session/create", #"{"Nope":1}"#)
     }
 
-    @Test func ttl_ofNought_isNone() {
+    @Test func zeroTTL_meansNoTTL() {
         expectEqual(member("TTL", of: world.session(#"{"TTL":"0s"}"#)), "\"0s\"")
         expectEqual(world.text("PUT", "/v1/session/create", #"{"TTL":"24h0m1s"}"#).status, 500)
     }

@@ -42,7 +42,8 @@ struct SnapshotEndpointTests {
         expectEqual(keys(), ["after"])
     }
 
-    /// The waiting query returns the old state, and the next one waits in vain (`consul agent/blockingquery`).
+    /// The waiting query returns the old state, and the next one blocks until it times out (`consul
+    /// agent/blockingquery`).
     @Test func restore_endsBlockingQueries_withTheOldState() throws {
         _ = world.text("PUT", "/v1/kv/a", "1")
         let archive = world.send("GET", "/v1/snapshot")
@@ -71,7 +72,7 @@ struct SnapshotEndpointTests {
         )
     }
 
-    /// The streaming backend subscribes again, and goes on waiting for a change.
+    /// The streaming backend resubscribes, and keeps waiting for a change.
     @Test func restore_doesNotEndStreamedQueries() throws {
         let archive = world.send("GET", "/v1/snapshot")
         let index = world.send("GET", "/v1/health/service/consul?index=1").headers[.consulIndex] ?? ""
@@ -81,7 +82,7 @@ struct SnapshotEndpointTests {
         expect(world.isWaiting(waiting))
     }
 
-    @Test func deepestDocument_comesBack() throws {
+    @Test func deepestDocument_roundTrips() throws {
         let nested = String(repeating: "[", count: 2000) + String(repeating: "]", count: 2000)
         let entry = #"{"Kind":"proxy-defaults","Name":"global","Config":{"a":\#(nested)}}"#
         world.write("/v1/config", entry)
@@ -107,8 +108,8 @@ struct SnapshotEndpointTests {
 }
 
 extension SnapshotEndpointTests {
-    /// The authority goes along: leaves that were issued before are still trusted.
-    @Test func restore_keepsTheAuthorityAndTheEntries() throws {
+    /// The CA is restored as well, so leaf certificates issued earlier are still trusted.
+    @Test func restore_keepsTheCAAndConfigEntries() throws {
         _ = world.text(
             "PUT",
             "/v1/config",

@@ -21,7 +21,7 @@ struct StatusEndpointTests {
         expect(world.text("GET", "/v1/status/peers?dc=dc9") == (500, "No path to datacenter"))
     }
 
-    @Test func sharedParameters_areRefusedFirst() {
+    @Test func sharedParameters_areRejectedFirst() {
         expect(world.text("GET", "/v1/status/leader?index=x") == (400, "Invalid index"))
     }
 }

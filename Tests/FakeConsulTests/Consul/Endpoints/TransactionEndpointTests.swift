@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// What the recorded cases of the area txn do not say.
+/// Behavior that the contract cases in `txn` don't cover.
 struct TransactionEndpointTests {
     let world: TestWorld
 
@@ -28,7 +28,7 @@ struct TransactionEndpointTests {
         (#"[{"Node":{"Node":{"Nope":1}}}]"#, #"json: unknown field "Nope""#),
         ("", "EOF"),
     ])
-    func decoding_refusesInGosWords(body: String, message: String) {
+    func decoding_rejectsWithGosMessages(body: String, message: String) {
         let answer = transact(body)
         expectEqual(answer.status, 400)
         expectEqual(answer.text, "Failed to parse body: " + message)
@@ -81,7 +81,7 @@ struct TransactionEndpointTests {
         )
     }
 
-    @Test func catalogRecords_areAnsweredAsStored() {
+    @Test func catalogRecords_areReturnedAsStored() {
         let answer = transact(
             #"[{"Node":{"Verb":"set","Node":{"Node":"n2","Address":"10.0.0.2"}}},"#
                 + #"{"Service":{"Verb":"set","Node":"n2","Service":{"Service":"web","Port":80}}},"#
@@ -102,8 +102,8 @@ struct TransactionEndpointTests {
         expect(answer.text, contains: #""Definition":{"Interval":"10s","Timeout":"5s"}"#)
     }
 
-    /// Consul's handler panics, and Go ends the connection.
-    @Test func nullOperation_endsTheConnection_andWritesNothing() throws {
+    /// Consul's handler panics, and Go closes the connection.
+    @Test func nullOperation_closesTheConnection_andWritesNothing() throws {
         let body = #"[{"KV":{"Verb":"set","Key":"n","Value":"MQ=="}},null]"#
         let id = world.submit("PUT", "/v1/txn", body: Array(body.utf8))
         expect(world.hangUps[id] != nil)

@@ -6,7 +6,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// What the recorded cases of the area ui do not say.
+/// Behavior that the contract cases in `ui` don't cover.
 struct UIEndpointTests {
     let world: TestWorld
 
@@ -27,7 +27,7 @@ struct UIEndpointTests {
         expectEqual(nodes[1]["Meta"]?.isNull, true)
         expectEqual(nodes[1]["Services"]?.elements.isEmpty, true)
 
-        // Nothing of it is kept.
+        // The added version is not stored.
         try expectEqual(world.json("/v1/catalog/node/n1")["Node"]?["Meta"]?.canonical, #"{"a":"b"}"#)
     }
 
@@ -40,7 +40,7 @@ struct UIEndpointTests {
         expect(refused.text, contains: "Selector \"No\" is not valid")
     }
 
-    @Test func node_withoutName_isRefused() {
+    @Test func node_withoutName_isRejected() {
         let answer = world.text("GET", "/v1/internal/ui/node/")
         expectEqual(answer.status, 400)
         expectEqual(answer.text, "Missing node name")
@@ -70,7 +70,7 @@ struct UIEndpointTests {
         expectEqual(web["Nodes"]?.isNull, true)
     }
 
-    @Test func overview_isMadeEveryNineSeconds() throws {
+    @Test func overview_isRefreshedEveryNineSeconds() throws {
         world.advance(by: .seconds(8))
         expect(world.text("GET", "/v1/internal/ui/catalog-overview").text, contains: "\"Nodes\": null")
 
@@ -92,7 +92,7 @@ struct UIEndpointTests {
         )
     }
 
-    @Test func read_blocksUntilItsIndexMoves() {
+    @Test func read_blocksUntilItsIndexChanges() {
         let index = world.index("/v1/internal/ui/services") ?? 0
         let id = world.submit("GET", "/v1/internal/ui/services?index=\(index)&wait=1m")
         expect(world.isWaiting(id))
@@ -102,6 +102,6 @@ struct UIEndpointTests {
 }
 
 extension String {
-    /// The target with its filter's signs encoded.
+    /// The request target, with the special characters of its filter percent-encoded.
     fileprivate var encodedFilter: String { replacingOccurrences(of: "==", with: "%3D%3D") }
 }

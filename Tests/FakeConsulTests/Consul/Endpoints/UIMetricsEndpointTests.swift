@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// What is passed on to a metrics server, as Go's `httputil.ReverseProxy` does, and what comes back.
+/// Requests to the metrics server and its responses are proxied as by Go's `httputil.ReverseProxy`.
 struct UIMetricsEndpointTests {
     private static func world(_ proxy: String, also more: String = "") throws -> TestWorld {
         try TestWorld(json: #"{"ui_config":{"enabled":true,"metrics_proxy":\#(proxy)}\#(more)}"#)
@@ -40,7 +40,7 @@ struct UIMetricsEndpointTests {
         )
     }
 
-    @Test func answer_comesBack_withItsStatusAndHeaders() throws {
+    @Test func response_keepsItsStatusAndHeaders() throws {
         let world = try Self.world(Self.prometheus)
         let id = world.submit("GET", "/v1/internal/ui/metrics-proxy/api")
         let headers = HTTPHeaders([
@@ -66,7 +66,7 @@ struct UIMetricsEndpointTests {
         expectEqual(response.headers[.consulDefaultACLPolicy], "allow")
     }
 
-    @Test func serverThatCannotBeAsked_isABadGateway() throws {
+    @Test func unreachableServer_isABadGateway() throws {
         let world = try Self.world(Self.prometheus)
         let id = world.submit("GET", "/v1/internal/ui/metrics-proxy/api")
         world.answerRelayed(nil)
@@ -75,7 +75,7 @@ struct UIMetricsEndpointTests {
         expect(response.body.isEmpty)
     }
 
-    @Test func answer_isDropped_whenTheClientHasHungUp() throws {
+    @Test func response_isDropped_whenTheClientHasHungUp() throws {
         let world = try Self.world(Self.prometheus)
         let id = world.submit("GET", "/v1/internal/ui/metrics-proxy/api")
         world.hangUp(id)
@@ -84,7 +84,7 @@ struct UIMetricsEndpointTests {
         expect(world.world.cluster.requests.open.isEmpty)
     }
 
-    @Test func request_isRefused_unlessItsPathIsAllowed() throws {
+    @Test func request_isRejected_unlessItsPathIsAllowed() throws {
         let plain = try TestWorld(json: #"{"ui_config":{"enabled":false}}"#)
         expectEqual(plain.text("GET", "/v1/internal/ui/metrics-proxy/x").text, "UI is not enabled")
 

@@ -27,7 +27,7 @@ struct GossipCrowdTests {
         return (harness, news)
     }
 
-    @Test func news_growWithTheNumberOfMembers_andNotFaster() {
+    @Test func memberEvents_growLinearlyWithTheNumberOfMembers() {
         let few = pool(500)
         let many = pool(1_000)
         expectGreaterThan(few.news, 0)
@@ -49,7 +49,7 @@ struct GossipCrowdTests {
         expectEqual(harness.status(150, by: 0), .alive)
         expectEqual(harness.status(1, by: 100), .alive)
 
-        // The crowd's views of itself are not simulated.
+        // The aggregated clients' views of each other are not simulated.
         expectEqual(harness.status(150, by: 100), .failed)
         harness.run(.seconds(60))
         expectEqual(harness.status(150, by: 0), .failed)
@@ -95,7 +95,7 @@ struct GossipCrowdTests {
         expectEqual(harness.status(40, by: 20), Member.Status.none)
     }
 
-    @Test func follower_isSeenByTheCrowd_asByTheServers() {
+    @Test func follower_isSeenByAggregatedClients_asByTheServers() {
         var (harness, _) = pool(50)
         harness.split([[20], Array(0..<20) + Array(21..<50)])
         harness.run(.seconds(60))
@@ -131,7 +131,7 @@ struct GossipCrowdTests {
         harness.run(.seconds(1))
         expectEqual(harness.status(20, by: 0), .alive)
 
-        // The other one is refused, but sees the crowd all the same.
+        // The other member is rejected, but still sees the aggregated clients.
         harness.fact { $0.follow(21, at: $1) }
         expect(harness.pool.participants[21].isRefused)
         expectEqual(harness.status(30, by: 21), .alive)
@@ -174,7 +174,7 @@ struct GossipCrowdTests {
 
     /// Whatever has happened to whom, a pool without faults becomes whole again.
     @Test(arguments: 1...10 as ClosedRange<UInt64>)
-    func randomFacts_leaveNoWrongView(seed: UInt64) {
+    func randomInputs_leaveNoWrongView(seed: UInt64) {
         var (harness, _) = pool(40)
         var random = SeededRandom(seed: seed)
         func revive(_ member: Int) {

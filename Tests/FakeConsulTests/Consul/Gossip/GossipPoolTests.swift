@@ -71,7 +71,7 @@ struct GossipPoolTests {
         expectEqual(pool.pool.reached(from: 0), [0, 1, 2, 3, 4])
     }
 
-    @Test func frozenObserver_changesNothing_andCatchesUpAtOnce() {
+    @Test func frozenObserver_changesNothing_andCatchesUpImmediately() {
         var pool = GossipHarness(4)
         pool.fact { $0.froze(0, at: $1) }
         pool.fact { $0.stopped(3, at: $1) }
@@ -99,7 +99,7 @@ struct GossipPoolTests {
         expectEqual(pool.pool.members(seenBy: 3), [0, 1, 2, 3])
     }
 
-    @Test func restartedMember_isFound_evenIfItJoinsNobody() {
+    @Test func restartedMember_isFound_evenWithoutJoining() {
         var pool = GossipHarness(4)
         pool.fact { $0.stopped(3, at: $1) }
         pool.run(.seconds(60))

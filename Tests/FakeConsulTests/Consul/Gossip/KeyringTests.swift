@@ -33,7 +33,7 @@ struct KeyringTests {
         }
     }
 
-    @Test func answers_areCounted_andFailuresNamed() {
+    @Test func responses_areCounted_andFailuresNamed() {
         var response = KeyringResponse(datacenter: "dc1", memberCount: 3)
         var (ring, none): (Keyring?, Keyring?) = (Keyring(primary: first), nil)
         expect(!response.gather(.list, from: "a", &ring))
@@ -50,7 +50,7 @@ struct KeyringTests {
         expectEqual(response.error, "1/3 nodes reported failure")
     }
 
-    @Test func everyMember_isAsked_andWhoDoesNotAnswerIsWaitedFor() throws {
+    @Test func everyMember_isQueried_andUnresponsiveOnesAreAwaited() throws {
         let key = Base64.standard.encode(first)
         let client = #""encrypt":"\#(key)""#
         let harness = TestWorld(

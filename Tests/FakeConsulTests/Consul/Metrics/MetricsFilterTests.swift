@@ -65,7 +65,7 @@ struct MetricsFilterTests {
         expect(!text.contains(".consul.state."))
     }
 
-    @Test func configuration_leavesMetricsOut() throws {
+    @Test func configuration_excludesMetrics() throws {
         let world = try TestWorld(
             json: #"{"telemetry":{"prefix_filter":["-consul.api","-consul.members"],"disable_hostname":true}}"#
         )

@@ -13,7 +13,7 @@ struct MetricsTests {
         metrics.all.first?.aggregate(of: metrics.latestInterval(at: now))?.sum
     }
 
-    @Test func firstInterval_isShownWhileItLasts_thenTheLastOneThatIsOver() {
+    @Test func firstInterval_isShownWhileItLasts_thenTheLastCompleteOne() {
         var metrics = fresh
         metrics.count(.clientRPC, at: start + .seconds(1))
         expectEqual(sum(metrics, at: start + .seconds(2)), 1)
@@ -183,7 +183,7 @@ struct MetricsPrometheusTests {
     }
 
     /// The name is the machine's, not the node's.
-    @Test func hostname_standsInGauges_andTheDeclaredNameStaysZero() throws {
+    @Test func hostname_appearsInGauges_andTheDeclaredNameStaysZero() throws {
         let world = try TestWorld(json: #"{"node_name": "vm", "telemetry": {"prometheus_retention_time": "1m"}}"#)
         world.advance(by: .seconds(20))
         let scrape = world.scrape

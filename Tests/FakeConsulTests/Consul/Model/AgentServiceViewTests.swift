@@ -17,14 +17,14 @@ struct AgentServiceViewTests {
         let first = hash()
         expectEqual(first, hash("dc2"))
 
-        // Its struct has a field more.
+        // This release's struct has one more field.
         expectNotEqual(first, hash("dc1", .v1_16))
         service.port = 2
         expectNotEqual(first, hash())
     }
 
     /// The hashes are those of mitchellh/hashstructure for the same `api.AgentService`.
-    @Test func hash_isConsuls() throws {
+    @Test func hash_matchesConsul() throws {
         let typical = #"{"Name":"foo","Tags":["bar","baz"],"Port":8000}"#
         let native = #"{"Name":"n","Port":1,"Connect":{"Native":true}}"#
         let gateway = #"{"Kind":"mesh-gateway","Name":"g","Port":8443}"#
@@ -74,7 +74,7 @@ struct AgentServiceViewTests {
         )
     }
 
-    @Test func filters_reachIntoTheService() throws {
+    @Test func filters_matchNestedServiceFields() throws {
         var service = NodeService(id: "web1", name: "web")
         service.meta = ["k": "v"]
         service.tags = ["blue"]

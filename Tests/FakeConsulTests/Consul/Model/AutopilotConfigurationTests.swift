@@ -18,7 +18,7 @@ struct AutopilotConfigurationTests {
         expectEqual(configuration.maxTrailingLogs, 250)
     }
 
-    @Test func number_isNanoseconds_andNullIsNoTime() throws {
+    @Test func number_isNanoseconds_andNullIsZero() throws {
         let configuration = try read(#"{"LastContactThreshold": 5e8, "ServerStabilizationTime": null}"#)
         expectEqual(configuration.lastContactThreshold, .milliseconds(500))
         expectEqual(configuration.serverStabilizationTime, .zero)
@@ -33,7 +33,7 @@ struct AutopilotConfigurationTests {
             "json: cannot unmarshal number -1 into Go struct field AutopilotConfiguration.MaxTrailingLogs of type uint64"
         ),
     ])
-    func otherInput_isRefusedInGosWords(text: String, message: String) {
+    func otherInput_isRejectedWithGosError(text: String, message: String) {
         #expect(throws: JSONError(message)) { try read(text) }
     }
 

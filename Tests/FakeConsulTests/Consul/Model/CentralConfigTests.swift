@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// What configuration entries say of proxies, at agents and in answers.
+/// Proxy settings from configuration entries, at agents and in responses.
 struct CentralConfigTests {
     let world: TestWorld
 
@@ -24,7 +24,7 @@ struct CentralConfigTests {
         try world.json("/v1/agent/service/web-sidecar-proxy")["Proxy"] ?? .null
     }
 
-    @Test func sidecars_areRegisteredWithWhatTheEntriesSay_andFollowThem() throws {
+    @Test func sidecars_getSettingsFromEntries_andFollowChanges() throws {
         world.write(
             "/v1/config",
             #"{"Kind":"proxy-defaults","Name":"global","Config":{"a":1},"MeshGateway":{"Mode":"local"}}"#
@@ -51,7 +51,7 @@ struct CentralConfigTests {
         try expectEqual(proxy()["Config"], JSONValue.reading(Array(#"{"a":7,"b":{"c":2,"d":3}}"#.utf8)))
     }
 
-    @Test func upstreams_getWhatIsSaidOfThem() throws {
+    @Test func upstreams_getSettingsFromEntries() throws {
         world.write("/v1/config", #"{"Kind":"service-defaults","Name":"db","Protocol":"http"}"#)
         world.write(
             "/v1/config",
@@ -97,7 +97,7 @@ struct CentralConfigTests {
         expectEqual(proxy?["Config"]?["max_request_headers_kb"]?.shown, "0")
     }
 
-    @Test func servicesThatAreNoProxies_areLeftAlone() throws {
+    @Test func nonProxyServices_areUnchanged() throws {
         world.write("/v1/config", #"{"Kind":"proxy-defaults","Name":"global","Config":{"a":1}}"#)
         registerSidecar()
         try expectNil(world.json("/v1/agent/service/web")["Proxy"])

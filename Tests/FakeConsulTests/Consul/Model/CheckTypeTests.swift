@@ -22,7 +22,7 @@ struct CheckTypeTests {
             "FailuresBeforeWarning can't be higher than FailuresBeforeCritical"
         ),
     ])
-    func contradictions_areRefusedInConsulsWords(json: String, refusal: String) throws {
+    func contradictions_areRejectedWithConsulsError(json: String, refusal: String) throws {
         try expectEqual(Self.decode(json).refusal, refusal)
     }
 
@@ -38,14 +38,14 @@ struct CheckTypeTests {
         expectEqual(type.kind, .script)
     }
 
-    @Test func http2Ping_usesTLS_unlessToldOtherwise() throws {
+    @Test func http2Ping_usesTLS_byDefault() throws {
         try expect(Self.decode(#"{"H2PING":"x:1"}"#).h2PingUsesTLS)
         try expect(!Self.decode(#"{"H2PING":"x:1","H2PingUseTLS":false}"#).h2PingUsesTLS)
         try expect(!Self.decode(#"{"H2PING":"x:1","h2ping_use_tls":false}"#).h2PingUsesTLS)
         try expect(Self.decode(#"{"h2ping_use_tls":true}"#).h2PingUsesTLS)
     }
 
-    @Test func unknownFields_areRefused() {
+    @Test func unknownFields_areRejected() {
         #expect(throws: JSONError("json: unknown field \"Nope\"")) { try Self.decode(#"{"Nope":1}"#) }
         #expect(throws: JSONError("time: invalid duration \"abc\"")) {
             try Self.decode(#"{"TTL":"abc"}"#)
@@ -73,7 +73,7 @@ struct CheckTypeTests {
         (#"{"Args":["x"],"DockerContainerID":"d","Interval":"1s"}"#, "docker"),
         (#"{"H2PING":"a","Interval":"1s"}"#, "h2ping"),
     ])
-    func type_isConsulsWord(json: String, name: String) throws {
+    func type_matchesConsul(json: String, name: String) throws {
         try expectEqual(Self.decode(json).probe.type, name)
     }
 }

@@ -21,7 +21,7 @@ struct HealthCheckTests {
         )
     }
 
-    @Test func definition_writesDurationsAsText_butTheTTLAsANumber() throws {
+    @Test func definition_writesDurationsAsStrings_butTheTTLAsANumber() throws {
         let check = try read(
             #"{"Definition":{"HTTP":"http://x","Interval":"10s","Timeout":1500000000,"TTL":"30s","#
                 + #""DeregisterCriticalServiceAfter":"1h","Header":{"b":["2"],"a":["1"]},"OutputMaxSize":4096}}"#
@@ -34,7 +34,7 @@ struct HealthCheckTests {
         expectEqual(check.definition.type, "http")
     }
 
-    @Test func durations_areRefusedInGosWords() {
+    @Test func durations_areRejectedWithGosError() {
         #expect(throws: FormatError(#"time: invalid duration "x""#)) {
             try read(#"{"Definition":{"Interval":"x"}}"#)
         }
@@ -56,7 +56,7 @@ struct HealthCheckTests {
         try expectEqual(read(#"{"Definition":\#(definition)}"#).definition.type, type)
     }
 
-    @Test func sameness_looksAtWhatConsulLooksAt() {
+    @Test func isSame_comparesTheSameFieldsAsConsul() {
         let check = HealthCheck(node: "n1", id: "c", output: "x")
         var other = check
         other.node = "N1"

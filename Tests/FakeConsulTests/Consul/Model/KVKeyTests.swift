@@ -6,7 +6,7 @@ import Testing
 @testable import FakeConsul
 
 struct KVKeyTests {
-    @Test func order_isThatOfBytes_whateverTheTextMeans() {
+    @Test func order_isBytewise() {
         let keys: [KVKey] = ["", "a", "a/b", "ab", "b", "z", "\u{e9}"]
         expectEqual(keys.shuffledBySteps().sorted(), keys)
         expectLessThan(KVKey([0x7f]), KVKey([0x80]))
@@ -14,7 +14,7 @@ struct KVKeyTests {
         expectGreaterThan(KVKey([1, 2, 3, 4, 5, 6, 7, 9]), KVKey([1, 2, 3, 4, 5, 6, 7, 8, 10]))
     }
 
-    @Test func equality_isThatOfBytes() {
+    @Test func equality_isBytewise() {
         let composed = KVKey("caf\u{e9}")
         let decomposed = KVKey("cafe\u{301}")
         expectNotEqual(composed, decomposed)

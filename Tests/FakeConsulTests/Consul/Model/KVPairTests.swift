@@ -29,7 +29,7 @@ struct KVPairTests {
         )
     }
 
-    @Test func json_hasNullForAnEmptyValue_andNoSessionWhereNoneHolds() {
+    @Test func json_hasNullForAnEmptyValue_andOmitsSession_whenUnlocked() {
         expectEqual(
             json(KVPair(key: "e", flags: .max)),
             #"{"LockIndex":0,"Key":"e","Flags":18446744073709551615,"Value":null,"#

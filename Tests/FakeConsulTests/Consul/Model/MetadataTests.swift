@@ -13,7 +13,7 @@ struct MetadataTests {
         (String(repeating: "k", count: 129), "Key is too long (limit: 128 characters)"),
         ("consul-x", "Key prefix 'consul-' is reserved for internal use"),
     ])
-    func key_isRefused(_ key: String, _ reason: String) {
+    func key_isRejected(_ key: String, _ reason: String) {
         expectEqual(
             Metadata.refusal(ofNode: [key: "v"]),
             "Couldn't load metadata pair ('\(key)', 'v'): \(reason)"

@@ -42,12 +42,12 @@ struct ModelBinaryTests {
         try expectEqual(Samples.again(Session(id: "s", node: "n", nodeChecks: [])).value.nodeChecks, [])
     }
 
-    @Test func json_thatIsNestedTooDeep_isRefused() {
+    @Test func json_thatIsNestedTooDeep_isRejected() {
         let text = String(repeating: "[", count: 100_000) + String(repeating: "]", count: 100_000)
         #expect(throws: FormatError.self) { try JSONValue(binaryForm: text.binaryForm) }
     }
 
-    @Test func cutInput_throws_wherever() {
+    @Test func truncatedInput_throws_atEveryLength() {
         let bytes = Samples.service.binaryForm
         for count in 0..<bytes.count {
             #expect(throws: FormatError.self) { try NodeService(binaryForm: Array(bytes[..<count])) }

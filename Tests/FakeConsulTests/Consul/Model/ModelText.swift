@@ -12,7 +12,7 @@ extension JSONWritable {
 }
 
 extension JSONStruct {
-    /// Reads a struct out of a text, unknown members refused.
+    /// Decodes a struct from a JSON string, and rejects unknown members.
     func read<Value>(
         _ text: String,
         _ fields: (inout JSONObjectReader) -> Value

@@ -10,7 +10,7 @@ struct NodeServiceTests {
         try NodeService.shape.read(text) { NodeService(&$0) }
     }
 
-    @Test func json_leavesOutWhatConsulLeavesOut() {
+    @Test func json_omitsTheSameFieldsAsConsul() {
         let service = NodeService(id: "web1", name: "web")
         expectEqual(
             service.jsonText,
@@ -66,13 +66,13 @@ struct NodeServiceTests {
         )
     }
 
-    @Test func reading_refusesUnknownMembers_whereConsulDoes() {
+    @Test func reading_rejectsUnknownMembers_whereConsulDoes() {
         #expect(throws: FormatError(#"json: unknown field "Nope""#)) { try read(#"{"Nope":1}"#) }
         #expect(throws: FormatError(#"json: unknown field "x""#)) { try read(#"{"Proxy":{"x":1}}"#) }
         #expect(throws: Never.self) { try read(#"{"Connect":{"x":1}}"#) }
     }
 
-    @Test func sameness_distinguishesNoTagsFromAnEmptyList() {
+    @Test func isSame_distinguishesNilTagsFromAnEmptyList() {
         let service = NodeService(id: "a", name: "a")
         var other = service
         other.tags = []

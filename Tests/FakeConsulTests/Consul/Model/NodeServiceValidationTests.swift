@@ -34,7 +34,7 @@ struct NodeServiceValidationTests {
             "A SidecarService cannot have a nested SidecarService"
         ),
     ])
-    func service_isRefused(_ text: String, _ refusal: String) throws {
+    func service_isRejected(_ text: String, _ refusal: String) throws {
         try expectEqual(refusals(text), [refusal])
     }
 
@@ -55,13 +55,13 @@ struct NodeServiceValidationTests {
             "upstreams cannot contain duplicates by local bind address and port or unix path; \"127.0.0.1:1\" is specified twice"
         ),
     ])
-    func upstream_isRefused(_ upstreams: String, _ refusal: String) throws {
+    func upstream_isRejected(_ upstreams: String, _ refusal: String) throws {
         let text =
             #"{"Kind":"connect-proxy","Port":1,"Proxy":{"DestinationServiceName":"w","Upstreams":\#(upstreams)}}"#
         try expectEqual(refusals(text), [refusal])
     }
 
-    @Test func exposedPaths_areRefusedOneByOne() throws {
+    @Test func exposedPaths_areRejectedOneByOne() throws {
         let text =
             #"{"Kind":"connect-proxy","Port":1,"Proxy":{"DestinationServiceName":"w","Expose":{"Paths":"#
             + #"[{"listener_port":1,"Path":"/a"},{"ListenerPort":1,"Protocol":"TCP"},{"Path":"/b"}]}}}"#

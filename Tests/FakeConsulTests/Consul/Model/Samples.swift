@@ -2,7 +2,7 @@
 
 @testable import FakeConsul
 
-/// Values in which no field is at its default, so that a field that is forgotten shows.
+/// Values in which no field has its default, so that tests detect a forgotten field.
 enum Samples {
     static let config = JSONValue.object([
         (name: "a", value: .array([.null, .bool(true), .number("1.50"), .string("é")])),
@@ -177,7 +177,7 @@ enum Samples {
         modifyIndex: 10
     )
 
-    /// What reading back what was written and writing it again gives.
+    /// Encodes the value, decodes it and encodes it again.
     static func again<Value: BinaryCodable>(_ value: Value) throws -> (value: Value, before: [UInt8], after: [UInt8]) {
         let before = value.binaryForm
         let copy = try Value(binaryForm: before)

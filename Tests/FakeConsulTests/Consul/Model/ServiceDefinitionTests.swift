@@ -19,7 +19,7 @@ struct ServiceDefinitionTests {
         )
     }
 
-    @Test func id_isTheName_whereNoneIsGiven() throws {
+    @Test func id_defaultsToTheName() throws {
         try expectEqual(Self.decode(#"{"NAME":"w"}"#).nodeService.id, "w")
         try expectEqual(Self.decode(#"{"name":"w","id":"w1"}"#).nodeService.id, "w1")
     }
@@ -33,11 +33,11 @@ struct ServiceDefinitionTests {
         (#"{"Name":"w","Nope":1}"#, "json: unknown field \"Nope\""),
         (#"{"Name":"w","Check":{"TTL":"abc"}}"#, "time: invalid duration \"abc\""),
     ])
-    func mistakes_areToldInGosWords(json: String, message: String) {
+    func invalidJSON_isRejectedWithGosError(json: String, message: String) {
         #expect(throws: JSONError(message)) { try Self.decode(json) }
     }
 
-    @Test func sidecar_takesOverWhatItDoesNotSay() throws {
+    @Test func sidecar_inheritsUnsetFields() throws {
         let definition = try Self.decode(
             #"{"Name":"web","ID":"w1","Port":80,"Tags":["t"],"Meta":{"k":"v"},"Address":"10.0.0.1","#
                 + #""Connect":{"SidecarService":{}}}"#

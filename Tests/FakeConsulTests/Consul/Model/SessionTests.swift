@@ -27,7 +27,7 @@ struct SessionTests {
         )
     }
 
-    @Test func json_showsTheOldChecks_whereThereAreAny() {
+    @Test func json_includesLegacyChecks_whenPresent() {
         let session = Session(
             id: "1",
             node: "n",

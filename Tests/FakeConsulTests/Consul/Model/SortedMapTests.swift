@@ -32,7 +32,7 @@ struct SortedMapTests {
         expect(map.isEmpty)
     }
 
-    @Test func filter_holdsIfEveryPairIsThere() {
+    @Test func filter_matches_whenEveryPairIsPresent() {
         let map: StringMap = ["os": "linux", "rack": "r1"]
         expect(map.satisfies([("os", "linux"), ("rack", "r1")]))
         expect(map.satisfies([]))
@@ -40,7 +40,7 @@ struct SortedMapTests {
         expect(!map.satisfies([("zone", "")]))
     }
 
-    @Test func pairs_areSorted_andTheLastOfOneKeyCounts() {
+    @Test func pairs_areSorted_andTheLastDuplicateWins() {
         let map = SortedMap([("b", 1), ("a", 2), ("b", 3), ("é", 4), ("e\u{301}", 5), ("b", 6), ("a", 7)])
         expectEqual(map.keys.map { Array($0.utf8) }, ["a", "b", "e\u{301}", "é"].map { Array($0.utf8) })
         expectEqual(map.pairs.map(\.value), [7, 6, 5, 4])

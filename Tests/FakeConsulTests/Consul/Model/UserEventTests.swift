@@ -42,8 +42,8 @@ struct UserEventTests {
         expect(!event.isFor(node: "node1", services: [service]))
     }
 
-    /// As of event/size-limit; the limits in between were worked out from the codecs.
-    @Test func size_isLimited_beforeAndAfterPacking() {
+    /// Based on the recorded case event/size-limit. The limits in between were derived from the codecs.
+    @Test func size_isLimited_beforeAndAfterEncoding() {
         var event = UserEvent(name: "e")
         event.id = String(repeating: "0", count: 36)
 

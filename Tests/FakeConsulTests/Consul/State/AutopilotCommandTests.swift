@@ -9,7 +9,7 @@ struct AutopilotCommandTests {
     private let store = StateStore()
     private let time = Instant(nanoseconds: 0)
 
-    @Test func setting_keepsTheIndexOfCreation() {
+    @Test func setting_keepsTheCreateIndex() {
         _ = store.apply(.autopilot(AutopilotConfiguration(), isConditional: false), index: 3, at: time)
         var changed = AutopilotConfiguration()
         changed.minQuorum = 3
@@ -19,7 +19,7 @@ struct AutopilotCommandTests {
         expectEqual(store.autopilot, changed)
     }
 
-    @Test func conditionalSetting_needsTheIndexInForce() {
+    @Test func conditionalSetting_needsTheCurrentIndex() {
         func attempt(_ modifyIndex: UInt64, at index: UInt64) -> Bool {
             var configuration = AutopilotConfiguration()
             configuration.modifyIndex = modifyIndex

@@ -37,7 +37,7 @@ struct CatalogChecksTests {
         expectEqual(catalog.healthIndex("web"), 8)
     }
 
-    @Test func servicesCheck_concernsItsServiceOnly() {
+    @Test func serviceCheck_affectsOnlyItsService() {
         catalog.check(6, "c", on: "n1", service: "web1")
         expectEqual(catalog.healthIndex("web"), 6)
         expectEqual(catalog.healthIndex("db"), 5)
@@ -59,7 +59,7 @@ struct CatalogChecksTests {
         expect(!touched.contains(.node("n1")))
     }
 
-    @Test func nodesCheck_concernsEveryServiceOnIt() {
+    @Test func nodeCheck_affectsEveryServiceOnTheNode() {
         catalog.check(6, "serfHealth", on: "n1")
         expectEqual(catalog.healthIndex("web"), 6)
         expectEqual(catalog.healthIndex("db"), 6)
@@ -86,7 +86,7 @@ struct CatalogChecksTests {
         expectEqual(catalog.register(6, stray).refusal, "check node \"n2\" does not match node \"n1\"")
     }
 
-    @Test func deletedService_takesItsChecksWithIt() {
+    @Test func serviceDeletion_deletesItsChecks() {
         catalog.check(6, "c", on: "n1", service: "web1")
         catalog.check(7, "serfHealth", on: "n1")
         catalog.deregister(8, "n1", service: "web1")
@@ -123,7 +123,7 @@ struct CatalogChecksTests {
         expectEqual(narrowed.index, 8)
     }
 
-    @Test func health_hasTheNodesChecksFirst_andIsRenderedAnewAfterAChange() {
+    @Test func health_listsNodeChecksFirst_andIsRenderedAgainAfterAChange() {
         catalog.check(6, "z-node", on: "n1")
         catalog.check(7, "a-svc", on: "n1", service: "web1")
         let before = catalog.store.checkServiceNodesForTest("web")
@@ -134,7 +134,7 @@ struct CatalogChecksTests {
         expectEqual(catalog.store.checkServiceNodesForTest("web").first?.isPassing, false)
     }
 
-    @Test func criticalCheck_endsTheSessionsThatHangOnIt() {
+    @Test func criticalCheck_invalidatesDependentSessions() {
         catalog.check(6, "c", on: "n1", service: "web1")
         var session = Session(id: "s1", node: "n1")
         session.nodeChecks = ["c"]
@@ -145,7 +145,7 @@ struct CatalogChecksTests {
         expectEqual(catalog.store.sessions.count, 0)
     }
 
-    @Test func deletedNode_endsItsSessions() {
+    @Test func nodeDeletion_invalidatesItsSessions() {
         _ = catalog.store.apply(
             .session(.set(Session(id: "s1", node: "n1"))),
             index: 6,

@@ -49,7 +49,7 @@ struct CatalogNodesTests {
         expectEqual(catalog.store.catalog.node(id: id)?.value.name, "n2")
     }
 
-    @Test func name_isNotTakenFromALivingNode() {
+    @Test func name_isNotTakenFromAHealthyNode() {
         catalog.node(3, "n1", id: id)
         catalog.check(4, "serfHealth", on: "n1")
         let other = "33333333-3333-3333-3333-333333333333"
@@ -72,7 +72,7 @@ struct CatalogNodesTests {
         expectEqual(node("n1")?.indexes, RaftIndexes(create: 3, modify: 5))
     }
 
-    @Test func rename_ontoALivingNodeIsRefused() {
+    @Test func rename_isRejected_whenAHealthyNodeHasTheName() {
         catalog.node(3, "n1", id: id)
         catalog.node(4, "n2")
         catalog.check(5, "serfHealth", on: "n2")
@@ -98,7 +98,7 @@ struct CatalogNodesTests {
         expectEqual(found("abcdef00-0000-0000-0000-000000000000"), "n1")
     }
 
-    @Test func deletedNode_takesEverythingWithIt() {
+    @Test func nodeDeletion_deletesEverythingOnIt() {
         catalog.node(3, "n1")
         catalog.service(4, "web", on: "n1")
         catalog.check(5, "c", on: "n1", service: "web")
@@ -139,7 +139,7 @@ struct CatalogNodesTests {
         expect(catalog.touched().isEmpty)
     }
 
-    @Test func nodesChange_concernsItsServices() {
+    @Test func nodeChange_affectsItsServices() {
         catalog.node(3, "n1")
         catalog.service(4, "web", on: "n1")
         catalog.node(5, "n1", address: "10.0.0.7")

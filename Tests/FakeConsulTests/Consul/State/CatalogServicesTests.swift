@@ -67,7 +67,7 @@ struct CatalogServicesTests {
         expect(found(["v1", "none"]).isEmpty)
     }
 
-    @Test func missingService_answersTheTables_untilOneHasGone() {
+    @Test func missingService_hasTheTableIndex_untilAServiceIsRemoved() {
         catalog.node(3, "n1")
         catalog.service(4, "web", on: "n1")
         catalog.check(5, "c", on: "n1")
@@ -95,7 +95,7 @@ struct CatalogServicesTests {
         expectEqual(catalog.store.catalog.indexes.serviceExtinction, 7)
     }
 
-    @Test func otherService_doesNotMoveTheIndex() {
+    @Test func otherService_doesNotRaiseTheIndex() {
         catalog.node(3, "n1")
         catalog.service(4, "web", on: "n1")
         catalog.service(5, "db", on: "n1")
@@ -103,7 +103,7 @@ struct CatalogServicesTests {
         expect(!catalog.touched().contains(.service("web")))
     }
 
-    @Test func metadata_isHeldToConsulsRules() {
+    @Test func metadata_isValidatedAsInConsul() {
         catalog.node(3, "n1")
         let refusal = catalog.service(4, "web", on: "n1") { $0.meta = ["consul-x": "1"] }.refusal
         expectEqual(
@@ -113,7 +113,7 @@ struct CatalogServicesTests {
         )
     }
 
-    @Test func refusedRegistration_changesNothing() {
+    @Test func rejectedRegistration_changesNothing() {
         let node = Node(name: "n1", address: "10.0.0.1")
         let check = HealthCheck(node: "n1", id: "c", serviceID: "none")
         let command = RegisterCommand(

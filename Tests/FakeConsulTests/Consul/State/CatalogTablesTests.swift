@@ -6,13 +6,13 @@ import Testing
 @testable import FakeConsul
 
 struct CatalogTablesTests {
-    @Test func keys_areLowerCase_andClosed() {
+    @Test func keys_areLowercase_andTerminated() {
         expectEqual(CatalogKey.of("Node-A", "B"), KVKey("node-a\0b\0"))
         expectEqual(CatalogKey.of("aÉB"), KVKey("aéb\0"))
         expect(!CatalogKey.of("ab").hasPrefix(CatalogKey.of("a")))
     }
 
-    @Test func uuids_andTheirBeginnings_areBytes() {
+    @Test func uuids_andTheirPrefixes_areBytes() {
         expectEqual(CatalogKey.uuid("AB-cd"), KVKey([0xab, 0xcd]))
         expectEqual(CatalogKey.uuid(""), KVKey([]))
         for text in ["abc", "zz", "a-b-c-d-e-f", String(repeating: "a", count: 38)] {
@@ -35,7 +35,7 @@ struct CatalogTablesTests {
         expectEqual(addresses.assign(to: "d", in: range), "240.0.0.3")
     }
 
-    @Test func kindNames_areOnceEach_andTheirIndexMoves() {
+    @Test func kindNames_areUnique_andRaiseTheirIndex() {
         var names = KindNames()
         names.insert("web", kind: .typical, index: 3)
         names.insert("web", kind: .typical, index: 4)
@@ -49,7 +49,7 @@ struct CatalogTablesTests {
         expectEqual(names.names(of: .meshGateway).index, 7)
     }
 
-    @Test func indexes_neverGoBack() {
+    @Test func indexes_neverDecrease() {
         var indexes = CatalogIndexes()
         indexes.moveService("Web", to: 5)
         indexes.moveService("web", to: 4)

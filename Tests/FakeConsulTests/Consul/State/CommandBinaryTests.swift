@@ -38,19 +38,19 @@ struct CommandBinaryTests {
     func command_roundTrips(_ command: Command) throws {
         let (copy, before, after) = try Samples.again(command)
         expectEqual(before, after)
-        // The words of a command's parts are those that it had.
+        // The decoded command has the same description as the original.
         expectEqual("\(copy)", "\(command)")
     }
 
     @Test(arguments: commands)
-    func cutInput_throws_wherever(_ command: Command) {
+    func truncatedInput_throws_atAnyLength(_ command: Command) {
         let bytes = command.binaryForm
         for count in stride(from: 0, to: bytes.count, by: 3) {
             #expect(throws: FormatError.self) { try Command(binaryForm: Array(bytes[..<count])) }
         }
     }
 
-    @Test func unknownKinds_areRefused() {
+    @Test func unknownKinds_areRejected() {
         for bytes: [UInt8] in [[0], [99], [2, 3], [3, 1, 7]] {
             #expect(throws: FormatError.self) { try Command(binaryForm: bytes) }
         }

@@ -18,7 +18,7 @@ struct CoordinateTableTests {
         return NodeCoordinate(node: node, segment: segment, coordinate: place)
     }
 
-    @Test func batch_takesKnownNodesOnly_andOnlyNumbers() {
+    @Test func batch_dropsUnknownNodes_andInvalidCoordinates() {
         test.apply(.coordinates([coordinate(1), coordinate(1, of: "none"), coordinate(.nan)]), at: 5)
         expectEqual(test.store.coordinates.all, [coordinate(1)])
         expectEqual(test.store.coordinates.index, 5)
@@ -30,7 +30,7 @@ struct CoordinateTableTests {
         expectEqual(test.store.coordinates.all, [coordinate(3, of: "NODE1")])
     }
 
-    @Test func node_takesItsCoordinatesWithIt() {
+    @Test func nodeDeletion_deletesItsCoordinates() {
         test.apply(.coordinates([coordinate(1), coordinate(2, segment: "a")]), at: 5)
         _ = test.store.takeTouched()
         test.apply(.deregister(DeregisterCommand(node: "Node1")), at: 6)
@@ -39,7 +39,7 @@ struct CoordinateTableTests {
         expect(test.store.takeTouched().contains(.record(.coordinates, CatalogKey.of("node1"))))
     }
 
-    @Test func distance_isOfTheSegmentThatBothHave() {
+    @Test func distance_usesTheSharedSegment() {
         let server = [coordinate(0), coordinate(0.5, segment: "a")]
         expectEqual(CoordinateTable.distance(from: server, to: [coordinate(1)]), 1_000_020_000)
         expectEqual(
@@ -68,7 +68,7 @@ struct CoordinateTableTests {
         expectEqual(other.distance(to: other), .min)
     }
 
-    @Test func snapshot_keepsThem() throws {
+    @Test func snapshot_keepsCoordinates() throws {
         test.apply(.coordinates([coordinate(1)]), at: 5)
         let (snapshot, before, after) = try Samples.again(test.store.snapshot)
         expectEqual(before, after)

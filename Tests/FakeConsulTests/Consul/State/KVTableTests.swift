@@ -20,7 +20,7 @@ struct KVTableTests {
         expectEqual(test.listIndex("none"), 6)
     }
 
-    @Test func listIndex_doesNotSlideBack_whenTheNewestKeyGoes() {
+    @Test func listIndex_doesNotDecrease_whenTheNewestKeyIsDeleted() {
         let test = TestStore()
         test.set("p/a", at: 1)
         test.set("p/b", at: 2)
@@ -70,7 +70,7 @@ struct KVTableTests {
         expectEqual(test.listIndex(""), 7)
     }
 
-    @Test func deletions_ofWhatIsNotThere_moveNothing() {
+    @Test func deletions_ofMissingKeys_changeNoIndex() {
         let test = TestStore()
         test.set("a", at: 1)
         _ = test.store.takeTouched()
@@ -101,7 +101,7 @@ struct KVTableTests {
         expectEqual(list("none", "/"), [])
     }
 
-    // MARK: What wakes whom
+    // MARK: Watch keys
 
     @Test func writes_touchTheirKeys_andNothingWhereNothingChanges() {
         let test = TestStore()
@@ -116,15 +116,15 @@ struct KVTableTests {
         expectEqual(test.store.takeTouched(), [.kvKey("a/b"), .kvKey("a/c")])
     }
 
-    @Test func list_watchesItsPrefix_whereItHasKeys() {
+    @Test func list_watchesItsPrefix_whenItHasKeys() {
         let test = TestStore()
         test.set("p/a", at: 1)
         expectEqual(test.listWatch("p/"), [.kvPrefix("p/")])
         expectEqual(test.listWatch(""), [.kvPrefix("")])
     }
 
-    /// As Consul's radix tree: with nothing below the prefix, the deepest node on the way there is watched.
-    @Test func list_watchesItsNeighbourhood_whereItHasNone() {
+    /// As in Consul's radix tree, if no key has the prefix, the deepest node on the path to it is watched.
+    @Test func list_watchesItsNeighbourhood_whenItHasNone() {
         let test = TestStore()
         expectEqual(test.listWatch("p/"), [.kvPrefix("")])
 
@@ -139,7 +139,7 @@ struct KVTableTests {
         expectEqual(test.listWatch("prod/c"), [.kvPrefix("pro")])
     }
 
-    @Test func watchSet_staysEmpty_whereNobodyAsks() {
+    @Test func watchSet_staysEmpty_whenNotRecording() {
         let test = TestStore()
         test.set("a", at: 1)
         var watch = WatchSet(isRecording: false)

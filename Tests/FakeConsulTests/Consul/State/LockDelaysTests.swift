@@ -10,7 +10,7 @@ struct LockDelaysTests {
         KVKey("k\(number)")
     }
 
-    @Test func delay_endsByItself_andANewOneReplacesIt() {
+    @Test func delay_expires_andANewOneReplacesIt() {
         var delays = LockDelays()
         let start = Instant(nanoseconds: 0)
         delays.set(.seconds(15), for: "k", at: start)
@@ -21,7 +21,7 @@ struct LockDelaysTests {
         expectNil(delays.end(for: "k", at: start + .seconds(6)))
     }
 
-    @Test func tidying_forgetsOnlyWhatIsOver() {
+    @Test func cleanup_removesOnlyExpiredDelays() {
         var delays = LockDelays()
         for number in 0..<1_000 {
             delays.set(.seconds(10), for: key(number), at: Instant(nanoseconds: 0) + .seconds(number))

@@ -49,7 +49,7 @@ struct PreparedQueryTableTests {
         #expect(throws: StateRefusal("Missing query ID")) { try resolved("") }
     }
 
-    @Test func set_refusesNamesOfOthers() {
+    @Test func set_rejectsDuplicateNames() {
         expectNil(set(query(1, "web"), at: 2))
         expectEqual(set(query(2, "Web"), at: 3), "name 'Web' aliases an existing query name")
         expectNil(set(query(1, "WEB"), at: 4))
@@ -68,7 +68,7 @@ struct PreparedQueryTableTests {
         expectEqual(test.store.preparedQueries.index, 6)
     }
 
-    @Test func set_refusesUnsoundTemplates() {
+    @Test func set_rejectsInvalidTemplates() {
         var bad = query(1, "t")
         bad.template.type = "zzz"
         expectEqual(set(bad, at: 2), "failed compiling template: Bad Template.Type 'zzz'")
@@ -96,7 +96,7 @@ struct PreparedQueryTableTests {
         )
     }
 
-    @Test func session_takesItsQueriesWithIt() throws {
+    @Test func sessionDeletion_deletesItsQueries() throws {
         test.apply(.session(.set(Session(id: "s", node: "node1"))), at: 2)
         var bound = query(1, "")
         bound.session = "s"
@@ -111,7 +111,7 @@ struct PreparedQueryTableTests {
         expectEqual(test.store.preparedQueries.index, 6)
     }
 
-    @Test func get_refusesWhatIsNoID() {
+    @Test func get_rejectsInvalidIDs() {
         let table = test.store.preparedQueries
         for (id, words) in [
             ("x", "UUID must be 36 characters"),
@@ -123,7 +123,7 @@ struct PreparedQueryTableTests {
         }
     }
 
-    @Test func snapshot_keepsThem_andTheirTemplates() throws {
+    @Test func snapshot_keepsQueriesAndTemplates() throws {
         expectNil(set(query(3, "geo-", service: "${name.suffix}", template: true), at: 4))
         var whole = query(1, "whole")
         whole.service.failover = .init(

@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// With the values of Consul's own tests (`agent/consul/prepared_query/template_test.go`).
+/// Uses the values from Consul's own tests (`agent/consul/prepared_query/template_test.go`).
 struct QueryTemplateTests {
     private func template(removesEmptyTags: Bool = false) throws -> QueryTemplate {
         var query = PreparedQuery(name: "hello-")
@@ -22,7 +22,7 @@ struct QueryTemplateTests {
         return try QueryTemplate(query)
     }
 
-    @Test func render_fillsInEveryText() throws {
+    @Test func render_interpolatesEveryString() throws {
         let query = try template().render("hello-foo-bar-none", segment: "segment-bar")
         expectEqual(
             query.service.service,

@@ -39,7 +39,7 @@ struct SessionTableTests {
         expect(table.dependents(ofCheck: "Gate", onNode: "node1").isEmpty)
     }
 
-    @Test func reads_noteWhatTheyLookAt() {
+    @Test func reads_recordTheirWatchKeys() {
         let table = table()
         var watch = WatchSet()
         _ = table.get("AA", watch: &watch)

@@ -27,7 +27,7 @@ struct StateSnapshotTests {
         _ = test.store.takeTouched()
     }
 
-    @Test func restored_answersTheSame() throws {
+    @Test func restoredStore_returnsTheSameResults() throws {
         let (snapshot, before, after) = try Samples.again(test.store.snapshot)
         expectEqual(before, after)
 
@@ -49,8 +49,8 @@ struct StateSnapshotTests {
         expect(other.store.catalog.service("web-1", onNode: "n1") != nil)
     }
 
-    /// What is not in the records themselves, but made from them, shows in what the same commands do later.
-    @Test func restored_goesOnTheSame() throws {
+    /// Derived data is not in the records, so it is checked by applying the same commands afterwards.
+    @Test func restoredStore_appliesLaterCommandsIdentically() throws {
         let other = TestStore()
         other.store.restore(try Samples.again(test.store.snapshot).value)
 
@@ -65,7 +65,7 @@ struct StateSnapshotTests {
         expectEqual(other.pair("held")?.session, "")
     }
 
-    @Test func snapshot_staysAsItWas_whenTheStoreGoesOn() {
+    @Test func snapshot_isUnchanged_whenTheStoreChanges() {
         let snapshot = test.store.snapshot
         test.apply(.deleteTree(""), at: 10)
         test.apply(.deregister(DeregisterCommand(node: "n1")), at: 11)

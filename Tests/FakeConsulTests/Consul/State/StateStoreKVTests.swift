@@ -27,7 +27,7 @@ struct StateStoreKVTests {
         test.apply(.session(.set(Session(id: id, node: "node1", behavior: behavior))), at: index)
     }
 
-    @Test func set_keepsTheModifyIndex_whereNothingChanges() {
+    @Test func set_keepsTheModifyIndex_whenNothingChanges() {
         let test = TestStore()
         test.set("same", at: 1)
         test.set("same", at: 2)
@@ -69,7 +69,7 @@ struct StateStoreKVTests {
         expectEqual(test.pair("l").map { [$0.lockIndex, $0.createIndex, $0.modifyIndex] }, [1, 3, 10])
     }
 
-    @Test func lock_refusesSessionsThatAreNot() {
+    @Test func lock_rejectsUnknownSessions() {
         let test = TestStore()
         expectEqual(test.apply(.lock(pair("l")), at: 1).refusal, "missing session")
         expectEqual(test.apply(.lock(pair("l", session: "no")), at: 2).refusal, #"invalid session "no""#)
@@ -93,7 +93,7 @@ struct StateStoreKVTests {
         expectNil(test.store.kv.lockDelays.end(for: "b", at: now))
     }
 
-    @Test func endOfSession_deletesItsKeys_whereItsBehaviorSaysSo() {
+    @Test func endOfSession_deletesItsKeys_withBehaviorDelete() {
         let test = TestStore()
         makeSession(test, "s", .delete, at: 1)
         test.apply(.lock(pair("a", session: "s")), at: 2)
@@ -105,7 +105,7 @@ struct StateStoreKVTests {
         expect(test.store.takeTouched().contains(.kvKey("a")))
     }
 
-    @Test func deletedAndOverwrittenKeys_areNoLongerTheSessions() {
+    @Test func deletedAndOverwrittenKeys_areNoLongerHeld() {
         let test = TestStore()
         makeSession(test, "s", at: 1)
 

@@ -27,7 +27,7 @@ struct StateStoreSessionsTests {
         test.apply(.session(.set(Session(id: id, node: node, nodeChecks: checks))), at: index)
     }
 
-    @Test func creation_needsItsNode_andItsChecksToBeWell() {
+    @Test func creation_needsItsNode_andHealthyChecks() {
         register([check("bad", .critical), check("good", .warning)], at: 1)
         expectEqual(create("s", node: "x", checks: [], at: 2).refusal, "Missing node registration")
         expectEqual(create("s", checks: ["no"], at: 3).refusal, "Missing check 'no' registration")
@@ -41,7 +41,7 @@ struct StateStoreSessionsTests {
         expectEqual(test.store.sessions.index, 6)
     }
 
-    @Test func session_ends_whenItsCheckTurnsCriticalOrGoes() {
+    @Test func session_isInvalidated_whenItsCheckIsCriticalOrDeleted() {
         register([check("a", .passing), check("b", .passing)], at: 1)
         _ = create("s1", checks: ["a"], at: 2)
         _ = create("s2", checks: ["b"], at: 3)
@@ -56,7 +56,7 @@ struct StateStoreSessionsTests {
         expectEqual(test.store.sessions.index, 6)
     }
 
-    @Test func sessions_end_whenTheirNodeGoes() {
+    @Test func sessions_areInvalidated_whenTheirNodeIsDeleted() {
         register([], at: 1)
         _ = create("s1", checks: [], at: 2)
         _ = create("s2", node: "N", checks: [], at: 3)
@@ -70,7 +70,7 @@ struct StateStoreSessionsTests {
         expect(touched.contains(.table(.sessions)))
     }
 
-    @Test func destruction_ofWhatIsNot_changesNothing() {
+    @Test func destroy_changesNothing_forAnUnknownSession() {
         test.apply(.session(.delete(id: "s")), at: 1)
         expectEqual(test.store.sessions.index, 0)
         expect(test.store.takeTouched().isEmpty)

@@ -91,11 +91,11 @@ struct StateStoreTransactionsTests {
         ("", #"unknown KV verb """#),
         ("cas", #"failed to set key "n", index is stale"#),
     ])
-    func verbs_onAnAbsentKey_failInConsulsWords(verb: String, message: String) {
+    func verbs_onAnAbsentKey_failWithConsulsMessages(verb: String, message: String) {
         expectEqual(run([kv(verb, "n", index: 3)], at: 1).failures.map(\.message), [message])
     }
 
-    @Test func verbs_onAPresentKey_failInConsulsWords() {
+    @Test func verbs_onAPresentKey_failWithConsulsMessages() {
         test.set("k", at: 1)
         expectEqual(
             run(
@@ -114,7 +114,7 @@ struct StateStoreTransactionsTests {
         )
     }
 
-    @Test func getOrEmpty_answersWhatWasAsked_whereThereIsNothing() {
+    @Test func getOrEmpty_returnsTheRequestedKey_whenItIsMissing() {
         let found = pairs(run([kv("get-or-empty", "n", "v", session: "s", index: 3)], at: 1))
         expectEqual(found, [KVPair(key: "n", flags: 7, session: "s", modifyIndex: 3)])
     }
@@ -149,7 +149,7 @@ struct StateStoreTransactionsTests {
         expectEqual(stored.indexes, RaftIndexes(create: 2, modify: 2))
     }
 
-    @Test func catalog_failsInConsulsWords() {
+    @Test func catalog_failsWithConsulsMessages() {
         register("n", at: 1)
         let service = NodeService(id: "s", name: "s")
         let check = HealthCheck(node: "n", id: "c")
@@ -186,7 +186,7 @@ struct StateStoreTransactionsTests {
         expectEqual(failures.map(\.operation), Array(0...8))
     }
 
-    @Test func nodeDeletion_endsItsSessions_andAFailureBringsThemBack() {
+    @Test func nodeDeletion_invalidatesItsSessions_unlessRolledBack() {
         register("n", at: 1)
         test.apply(.session(.set(Session(id: "s", node: "n"))), at: 2)
         test.apply(.lock(KVPair(key: "k", session: "s")), at: 3)

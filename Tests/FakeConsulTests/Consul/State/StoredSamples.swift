@@ -2,11 +2,11 @@
 
 @testable import FakeConsul
 
-/// Commands and records whose fields all differ, so that two that change places show in the bytes.
+/// Commands and records whose fields all differ, so that swapping two fields changes the bytes.
 extension Samples {
     static let indexes = RaftIndexes(create: 300, modify: 7)
 
-    /// Copies of a value with one of the flags each.
+    /// Returns copies of a value, each with one of the flags set.
     private static func flagged<Value>(
         _ value: Value,
         _ flags: WritableKeyPath<Value, Bool>...

@@ -2,7 +2,7 @@
 
 @testable import FakeConsul
 
-/// A store with short words for the changes of its catalog; every change says its index.
+/// A store with helpers for catalog changes. Each change takes an explicit index.
 struct TestCatalog {
     let store = StateStore()
 
@@ -80,7 +80,7 @@ struct TestCatalog {
         Set(store.takeTouched())
     }
 
-    // MARK: Indexes that reads answer
+    // MARK: Indexes that reads return
 
     func nodesIndex() -> UInt64 {
         read { store.catalog.listNodes(watch: &$0).index }

@@ -2,11 +2,11 @@
 
 @testable import FakeConsul
 
-/// A state store whose entries a test counts by hand.
+/// A state store for tests that assign entry indexes explicitly.
 struct TestStore {
     let store = StateStore()
 
-    /// Sessions live on nodes: there is one, `node1`, that no index tells of.
+    /// Sessions need a node, so the store starts with `node1`, which affects no index.
     init() {
         store.catalog.put(Node(name: "node1"))
     }
@@ -48,13 +48,13 @@ struct TestStore {
         store.kv.pairs[key]
     }
 
-    /// The index that a list of the prefix answers.
+    /// Returns the index that listing the prefix reports.
     func listIndex(_ prefix: KVKey) -> UInt64 {
         var watch = WatchSet()
         return store.kv.listIndex(prefix, watch: &watch)
     }
 
-    /// What a list of the prefix looks at.
+    /// Returns the keys that listing the prefix watches.
     func listWatch(_ prefix: KVKey) -> [WatchKey] {
         var watch = WatchSet()
         _ = store.kv.listIndex(prefix, watch: &watch)

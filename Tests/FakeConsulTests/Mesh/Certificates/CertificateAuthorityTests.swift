@@ -29,7 +29,7 @@ struct CertificateAuthorityTests {
         expectNil(leader.store.connect.activeRoot)
     }
 
-    @Test func secondary_triesAgain_afterLongerAndLongerPauses() throws {
+    @Test func secondary_retriesWithBackoff() throws {
         let leader = try TestLeader(
             """
             datacenter = "dc2"

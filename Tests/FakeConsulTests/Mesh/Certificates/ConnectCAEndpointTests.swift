@@ -16,7 +16,7 @@ struct ConnectCAEndpointTests {
         try require(JSONValue.reading(world.send("GET", "/v1/connect/ca/roots").body))
     }
 
-    @Test func firstLeader_makesARoot() throws {
+    @Test func firstLeader_createsARoot() throws {
         let answer = world.send("GET", "/v1/connect/ca/roots")
         expectEqual(answer.status, .ok)
         expectEqual(answer.headers[.consulKnownLeader], "true")
@@ -37,7 +37,7 @@ struct ConnectCAEndpointTests {
         expectEqual(certificate.alternativeNames.uris, ["spiffe://\(roots["TrustDomain"]?.text ?? "")"])
     }
 
-    @Test func roots_comeAsPEM() throws {
+    @Test func roots_areAvailableAsPEM() throws {
         let answer = world.send("GET", "/v1/connect/ca/roots?pem=true")
         expectEqual(answer.headers[.contentType], "application/pem-certificate-chain")
         _ = try Certificate(pem: answer.text)
@@ -45,11 +45,11 @@ struct ConnectCAEndpointTests {
         expect(refused == (400, "The 'pem' query parameter must be a boolean value"))
     }
 
-    @Test func sameSeed_makesTheSameRoot() throws {
+    @Test func sameSeed_createsTheSameRoot() throws {
         try expectEqual(roots(), try ConnectCAEndpointTests().roots())
     }
 
-    @Test func configuration_isConsulsOwn() {
+    @Test func configuration_usesTheBuiltInProvider() {
         let answer = world.send("GET", "/v1/connect/ca/configuration")
         expectNil(answer.headers[.consulIndex])
         let text = answer.text
@@ -82,12 +82,12 @@ struct ConnectCAEndpointTests {
         expect(bridge.isSigned(by: old.publicKey))
         expectEqual(bridge.subject, (try Certificate(pem: active["RootCert"]?.text ?? "")).subject)
 
-        // Twice a leaf's lifetime after that nobody needs the old root.
+        // After two leaf TTLs, no certificate needs the old root.
         world.advance(by: .seconds(144 * 3600 + 3600))
         try expectEqual(roots()["Roots"]?.elements.count, 1)
     }
 
-    @Test func ownRoot_isTaken() throws {
+    @Test func customRoot_isUsed() throws {
         let key = CryptoSamples.rootKey.replacingLineEnds
         let root = CryptoSamples.root.replacingLineEnds
         let body = #"{"Provider":"consul","Config":{"PrivateKey":"\#(key)","RootCert":"\#(root)"}}"#
@@ -112,13 +112,13 @@ struct ConnectCAEndpointTests {
                 + "no PEM-encoded data found"
         ),
     ])
-    func whatMakesNoSense_isRefused(_ body: String, _ message: String) throws {
+    func invalidConfiguration_isRejected(_ body: String, _ message: String) throws {
         let before = try roots()
         expect(world.text("PUT", "/v1/connect/ca/configuration", body) == (500, message))
         try expectEqual(roots(), before)
     }
 
-    @Test func malformedBody_isRefused() {
+    @Test func malformedBody_isRejected() {
         expectEqual(world.text("PUT", "/v1/connect/ca/configuration", "{").status, 400)
         let state = #"{"Provider":"consul","State":{"a":"b"}}"#
         expect(
@@ -129,7 +129,7 @@ struct ConnectCAEndpointTests {
         )
     }
 
-    @Test func withoutConnect_allIsRefused() throws {
+    @Test func requests_areRejected_withoutConnect() throws {
         let world = try TestWorld(json: #"{"connect":{"enabled":false}}"#)
         let refusal = (500, "Connect must be enabled in order to use this endpoint")
         expect(world.text("GET", "/v1/connect/ca/roots") == refusal)
@@ -139,6 +139,6 @@ struct ConnectCAEndpointTests {
 }
 
 extension String {
-    /// The text as it stands within a JSON string.
+    /// The string, escaped for JSON.
     var replacingLineEnds: String { split(separator: "\n").joined(separator: "\\n") + "\\n" }
 }

@@ -22,7 +22,7 @@ struct ConsulCAProviderTests {
         state = try provider.generateRoot(CAProviderState(id: provider.id), serial: 7, at: now, &random)
     }
 
-    @Test func root_isAsConsulMakesIt() throws {
+    @Test func root_matchesConsulsFormat() throws {
         let root = try Certificate(pem: state.rootCert)
         expect(root.isSigned(by: root.publicKey))
         expect(root.isAuthority)
@@ -86,7 +86,7 @@ struct ConsulCAProviderTests {
         expect(bridge.isAuthority)
     }
 
-    @Test func secondary_getsAnIntermediateWithoutAuthoritiesBelow() throws {
+    @Test func secondary_getsAnIntermediateWithPathLengthZero() throws {
         let secondary = ConsulCAProvider(
             settings: provider.settings,
             clusterID: clusterID,
@@ -113,7 +113,7 @@ struct ConsulCAProviderTests {
         }
     }
 
-    @Test func foreignRequest_isRefused() throws {
+    @Test func foreignRequest_isRejected() throws {
         let key = PrivateKey.ec(.p256, scalar: [UInt8](repeating: 1, count: 32))
         let request = try CertificateRequest(
             key: key,

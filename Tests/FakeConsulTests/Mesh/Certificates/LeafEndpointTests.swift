@@ -52,7 +52,7 @@ struct LeafEndpointTests {
         expectEqual(leaf["SerialNumber"]?.text, CARoot.colonHex(certificate.serialNumber))
     }
 
-    @Test func leaf_staysTheSame_asLongAsItIsGood() throws {
+    @Test func leaf_staysTheSame_whileItIsValid() throws {
         let first = try leaf(world.send("GET", path))
         world.advance(by: .seconds(3600))
         try expectEqual(leaf(world.send("GET", path)), first)
@@ -60,7 +60,7 @@ struct LeafEndpointTests {
         expectNotEqual(other["SerialNumber"], first["SerialNumber"])
     }
 
-    @Test func blockingCall_getsTheNextLeaf_beforeTheFirstRunsOut() throws {
+    @Test func blockingCall_getsTheNextLeaf_beforeTheFirstExpires() throws {
         let first = try leaf(world.send("GET", path))
         let index = index(of: first)
         var renewed: JSONValue?
@@ -93,7 +93,7 @@ struct LeafEndpointTests {
         let second = try leaf(answer)
         expectNotEqual(second["ModifyIndex"], first["ModifyIndex"])
 
-        // The leaf, and the new root as the old one signed it.
+        // The leaf, and the new root cross-signed by the old one.
         let chain = PEMBlock.blocks(in: second["CertPEM"]?.text ?? "")
         try require(chain.count == 2)
         let certificate = try Certificate(der: chain[0].bytes)
@@ -101,16 +101,16 @@ struct LeafEndpointTests {
         expect(certificate.isSigned(by: bridge.publicKey))
     }
 
-    @Test func callWithoutIndex_getsALeafOfTheNewRoot_atOnce() throws {
+    @Test func callWithoutIndex_getsALeafOfTheNewRoot_immediately() throws {
         let first = try leaf(world.send("GET", path))
         let body = #"{"Provider":"consul","Config":{"PrivateKeyBits":384}}"#
         world.write("/v1/connect/ca/configuration", body)
-        // Fifty a second are signed.
+        // The rate limit is 50 signatures per second.
         world.advance(by: .milliseconds(20))
         try expectNotEqual(leaf(world.send("GET", path))["SerialNumber"], first["SerialNumber"])
     }
 
-    @Test func tooManyRequests_areRefused() throws {
+    @Test func tooManyRequests_areRejected() throws {
         let body = #"{"Provider":"consul","Config":{"CSRMaxPerSecond":0.1}}"#
         world.write("/v1/connect/ca/configuration", body)
         expectEqual(world.text("GET", path).status, 200)
@@ -119,7 +119,7 @@ struct LeafEndpointTests {
         expectEqual(world.text("GET", "/v1/agent/connect/ca/leaf/db").status, 200)
     }
 
-    @Test func withoutAService_isRefused() {
+    @Test func withoutAService_isRejected() {
         expect(
             world.text("GET", "/v1/agent/connect/ca/leaf/") == (
                 500,

@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// A datacenter whose leaves hang on the root of another one.
+/// A datacenter whose leaf certificates chain to the primary datacenter's root.
 struct SecondaryAuthorityTests {
     private let world: TestWorld
 
@@ -23,7 +23,7 @@ struct SecondaryAuthorityTests {
         return try require(roots.first { $0["Active"] == .bool(true) })
     }
 
-    /// Whether a leaf of the secondary is trusted by who knows the primary's root only.
+    /// Expects that a client that only knows the primary's root trusts a leaf of the secondary.
     private func expectTrustedLeaf() throws {
         let leaf = try json("/v1/agent/connect/ca/leaf/web", at: "dc2")["CertPEM"]?.text ?? ""
         let chain = try PEMBlock.blocks(in: leaf).map { try Certificate(der: $0.bytes) }

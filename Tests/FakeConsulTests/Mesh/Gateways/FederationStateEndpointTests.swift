@@ -6,7 +6,7 @@ import Testing
 @testable import FakeConsul
 
 struct FederationStateEndpointTests {
-    @Test func leader_writesItsOwn_andFollowsItsGateways() throws {
+    @Test func leader_writesItsOwnState_andTracksItsGateways() throws {
         let world = try TestWorld()
         let list = world.text("GET", "/v1/internal/federation-states").text
         expect(list, contains: "\"Datacenter\": \"dc1\"")
@@ -21,7 +21,7 @@ struct FederationStateEndpointTests {
         expectEqual(gateways?["dc1"]?.elements.first?["Node"]?["Node"]?.text, "n")
         expectGreaterThan(world.index("/v1/internal/federation-states") ?? 0, before)
 
-        // What is no change is no entry.
+        // An unchanged state writes no log entry.
         let after = world.index("/v1/internal/federation-states")
         world.write("/v1/catalog/register", #"{"Node":"m","Address":"10.0.0.2"}"#)
         expectEqual(world.index("/v1/internal/federation-states"), after)

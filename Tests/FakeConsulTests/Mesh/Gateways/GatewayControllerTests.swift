@@ -35,7 +35,7 @@ struct GatewayControllerTests {
         expectEqual(bound["Services"]?["web"]?.elements.count, 1)
     }
 
-    @Test func routesWithoutTheirGateway_saySo() throws {
+    @Test func routesWithoutTheirGateway_reportItInTheirStatus() throws {
         put(#"{"Kind":"tcp-route","Name":"t","Parents":[{"Name":"gw"}],"Services":[{"Name":"web"}]}"#)
         try expectEqual(
             conditions("tcp-route/t"),

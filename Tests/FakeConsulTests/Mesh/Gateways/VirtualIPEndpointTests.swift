@@ -38,7 +38,7 @@ struct VirtualIPEndpointTests {
         expectEqual(store?.catalog.mesh.manualVIPs.addresses(of: "a"), ["10.0.0.2"])
     }
 
-    @Test func request_isRefused() {
+    @Test func request_isRejected() {
         expectEqual(
             assign(#"{"Service":"a","ManualVIPs":["x"]}"#).text,
             #""<nil>"isnotavalidIPv4address"#

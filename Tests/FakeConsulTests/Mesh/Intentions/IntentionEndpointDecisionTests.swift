@@ -39,13 +39,13 @@ struct IntentionEndpointDecisionTests {
         ("spiffe://x.consul", "ClientCertURI not a valid Service identifier"),
         ("spiffe://x/agent/client/dc/dc1/id/n", "ClientCertURI not a valid Service identifier"),
     ])
-    func uri_isRefused(_ uri: String, _ message: String) {
+    func uri_isRejected(_ uri: String, _ message: String) {
         let answer = authorize(uri)
         expectEqual(answer.status, 400)
         expectEqual(answer.text, message)
     }
 
-    @Test func secondAnswer_comesFromTheCache() {
+    @Test func secondResponse_comesFromTheCache() {
         let body = Array(#"{"Target":"db","ClientCertURI":"spiffe://x/ns/default/dc/dc1/svc/web"}"#.utf8)
         let answers = (0..<2).map { _ in world.send("POST", "/v1/agent/connect/authorize", body: body) }
         expectEqual(answers.map { $0.headers[.cache] }, ["MISS", "HIT"])

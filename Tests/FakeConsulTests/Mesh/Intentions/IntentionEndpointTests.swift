@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// What the recorded cases of the area intention do not say.
+/// Intention behavior that the recorded cases do not cover.
 struct IntentionEndpointTests {
     let world: TestWorld
 
@@ -52,7 +52,7 @@ struct IntentionEndpointTests {
         try expectEqual(world.json("\(path)?filter=SourceName%3D%3Db").elements.count, 1)
     }
 
-    @Test func check_goesByTheFirstThatMatches() {
+    @Test func check_usesTheFirstMatch() {
         expectEqual(put("*", "db", #"{"Action":"deny"}"#).status, 200)
         expectEqual(put("web", "db", #"{"Action":"allow"}"#).status, 200)
         expectEqual(check("web", "db"), #"{"Allowed":true}"#)
@@ -60,8 +60,8 @@ struct IntentionEndpointTests {
         expectEqual(check("api", "cache"), #"{"Allowed":true}"#)
     }
 
-    @Test func permissions_countAsRefused_whereNobodyKnowsTheRequest() {
-        // Only HTTP has what permissions are about.
+    @Test func l7Permissions_countAsDenied_inAConnectionCheck() {
+        // Permissions require an HTTP protocol.
         let defaults = #"{"Kind":"service-defaults","Name":"db","Protocol":"http"}"#
         world.write("/v1/config", defaults)
         let body = #"{"Permissions":[{"Action":"allow","HTTP":{"PathPrefix":"/"}}]}"#
@@ -69,7 +69,7 @@ struct IntentionEndpointTests {
         expectEqual(check("web", "db"), #"{"Allowed":false}"#)
     }
 
-    @Test func match_answersEveryName() throws {
+    @Test func match_returnsAResultForEveryName() throws {
         expectEqual(put("web", "db", #"{"Action":"allow"}"#).status, 200)
         expectEqual(put("*", "cache", #"{"Action":"deny"}"#).status, 200)
         let found = try world.json("\(path)/match?by=source&name=web&name=none")
@@ -78,7 +78,7 @@ struct IntentionEndpointTests {
         try expectEqual(world.json("\(path)/match?by=destination&name=x")["x"]?.isNull, true)
     }
 
-    @Test func match_blocksUntilWhatItFoundIsOther() {
+    @Test func match_blocksUntilItsResultChanges() {
         expectEqual(put("web", "db", #"{"Action":"allow"}"#).status, 200)
         let target = "\(path)/match?by=destination&name=db"
         let id = world.submit("GET", "\(target)&index=\(world.index(target) ?? 0)&wait=1m")
@@ -104,13 +104,13 @@ struct IntentionEndpointTests {
         ("/exact?source=&destination=b", "1 error occurred:\n\t* SourceName is missing\n\n"),
         ("/exact?source=x/a&destination=b", #"Invalid SourceNS "x": Namespaces is a Consul Enterprise feature"#),
     ])
-    func read_isRefused(_ target: String, _ message: String) {
+    func read_isRejected(_ target: String, _ message: String) {
         let answer = world.text("GET", path + target)
         expectEqual(answer.status, 500)
         expectEqual(answer.text, message)
     }
 
-    @Test func id_mustBeOne() {
+    @Test func id_mustBeAUUID() {
         let answer = world.text("GET", path + "/short")
         expectEqual(answer.status, 400)
         expectEqual(answer.text, "failed config entry lookup: index error: UUID must be 36 characters")
@@ -157,7 +157,7 @@ struct IntentionEndpointTests {
         try expect(world.json(path).elements.isEmpty)
     }
 
-    @Test func legacyCreation_isRefused() {
+    @Test func legacyCreation_isRejected() {
         let twice = #"{"SourceName":"web","DestinationName":"db","Action":"allow"}"#
         _ = create(twice)
         expectEqual(world.text("POST", path, twice).text, #"Sources[1] defines "web" more than once"#)
@@ -191,7 +191,7 @@ struct IntentionEndpointTests {
         expectEqual(world.text("POST", path, "").text, "Failed to decode request body: EOF")
     }
 
-    @Test func exactWrites_areRefused() {
+    @Test func exactWrites_areRejected() {
         expectEqual(
             put("web", "db", #"{"Action":"maybe"}"#).text,
             "Sources[0].Action must be set to 'allow' or 'deny'"
@@ -211,7 +211,7 @@ struct IntentionEndpointTests {
         expectEqual(put("", "db", "{}").text, "required query parameter 'source' not set")
     }
 
-    @Test func lastSource_takesTheEntryWithIt() {
+    @Test func deletingTheLastSource_deletesTheEntry() {
         expectEqual(put("web", "db", #"{"Action":"allow"}"#).status, 200)
         expectEqual(world.text("GET", "/v1/config/service-intentions/db").status, 200)
         expect(world.text("DELETE", "\(path)/exact?source=web&destination=db").text, hasPrefix: "true")
@@ -219,7 +219,7 @@ struct IntentionEndpointTests {
         expect(world.text("DELETE", "\(path)/exact?source=web&destination=db").text, hasPrefix: "true")
     }
 
-    @Test func withoutConnect_allIsRefused() throws {
+    @Test func requests_areRejected_withoutConnect() throws {
         let world = try TestWorld(json: #"{"connect":{"enabled":false}}"#)
         for (method, target) in [
             ("GET", path),

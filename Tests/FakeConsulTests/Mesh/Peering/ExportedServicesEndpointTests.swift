@@ -18,7 +18,7 @@ struct ExportedServicesEndpointTests {
         }
     }
 
-    /// The answer with its members sorted by name.
+    /// Returns the response with its members sorted by name.
     private func list(_ name: String) throws -> String {
         try world.json("/v1/\(name)-services").shown
     }

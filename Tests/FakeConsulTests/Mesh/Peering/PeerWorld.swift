@@ -5,8 +5,8 @@ import Testing
 
 @testable import FakeConsul
 
-/// Two simulated datacenters as two clusters: the first exports to the second, which calls it `one` and is called
-/// `two`.
+/// Two simulated datacenters that act as two clusters. The first (peer name `one`) exports to the second (peer name
+/// `two`).
 struct PeerWorld {
     let world: TestWorld
 
@@ -36,7 +36,7 @@ struct PeerWorld {
         world.advance(by: .seconds(1))
     }
 
-    /// Has the first cluster export some services.
+    /// Exports services from the first cluster.
     func export(_ names: [String]) throws {
         let services =
             names
@@ -70,7 +70,7 @@ struct PeerWorld {
         world.advance(by: .seconds(1))
     }
 
-    /// The instances that the second cluster has of a service of the first.
+    /// Returns the instances of a service that the second cluster has imported from the first.
     func health(_ name: String, _ parameters: String = "") throws -> [JSONValue] {
         try world.json("GET", "/v1/health/service/\(name)?peer=one\(parameters)", at: second).elements
     }

@@ -13,7 +13,7 @@ struct PeeringEndpointTests {
         return try PeeringToken(encoded: json["PeeringToken"]?.text ?? "")
     }
 
-    @Test func token_saysHowToReachTheServers() throws {
+    @Test func token_containsTheServerAddresses() throws {
         let world = try TestWorld(json: #"{"ports":{"grpc_tls":8503}}"#)
         let token = try token(world)
         expectEqual(token.serverAddresses, ["127.0.0.1:8503"])
@@ -44,7 +44,7 @@ struct PeeringEndpointTests {
         expectEqual(world.text("GET", "/v1/peerings").text.filter { !$0.isWhitespace }, "[]")
     }
 
-    @Test func deletedPeering_isGoneSoon() throws {
+    @Test func deletedPeering_isRemovedSoon() throws {
         let world = try TestWorld(json: #"{"ports":{"grpc_tls":8503}}"#)
         _ = try token(world)
         let index = try require(world.index("/v1/peerings"))
@@ -56,7 +56,7 @@ struct PeeringEndpointTests {
         expect(world.text("GET", "/v1/peering/other") == (404, #"Peering not found for "other""#))
     }
 
-    @Test func ownToken_isRefused() throws {
+    @Test func ownToken_isRejected() throws {
         let world = try TestWorld(json: #"{"ports":{"grpc_tls":8503}}"#)
         let token = try token(world)
         let body = #"{"PeerName":"self","PeeringToken":"\#(token.encoded)"}"#
@@ -91,18 +91,18 @@ struct PeeringEndpointTests {
             )
         )
 
-        // It stays: the other end may come.
+        // The peering remains, because the peer may become reachable later.
         expect(world.text("GET", "/v1/peering/far").text, contains: #""State": "PENDING""#)
     }
 
-    @Test func peeringThatIsOff_isRefused() throws {
+    @Test func request_isRejected_whenPeeringIsDisabled() throws {
         let world = try TestWorld(json: #"{"peering":{"enabled":false}}"#)
         for (method, path) in [
             ("GET", "/v1/peerings"),
             ("GET", "/v1/peering/a"),
             ("DELETE", "/v1/peering/a"),
         ] {
-            // gRPC tries reads again for up to twelve seconds.
+            // gRPC retries reads for up to twelve seconds.
             let answer = world.answer(to: world.submit(method, path), within: .seconds(12))?.0
             expectEqual(answer?.status, .internalServerError)
             let text = answer.map { $0.text }
@@ -110,7 +110,7 @@ struct PeeringEndpointTests {
         }
     }
 
-    /// The server holds each of the five tries of gRPC; 40 s were not enough for a client.
+    /// The server holds each of gRPC's five attempts. A client timeout of 40 s was not enough.
     @Test func withoutALeader_readsTakeLong_andSucceedOnceThereIsOne() throws {
         let harness = try TestWorld.deployed(servers: 3)
         harness.advance(by: .seconds(5))

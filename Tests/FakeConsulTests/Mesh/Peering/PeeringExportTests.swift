@@ -74,7 +74,7 @@ struct PeeringExportTests {
         _ = export.begin()
         export.isSending = false
 
-        // One of two checks gets worse, and the other was as bad already.
+        // One of two checks gets worse, but the other already had that status.
         register(NodeService(id: "web", name: "web"), checks: [("a", .warning)], index: 2)
         export.look(at: ["web"], in: store)
         expectNil(export.begin())

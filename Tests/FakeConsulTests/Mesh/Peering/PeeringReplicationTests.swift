@@ -229,7 +229,7 @@ struct PeeringReplicationTests {
         try expectEqual(peers.health("web").first?["Checks"]?.elements.first?["Status"]?.text, "critical")
     }
 
-    @Test func catalogDeregistration_takesImportsOut() throws {
+    @Test func catalogDeregistration_removesImports() throws {
         try peers.establish()
         try peers.register("web", at: "10.0.0.1")
         try peers.export(["web"])

@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// Two simulated datacenters, each with a certificate authority of its own, as two clusters.
+/// Two simulated datacenters act as two clusters, each with its own certificate authority.
 struct PeeringStreamTests {
     private let world: TestWorld
 
@@ -48,7 +48,7 @@ struct PeeringStreamTests {
         expectEqual(two["Remote"]?["Datacenter"]?.text, "dc2")
     }
 
-    @Test func usedToken_isRefused() throws {
+    @Test func usedToken_isRejected() throws {
         let token =
             try world.json(
                 "POST",
@@ -67,7 +67,7 @@ struct PeeringStreamTests {
         )
     }
 
-    @Test func lostPeer_isSeenFailing_andComesBack() throws {
+    @Test func lostPeer_isReportedAsFailing_andRecovers() throws {
         try establish()
         try world.inject(.crash(.named(world.cluster.agents[0].name)))
         world.advance(by: .seconds(20))

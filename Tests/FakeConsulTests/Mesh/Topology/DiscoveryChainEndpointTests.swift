@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// What the recorded cases of discovery chains do not say.
+/// Discovery chain behavior that the recorded cases do not cover.
 struct DiscoveryChainEndpointTests {
     let world: TestWorld
 
@@ -28,7 +28,7 @@ struct DiscoveryChainEndpointTests {
         try world.json("/v1/discovery-chain/" + name)["Chain"] ?? .null
     }
 
-    @Test func splittersInARow_becomeOne() throws {
+    @Test func chainedSplitters_areFlattened() throws {
         http("a", "b", "c")
         expectEqual(
             put(#"{"Kind":"service-splitter","Name":"b","Splits":[{"Weight":40},{"Weight":60,"Service":"c"}]}"#),
@@ -44,7 +44,7 @@ struct DiscoveryChainEndpointTests {
         try expectNil(chain("a")["Nodes"]?["splitter:b.default.default"])
     }
 
-    @Test func circlesOfRedirects_areRefused() {
+    @Test func circularRedirects_areRejected() {
         expectEqual(put(#"{"Kind":"service-resolver","Name":"a","Redirect":{"Service":"b"}}"#), "ok")
         expectEqual(
             put(#"{"Kind":"service-resolver","Name":"b","Redirect":{"Service":"a"}}"#),
@@ -53,7 +53,7 @@ struct DiscoveryChainEndpointTests {
         )
     }
 
-    @Test func circlesOfSplitters_areRefused() {
+    @Test func circularSplitters_areRejected() {
         http("a", "b")
         expectEqual(
             put(#"{"Kind":"service-splitter","Name":"a","Splits":[{"Weight":100,"Service":"b"}]}"#),
@@ -95,7 +95,7 @@ struct DiscoveryChainEndpointTests {
         )
     }
 
-    @Test func intentionsOfRequests_needAProtocolOfRequests() {
+    @Test func l7Intentions_needAnL7Protocol() {
         let body =
             #"{"Kind":"service-intentions","Name":"a","Sources":[{"Name":"b","Permissions":[{"Action":"allow","HTTP":{"PathPrefix":"/"}}]}]}"#
         expectEqual(
@@ -107,7 +107,7 @@ struct DiscoveryChainEndpointTests {
         expectEqual(put(body), "ok")
     }
 
-    @Test func ingressListeners_speakTheProtocolOfTheirServices() {
+    @Test func ingressListeners_useTheProtocolOfTheirServices() {
         expectEqual(
             put(
                 #"{"Kind":"ingress-gateway","Name":"g","Listeners":[{"Port":1,"Protocol":"http","Services":[{"Name":"a"}]}]}"#
@@ -145,7 +145,7 @@ struct DiscoveryChainEndpointTests {
         expect(body, contains: "9s")
     }
 
-    @Test func splitter_isRefused_whenTheChainHasTooManySplits() {
+    @Test func splitter_isRejected_whenTheChainHasTooManySplits() {
         http(
             "s0",
             "s1",

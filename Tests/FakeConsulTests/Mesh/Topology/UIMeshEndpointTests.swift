@@ -113,7 +113,7 @@ struct UIMeshEndpointTests {
         ("/gateway-services-nodes/", "Missing gateway name"),
         ("/gateway-intentions/", "Missing gateway name"),
     ])
-    func read_isRefused(_ target: String, _ message: String) {
+    func read_isRejected(_ target: String, _ message: String) {
         let answer = world.text("GET", "/v1/internal/ui" + target)
         expectEqual(answer.status, 400)
         expectEqual(answer.text, message)

@@ -2,19 +2,19 @@
 
 @testable import FakeConsul
 
-/// Something that was done to real clusters and timed; here it is done to simulated ones.
+/// An event that was timed on real clusters, and is reproduced here on simulated ones.
 struct MeasuredEvent: Sendable {
     let name: String
     /// The `raft_multiplier`s with which it was measured.
     let multipliers: [Int]
-    /// Lets it happen in a new world.
+    /// Runs the event in a new world.
     ///
-    /// - Returns: the times that were measured, by what they are the time of: `newLeader`.
+    /// - Returns: the measured times, by name, such as `newLeader`.
     let run: @Sendable (_ seed: UInt64, _ multiplier: Int) -> [String: [Duration]]
 
     static let all: [MeasuredEvent] = elections + gossip + local + sessions + partitions
 
-    /// All runs of one multiplier, each of a seed of its own.
+    /// Runs the event once for each seed, with one multiplier.
     func samples(seeds: Range<UInt64>, multiplier: Int) -> [String: TimeSample] {
         var samples: [String: TimeSample] = [:]
         for seed in seeds {
@@ -27,7 +27,7 @@ struct MeasuredEvent: Sendable {
     }
 }
 
-/// Keeps the times of one run: when something was first seen, and by whom.
+/// Records the times of one run: when each agent first observed something.
 struct Stopwatch {
     let lab: ClusterLab
     let start: Instant
@@ -38,7 +38,7 @@ struct Stopwatch {
         start = lab.now
     }
 
-    /// Notes that something is seen now by somebody who had not seen it before.
+    /// Records the current time, unless this agent has already made this observation.
     mutating func note(_ what: String, _ whom: Int = 0, ifTrue isSeen: Bool = true) {
         guard isSeen, seen[what]?[whom] == nil else { return }
         seen[what, default: [:]][whom] = lab.now - start
@@ -56,7 +56,7 @@ struct Stopwatch {
 }
 
 extension ClusterLab {
-    /// How long until the condition holds, as the times of one measure; empty where it did not hold in time.
+    /// Measures the time until the condition is true. The result is empty on a timeout.
     func times(
         _ limit: Duration,
         every step: Duration = .milliseconds(20),

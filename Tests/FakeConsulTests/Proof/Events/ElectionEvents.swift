@@ -2,7 +2,7 @@
 
 @testable import FakeConsul
 
-/// Sections 1 and 2 of the facts: formation, loss of leaders, restoration.
+/// CLUSTER_FACTS, sections 1 and 2: cluster formation, leader loss and recovery.
 extension MeasuredEvent {
     static let elections: [MeasuredEvent] = [
         formation,
@@ -36,7 +36,7 @@ extension MeasuredEvent {
         return watch.times
     }
 
-    /// The leader is killed or frozen; the others are watched, and written through.
+    /// Kills or freezes the leader, then watches the other servers and writes through them.
     private static func leaderLoss(
         _ name: String,
         _ fault: @escaping @Sendable (ClusterLab, Int) -> Void
@@ -47,7 +47,7 @@ extension MeasuredEvent {
             guard let leader = lab.leader else { return [:] }
 
             let survivors = lab.servers.filter { $0 != leader }
-            // Writers cost most of the time; every fourth run has them.
+            // Writers take most of the CPU time, so only every fourth run has them.
             let writes = seed % 4 == 0 && name == "kill-leader"
             let writers = writes ? (survivors + lab.clients).map { KeyWriter(lab, at: $0) } : []
             lab.run(for: .milliseconds(200))

@@ -2,7 +2,7 @@
 
 @testable import FakeConsul
 
-/// Section 5 of the facts: how soon members are seen to fail, to leave and to return, and what autopilot does then.
+/// CLUSTER_FACTS, section 5: how soon members are seen to fail, leave and return, and how autopilot reacts.
 extension MeasuredEvent {
     static let gossip: [MeasuredEvent] = [
         loss("kill-client", of: .client) { $0.crash($1) },
@@ -20,7 +20,7 @@ extension MeasuredEvent {
         case client, follower, leader
     }
 
-    /// Four servers' worth of agents and two clients, as measured: three servers, three clients.
+    /// Returns a converged cluster like the measured one: three servers and three clients.
     private static func settled(_ seed: UInt64, _ multiplier: Int) -> ClusterLab {
         let lab = ClusterLab(clients: 3, multiplier: multiplier, seed: seed, release: .v1_16)
         lab.settle()
@@ -145,7 +145,7 @@ extension MeasuredEvent {
         let server = (leader + 1) % 3
         lab.crash(server)
 
-        // What follows depends on when autopilot looks, each ten seconds: as measured, it is 6.5 s after such a look.
+        // The result depends on autopilot's ten-second cycle. As in the measurements, start 6.5 s into a cycle.
         lab.wait(.seconds(30)) { lab.status(of: server, seenBy: leader) == .left }
         lab.run(for: .seconds(26.5))
         lab.start(server)

@@ -2,7 +2,7 @@
 
 @testable import FakeConsul
 
-/// Sections 6 and 8 of the facts: anti-entropy and checks.
+/// CLUSTER_FACTS, sections 6 and 8: anti-entropy and checks.
 extension MeasuredEvent {
     static let local: [MeasuredEvent] = [
         registration, catalogDeregistration, catalogRegistration, outage, ttlCheck, criticalService,

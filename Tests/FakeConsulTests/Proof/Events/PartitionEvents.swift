@@ -2,7 +2,7 @@
 
 @testable import FakeConsul
 
-/// Section 11 of the facts: partitions, and what follows when they heal.
+/// CLUSTER_FACTS, section 11: partitions, and what happens when they heal.
 extension MeasuredEvent {
     static let partitions: [MeasuredEvent] = [
         split("leader-alone", multipliers: [1, 5]) { leader, _ in [leader] },
@@ -27,7 +27,7 @@ extension MeasuredEvent {
             lab.partition([minority, majority])
             let changes = minority.contains(leader)
 
-            // They lasted for 16 to 37 seconds; how long they did decides how the lost are found again.
+            // The measured partitions lasted 16 to 37 seconds. The duration determines how members reconnect.
             while lab.now - watch.start < .seconds(17 + Int(seed * 7 % 20)) {
                 note(minority, majority, leader, changes, lab, &watch)
                 lab.run(for: .milliseconds(20))
@@ -47,7 +47,7 @@ extension MeasuredEvent {
             }
 
             times.merge(watch.times) { $1 }
-            // The servers never differ over a client that is cut off.
+            // The servers never disagree about a partitioned client.
             if minority.allSatisfy({ $0 >= lab.serverCount }) {
                 times["sameLeader"] = nil
             }

@@ -2,7 +2,7 @@
 
 @testable import FakeConsul
 
-/// Section 7 of the facts: sessions and locks.
+/// CLUSTER_FACTS, section 7: sessions and locks.
 extension MeasuredEvent {
     static let sessions: [MeasuredEvent] = [expiry, lockDelay, expiryUnderNewLeader]
 
@@ -12,7 +12,7 @@ extension MeasuredEvent {
         return lab
     }
 
-    /// Creates a session at an agent; its ID.
+    /// Creates a session at an agent, and returns its ID.
     private static func session(at agent: Int, in lab: ClusterLab, ttl: String = "10s") -> String {
         let answer = lab.ask("PUT", "/v1/session/create", #"{"TTL":"\#(ttl)"}"#, at: agent)
         let parts = answer.text.split(separator: "\"", omittingEmptySubsequences: false)

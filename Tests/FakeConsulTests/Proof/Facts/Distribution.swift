@@ -2,7 +2,7 @@
 
 @testable import FakeConsul
 
-/// What was measured on real clusters for one time, `kill-leader.newLeader.m1`: its least, middle and greatest value.
+/// The minimum, median and maximum of one timing on real clusters, such as `kill-leader.newLeader.m1`.
 struct MeasuredTime: Sendable {
     let id: String
     let about: String
@@ -47,25 +47,24 @@ struct TimeSample: Sendable {
     }
 }
 
-/// Holds simulated times against measured ones: inside the measured range widened by a quarter, the median within a
-/// quarter of the measured one. What is below the grain of the measurement counts as equal.
+/// Compares simulated times with measured ones. They must be inside the measured range widened by a quarter, and the
+/// median must be within a quarter of the measured one. Differences below the measurement's resolution are ignored.
 ///
-/// Where fewer than five values were measured they say little of how far the times range: then they must be among those
-/// that the simulation gives.
+/// Fewer than five measured values say little about the range. In that case, they must lie within the simulated range.
 struct TimeComparison {
     let measured: MeasuredTime
     let sample: TimeSample
-    /// The real clusters were asked every 20 to 50 ms.
+    /// The real clusters were polled every 20 to 50 ms.
     static let grain = 0.05
 
     var lowest: Double { measured.least * 0.75 - Self.grain }
     var highest: Double { measured.greatest * 1.25 + Self.grain }
 
-    /// Of the runs, how many gave a time outside the widened range.
+    /// The number of runs whose time is outside the widened range.
     var outside: Int { sample.values.filter { $0 < lowest || $0 > highest }.count }
 
-    /// The range of ten measured values is expected to hold nine of eleven values to come, so that with many runs some
-    /// are outside: a tenth may be. Few runs, as those of `swift test`, get more room.
+    /// The range of ten measured values is expected to contain nine of eleven future values, so a tenth of the runs may
+    /// be outside it. Small samples, such as those of `swift test`, get more tolerance.
     var isInside: Bool { Double(outside) <= Double(sample.values.count) * (isShort ? 0.2 : 0.1) }
 
     var isMedianRight: Bool {

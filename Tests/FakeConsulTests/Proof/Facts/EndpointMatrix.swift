@@ -2,15 +2,15 @@
 
 @testable import FakeConsul
 
-/// What real agents answered to every endpoint in every state of a cluster (`fixtures/facts/endpoint-matrix.json`).
+/// The responses of real agents for every endpoint in every cluster state (`fixtures/facts/endpoint-matrix.json`).
 struct EndpointMatrix {
-    /// A state of the cluster and the agent that is asked: `leaderdead/follower`.
+    /// A cluster state and the target agent, such as `leaderdead/follower`.
     typealias Place = String
 
     struct Row {
         let method: String
         let target: String
-        /// It was asked with access control on, by a management token.
+        /// True if the request was recorded with ACLs enabled and a management token.
         let needsACLs: Bool
         let headers: [Int: [String]]
         let cells: [Place: Cell]
@@ -20,16 +20,16 @@ struct EndpointMatrix {
 
     struct Cell {
         let status: Int
-        /// Names of texts of which one is the body; empty where the body is not compared.
+        /// The names of the acceptable bodies; empty if the body is not compared.
         let texts: [String]
-        /// Answers that stand for the case that the asked client agent's own server is the dead one.
+        /// The bodies that apply if the dead server is the one that the target client agent uses.
         let otherTexts: [String]
         let knownLeader: String?
         /// `zero`, or `some`.
         let lastContact: String?
         let cache: String?
         let body: String?
-        /// How long the answer takes, in seconds; nil for at once.
+        /// How long the response takes, in seconds; nil if it is immediate.
         let hold: ClosedRange<Double>?
     }
 
@@ -44,7 +44,7 @@ struct EndpointMatrix {
         rows = (json["rows"]?.elements ?? []).map { Row($0, holds: holds) }
     }
 
-    /// The words that a name stands for: `MC:NCL`.
+    /// Returns the message for a name such as `MC:NCL`.
     func words(_ name: String, own: String, leader: String) -> String {
         if name.hasPrefix("MC:") {
             return (texts["MC"] ?? "") + words(String(name.dropFirst(3)), own: own, leader: leader)

@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// The measured facts of real clusters, as data (`fixtures/facts`).
+/// The measurements of real clusters (`fixtures/facts`).
 enum FactsFile {
     static func read(_ name: String) -> JSONValue {
         let path = SourceFile.root + "/fixtures/facts/" + name
@@ -18,7 +18,7 @@ enum FactsFile {
         return json
     }
 
-    /// Where the simulation is known to be otherwise than what was measured, and why (`deviations.json`).
+    /// The known deviations of the simulation from the measurements, with their reasons (`deviations.json`).
     private static let deviations: [String: String] = {
         var reasons: [String: String] = [:]
         for json in read("deviations.json")["deviations"]?.elements ?? [] {
@@ -30,7 +30,7 @@ enum FactsFile {
         return reasons
     }()
 
-    /// Holds the simulation to a fact; what is listed as a deviation is a known issue.
+    /// Expects the simulation to match a measurement. A listed deviation is reported as a known issue.
     static func expect(_ id: String, _ holds: Bool, _ report: String) {
         if holds {
             return

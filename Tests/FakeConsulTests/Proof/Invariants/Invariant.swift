@@ -2,14 +2,14 @@
 
 @testable import FakeConsul
 
-/// A law that holds at every event of a simulation, with a name to report it by.
+/// A property that must be true after every event of a simulation, with a name for reports.
 protocol Invariant {
     static var name: String { get }
 
-    /// - Returns: the violation, in words; nil when all is well.
+    /// - Returns: a description of the violation, or nil if there is none.
     mutating func observe(_ observation: Observation, in cluster: Cluster) -> String?
 
-    /// A client was answered.
+    /// Called when a client has received a response.
     mutating func answered(_ exchange: Exchange) -> String?
 }
 
@@ -28,16 +28,16 @@ struct Exchange {
     let agent: Int
     let key: String
     let isConsistent: Bool
-    /// Places in the order of all questions and answers.
+    /// Sequence numbers in the global order of all requests and responses.
     let asked: Int
     let answered: Int
-    /// `X-Consul-Index` of the answer.
+    /// `X-Consul-Index` of the response.
     let index: UInt64
-    /// The index of the key's last change that was applied anywhere when the client asked.
+    /// The index of the key's last change that any server had applied when the client sent the request.
     let latestChange: UInt64
 }
 
-/// Holds a simulation to its laws; keeps the first violation.
+/// Checks the invariants of a simulation, and keeps the first violation.
 final class InvariantWatch {
     private var invariants: [any Invariant]
     private(set) var violation: (name: String, text: String)?
@@ -46,7 +46,7 @@ final class InvariantWatch {
         self.invariants = invariants
     }
 
-    /// Every law there is.
+    /// A checker with all invariants.
     static var all: InvariantWatch {
         InvariantWatch([
             OneLeaderATerm(),

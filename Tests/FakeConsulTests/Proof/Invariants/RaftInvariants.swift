@@ -60,7 +60,7 @@ struct CommittedEntriesStay: Invariant {
     }
 }
 
-/// Each server applies every entry once and in order; only a new process or a snapshot breaks the row.
+/// Each server applies every entry once and in order. Only a restart or a snapshot interrupts the sequence.
 struct AppliesInOrder: Invariant {
     static let name = "entries are applied once and in order"
     private var last: [Int: LogIndex] = [:]

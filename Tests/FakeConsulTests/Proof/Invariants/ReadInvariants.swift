@@ -2,7 +2,7 @@
 
 @testable import FakeConsul
 
-/// Indexes of the default reads that one server answers its clients never go back.
+/// The indexes of the default-mode reads that one server returns never decrease.
 struct DefaultReadsNeverGoBack: Invariant {
     static let name = "indexes of default reads never go back"
 
@@ -11,12 +11,12 @@ struct DefaultReadsNeverGoBack: Invariant {
         let key: String
     }
 
-    /// The highest index told, and the place of that answer in the order of all.
+    /// The highest index returned, and the sequence number of that response.
     private var told: [Place: [(answered: Int, index: UInt64)]] = [:]
 
     mutating func answered(_ exchange: Exchange) -> String? {
         let place = Place(agent: exchange.agent, key: exchange.key)
-        // Only answers that were there before this client asked bind it.
+        // Only responses that preceded this request constrain it.
         let before = told[place, default: []].filter { $0.answered < exchange.asked }.map(\.index).max() ?? 0
         told[place, default: []].removeAll { $0.index <= exchange.index && $0.answered < exchange.asked }
         told[place, default: []].append((exchange.answered, exchange.index))
@@ -25,7 +25,7 @@ struct DefaultReadsNeverGoBack: Invariant {
     }
 }
 
-/// A `?consistent` read tells of every change that any server had applied when it was asked.
+/// A `?consistent` read reflects every change that any server had applied when the request was sent.
 struct ConsistentReadsAreFresh: Invariant {
     static let name = "consistent reads are never stale"
 

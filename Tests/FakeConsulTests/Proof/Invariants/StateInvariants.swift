@@ -4,8 +4,8 @@
 
 /// Servers that have applied the same entries hold the same state.
 ///
-/// Each entry is compared by its bytes, with what it left of the keys that it names; every so many entries the whole
-/// state is.
+/// Each entry is compared byte by byte, along with the resulting values of its keys. The whole state is compared
+/// periodically.
 struct ServerStatesAgree: Invariant {
     static let name = "state machines agree"
 
@@ -25,7 +25,7 @@ struct ServerStatesAgree: Invariant {
 
         var writer = BinaryWriter()
         switch entry.kind {
-        // Each server of a new cluster writes the first configuration itself, in its own time.
+        // Each server of a new cluster writes the first configuration itself, with its own timestamp.
         case .configuration(let configuration):
             configuration.write(to: &writer)
         case .command(let command):
@@ -50,7 +50,7 @@ struct ServerStatesAgree: Invariant {
     }
 }
 
-/// A key's holder is a session that exists, and another gets the key only after it was given back.
+/// A lock's holder is an existing session, and another session only acquires the lock after it was released.
 struct LockHeldByOne: Invariant {
     static let name = "a lock is held by one session"
 
@@ -103,7 +103,7 @@ struct LockHeldByOne: Invariant {
 }
 
 extension Command {
-    /// The keys that it names, but for deletions of trees.
+    /// The keys that the command refers to, except for tree deletions.
     var keys: [KVKey] {
         switch self {
         case .kv(let verb, let pair): ["delete-tree", "reap"].contains(verb) ? [] : [pair.key]

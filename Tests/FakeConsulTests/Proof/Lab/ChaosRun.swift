@@ -4,16 +4,17 @@ import Scenarios
 
 @testable import FakeConsul
 
-/// A cluster, clients and a schedule of random faults; then peace, in which all must come to agree.
+/// Runs a cluster with clients under a schedule of random faults, followed by a fault-free period in which the cluster
+/// must converge.
 struct ChaosRun {
     let lab: ClusterLab
     let clients: KVClients
     private var random: SeededRandom
 
-    /// How long faults come.
+    /// How long faults are injected.
     static let chaos = Duration.seconds(20)
-    /// How long it may take until all agree again: gossip tries the lost every half minute, and a server that was
-    /// removed becomes a voter ten seconds after its return.
+    /// The time limit for convergence. Gossip tries to reconnect every 30 seconds, and a removed server becomes a voter
+    /// ten seconds after it returns.
     static let peace = Duration.seconds(120)
 
     init(
@@ -36,7 +37,7 @@ struct ChaosRun {
         clients = KVClients(lab, count: servers + 1, staleReads: staleReads)
     }
 
-    /// What went wrong, in words; nil where all went well.
+    /// Returns a description of the failure, or nil on success.
     mutating func run() -> String? {
         let end = lab.now + Self.chaos
         while lab.now < end, lab.invariants.violation == nil {
@@ -73,7 +74,7 @@ struct ChaosRun {
             + lab.cluster.trace.lines.suffix(30).joined(separator: "\n")
     }
 
-    /// One fault, or the end of one, at random.
+    /// Injects or heals one random fault.
     private mutating func strike() {
         let server = Int(random.below(UInt64(lab.serverCount)))
         let dead = lab.servers.filter { lab.cluster.links[MachineID($0)] == .dead }

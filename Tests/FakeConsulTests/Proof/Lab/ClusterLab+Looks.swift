@@ -2,22 +2,22 @@
 
 @testable import FakeConsul
 
-/// What is looked at from outside of all agents at once, without a request: it would cost time and change metrics.
+/// Inspects the agents directly, because requests would take time and change metrics.
 extension ClusterLab {
     func isRunning(_ agent: Int) -> Bool {
         cluster.links[MachineID(agent)] == .running
     }
 
-    /// The servers whose processes run.
+    /// The servers whose processes are running.
     var liveServers: [Int] { servers.filter(isRunning) }
 
-    /// Whom a server believes to lead, as `/v1/status/leader` says it; nil for nobody.
+    /// Returns the leader according to a server, as `/v1/status/leader` reports it, or nil.
     func leader(seenBy server: Int) -> Int? {
         guard let leader = cluster.agents[server].server?.raft.leader else { return nil }
         return cluster.agentsByServerID[leader]
     }
 
-    /// The one server that leads by its own account and that of a majority's; nil for none.
+    /// The server that both itself and a majority consider the leader; nil if there is none.
     var leader: Int? {
         let leaders = liveServers.filter { cluster.agents[$0].server?.isLeader == true }
         guard let newest = leaders.max(by: { term(of: $0) < term(of: $1) }) else { return nil }
@@ -28,7 +28,7 @@ extension ClusterLab {
         cluster.agents[server].server?.raft.term ?? 0
     }
 
-    /// The leader that all of these servers see; nil where they do not agree.
+    /// Returns the leader that all of these servers see, or nil if they disagree.
     func agreedLeader(of servers: [Int]) -> Int? {
         guard let first = servers.first, let leader = leader(seenBy: first) else { return nil }
         let isLeading = cluster.agents[leader].server?.isLeader == true && isRunning(leader)
@@ -46,7 +46,7 @@ extension ClusterLab {
 
     var allAgree: Bool { agreedLeader(of: Array(servers)) != nil }
 
-    /// The status of an agent's serfHealth check in a server's catalog; nil where it is not there.
+    /// Returns the status of an agent's serfHealth check in a server's catalog, or nil if the check is missing.
     func serfHealth(of agent: Int, at server: Int) -> HealthStatus? {
         let name = cluster.agents[agent].identity.nodeName
         return cluster.agents[server].server?.store.catalog.check(HealthCheck.serfHealthID, onNode: name)?.value.status
@@ -79,7 +79,7 @@ extension ClusterLab {
         cluster.agents[server].server?.lastApplied ?? 0
     }
 
-    /// All that run see each other alive.
+    /// True if all running agents see each other as alive.
     var allSeeAllAlive: Bool {
         let live = agents.filter(isRunning)
         return live.allSatisfy { observer in
@@ -87,7 +87,7 @@ extension ClusterLab {
         }
     }
 
-    /// One leader, known to all servers that run; all have applied what it has committed, and their states are equal.
+    /// True if all running servers know the same leader, have applied all committed entries, and have equal states.
     var hasConverged: Bool {
         guard let leader = agreedLeader(of: liveServers),
             let raft = cluster.agents[leader].server?.raft,
@@ -105,8 +105,8 @@ extension ClusterLab {
         cluster.agents[server].server?.store.digest ?? 0
     }
 
-    /// Lets a new cluster come to rest: all agree, all are in the catalog, and then for a random while more, so that
-    /// timers are in no fixed relation to what comes.
+    /// Waits until a new cluster has converged and all agents are in the catalog. Then waits a random extra time, so
+    /// that timers have no fixed phase relative to the test.
     func settle(_ more: ClosedRange<Int> = 3_000...13_000) {
         wait(.seconds(120), every: .milliseconds(100)) {
             guard let leader = agreedLeader(of: liveServers) else { return false }

@@ -2,16 +2,16 @@
 
 @testable import FakeConsul
 
-/// A cluster that starts cold, as measured ones did, and whose every event is checked.
+/// A cluster that starts cold, like the measured ones. The invariants are checked after every event.
 ///
-/// Agents have the numbers of the world: the servers first, then the client agents.
+/// Agents are numbered as in the world: first the servers, then the client agents.
 final class ClusterLab {
     let seed: UInt64
     let world: TestWorld
     let serverCount: Int
-    /// Chance of the test's own.
+    /// The test's own random number stream.
     var random: SeededRandom
-    /// Told of every observation, after the invariants.
+    /// Called with every observation, after the invariants.
     var onObservation: [(Observation) -> Void] = []
     let invariants: InvariantWatch
     private var cuts: [LinkSet] = []
@@ -67,9 +67,9 @@ final class ClusterLab {
         world.embedded.advance(to: end)
     }
 
-    /// Runs until the condition holds, which is asked every 20 ms, as the measurements were made.
+    /// Runs until the condition is true. It is polled every 20 ms, as in the measurements.
     ///
-    /// - Returns: how long it took; nil where it did not hold in time.
+    /// - Returns: the elapsed time, or nil on a timeout.
     @discardableResult
     func wait(
         _ limit: Duration,
@@ -87,14 +87,14 @@ final class ClusterLab {
         return nil
     }
 
-    /// Does something after a while.
+    /// Runs a closure after a delay.
     func after(_ delay: Duration, _ work: @escaping () -> Void) {
         world.embedded.after(delay, work)
     }
 
     // MARK: Clients
 
-    /// Sends a request and waits for its answer.
+    /// Sends a request and waits for its response.
     func ask(
         _ method: String,
         _ target: String,
@@ -116,7 +116,7 @@ final class ClusterLab {
         return answer ?? Answer(nil, after: now - start)
     }
 
-    /// Asks an agent a DNS question and waits for its answer. Returns nil if there is none in time.
+    /// Sends a DNS query to an agent and waits for the response. Returns nil on a timeout.
     func askDNS(
         _ name: String,
         _ type: DNSType = .a,
@@ -133,12 +133,12 @@ final class ClusterLab {
         act { $0.crash($0.agents[agent]) }
     }
 
-    /// Starts an agent's process again; the program needs some time before the agent begins its work.
+    /// Restarts an agent's process, after a delay for the program's startup.
     func start(_ agent: Int) {
         after(random.duration(in: Self.programStart)) { [unowned self] in restart(agent) }
     }
 
-    /// Measured: until HTTP answers 0.11 to 0.28 s, until others see the agent 0.08 s at least.
+    /// Measured: 0.11 to 0.28 s until HTTP responds, and at least 0.08 s until others see the agent.
     private static let programStart: Range<Duration> = .milliseconds(80)..<(.milliseconds(230))
 
     func restart(_ agent: Int) {
@@ -153,7 +153,7 @@ final class ClusterLab {
         act { $0.thaw($0.agents[agent]) }
     }
 
-    /// Agents of different groups do not hear each other.
+    /// Cuts the links between agents of different groups.
     func partition(_ groups: [[Int]]) {
         cut(.groups(groups.map { $0.map { MachineID($0) } }))
     }

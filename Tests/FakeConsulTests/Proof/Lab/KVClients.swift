@@ -4,7 +4,7 @@ import Scenarios
 
 @testable import FakeConsul
 
-/// Clients that read and write a few keys at once, each through an agent of its own, and what they were told.
+/// Clients that concurrently read and write a few keys, each through its own agent, and the history of their responses.
 final class KVClients {
     private let lab: ClusterLab
     private var random: SeededRandom
@@ -15,12 +15,12 @@ final class KVClients {
     private var written = 0
     private var underWay = 0
     private var events = 0
-    /// The last ModifyIndex that each client was told of each key.
+    /// The last ModifyIndex that each client has received for each key.
     private var told: [String: UInt64] = [:]
     /// The index of each key's last change that any server has applied.
     private var latestChanges: [KVKey: UInt64] = [:]
-    /// When default reads could be stale, as with Consul: servers of different terms believed to lead, or a leader had
-    /// committed nothing yet, and so after its restart knew only what its last snapshot held.
+    /// The periods in which default reads could be stale, as in Consul: servers of different terms considered
+    /// themselves leader, or a restarted leader had committed nothing yet and only had the state of its last snapshot.
     private var disputes: [ClosedRange<Instant>] = []
     private var disputedSince: Instant?
 
@@ -28,14 +28,14 @@ final class KVClients {
     private static let lock = "/v1/kv/chaos/lock"
     /// The session of each client that has one.
     private var sessions: [Int: String] = [:]
-    /// A bug that the servers seem to have: reads are less than they say.
+    /// An injected bug: these kinds of reads are less consistent than requested.
     private let staleReads: Set<ReadKind>
 
     enum ReadKind: Hashable {
         case plain, consistent
     }
 
-    /// - Parameter staleReads: which kinds of reads are answered stale by mistake.
+    /// - Parameter staleReads: the kinds of reads that are wrongly served stale.
     init(_ lab: ClusterLab, count: Int, staleReads: Set<ReadKind> = []) {
         self.lab = lab
         self.staleReads = staleReads
@@ -48,7 +48,7 @@ final class KVClients {
         }
     }
 
-    /// Has the clients stop; those that wait are answered still.
+    /// Stops the clients. Pending requests still get their responses.
     func stop() {
         isRunning = false
     }
@@ -63,7 +63,7 @@ final class KVClients {
         }
     }
 
-    // MARK: Asking
+    // MARK: Requests
 
     private struct Question {
         let client: Int
@@ -102,7 +102,7 @@ final class KVClients {
         }
     }
 
-    /// Takes the lock, or gives it back; makes a session where the client has none.
+    /// Acquires or releases the lock. Creates a session if the client has none.
     private func lock(_ client: Int, _ agent: Int) {
         guard let session = sessions[client] else {
             return order(
@@ -127,7 +127,7 @@ final class KVClients {
         }
     }
 
-    /// Something that is not in the history.
+    /// Sends a request that is not recorded in the history.
     private func order(
         _ client: Int,
         _ method: String,
@@ -192,7 +192,7 @@ final class KVClients {
         }
     }
 
-    // MARK: Being told
+    // MARK: Responses
 
     private func answered(_ question: Question, _ response: Response?) {
         events += 1
@@ -206,8 +206,8 @@ final class KVClients {
             return
         }
 
-        // Leaders answer default reads from the state that they have (Consul's documented window): where that may be
-        // old, the answers are no evidence.
+        // Leaders serve default reads from their local state (Consul's documented window). While that state may be
+        // stale, the responses are not checked.
         if question.isRead, !question.isConsistent, isDisputed(since: question.askedAt) {
             return history.drop(question.ticket)
         }
@@ -245,7 +245,7 @@ final class KVClients {
         return .found(String(decoding: value, as: UTF8.self), modifyIndex: modifyIndex)
     }
 
-    // MARK: What the cluster does
+    // MARK: Cluster events
 
     private func follow(_ observation: Observation) {
         switch observation {
@@ -283,7 +283,7 @@ final class KVClients {
         }
     }
 
-    /// As a read's answer would tell it: of a key that is gone the index is that of all keys.
+    /// Returns the index that a read would report. For a deleted key, this is the index of all keys.
     private func changeIndex(of key: KVKey, _ server: Server) -> UInt64 {
         server.store.kv.pairs[key]?.modifyIndex ?? 0
     }

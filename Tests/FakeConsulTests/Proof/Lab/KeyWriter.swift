@@ -2,8 +2,8 @@
 
 @testable import FakeConsul
 
-/// A client that writes one key after the other through one agent, as the driver of the measurements did: each 50 ms
-/// after the last was answered or given up.
+/// A client that writes keys sequentially through one agent, like the driver of the measurements. Each write starts 50
+/// ms after the previous one completed or timed out.
 final class KeyWriter {
     private let lab: ClusterLab
     let agent: Int
@@ -13,7 +13,7 @@ final class KeyWriter {
     private(set) var successes: [Instant] = []
     private(set) var texts: [String: Int] = [:]
 
-    /// - Parameter patience: when the client gives an answer up.
+    /// - Parameter timeout: how long the client waits for a response.
     init(_ lab: ClusterLab, at agent: Int, patience: Duration = .seconds(9)) {
         self.lab = lab
         self.agent = agent
@@ -25,7 +25,7 @@ final class KeyWriter {
         isRunning = false
     }
 
-    /// The time without a success around this moment; nil where there was none after it.
+    /// Returns the time without a successful write around this moment, or nil if no write succeeded after it.
     func gap(around moment: Instant) -> Duration? {
         guard let next = successes.first(where: { $0 > moment }) else { return nil }
         return next - (successes.last { $0 <= moment } ?? moment)

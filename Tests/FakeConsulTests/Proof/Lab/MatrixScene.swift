@@ -2,14 +2,14 @@
 
 @testable import FakeConsul
 
-/// A cluster in one of the states in which the endpoints were asked, and the agent that is asked.
+/// A cluster in one of the states of the endpoint matrix, and the target agent.
 struct MatrixScene {
     let lab: ClusterLab
     let agent: Int
     private let session: String
     private let leaderAddress: String
 
-    /// Access control with a token that every request is taken to bring.
+    /// ACL settings with a default token for every request.
     private static let acl = """
         "acl": {"enabled": true, "default_policy": "deny", "tokens": {
         "initial_management": "\(secret)", "default": "\(secret)", "agent": "\(secret)"}},
@@ -68,7 +68,7 @@ struct MatrixScene {
         }
     }
 
-    /// What the requests of the matrix speak of: a service with checks at the asked agent, a key, a session.
+    /// Creates what the matrix's requests refer to: a service with checks at the target agent, a key and a session.
     private static func prepare(_ lab: ClusterLab, _ agent: Int, _ remembered: [String]) -> String {
         let check = #""TTL":"10m","Status":"passing""#
         let checks = #"[{"CheckID":"ttl-N",\#(check)},{"CheckID":"chk-N",\#(check)}]"#
@@ -179,7 +179,7 @@ struct MatrixScene {
     }
 
     private func isOne(of names: [String], _ text: String, _ matrix: EndpointMatrix) -> Bool {
-        // The hop that dials is the asked agent, or the server that it asked.
+        // The hop that dials is either the target agent or the server that it called.
         let dialers = lab.agents.map { lab.cluster.agents[$0].identity }
         return dialers.contains { dialer in
             names.contains { matrix.words($0, own: dialer.address, leader: leaderAddress) == text }

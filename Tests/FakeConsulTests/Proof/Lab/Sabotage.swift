@@ -2,20 +2,20 @@
 
 @testable import FakeConsul
 
-/// A bug planted into a running cluster from outside, to see that the invariants notice. The product has no seam for
-/// it: the test reaches into what the cluster holds.
+/// A bug injected into a running cluster, to check that the invariants detect it. The library has no hooks for this, so
+/// the test modifies the cluster's state directly.
 enum Sabotage: String, CaseIterable {
-    /// Every candidate is told that all voted for it: a quorum that is no majority.
+    /// Every candidate receives forged votes from all servers, so it wins without a real majority.
     case forgedVotes
-    /// Servers forget whom they voted for, at once.
+    /// Servers immediately forget their votes.
     case doubleVotes
     /// A crash loses the last entries that were written.
     case forgetfulDisks
-    /// A server does not carry out what it applies, now and then.
+    /// A server occasionally skips an entry instead of applying it.
     case skippedApplies
-    /// A server applies an entry twice, now and then.
+    /// A server occasionally applies an entry twice.
     case doubleApplies
-    /// A key that is held is given to another session.
+    /// A lock that is already held is given to another session.
     case sharedLocks
 
     func install(in lab: ClusterLab) {
@@ -25,7 +25,7 @@ enum Sabotage: String, CaseIterable {
             case (.forgedVotes, .became(let agent, .candidate, let term)):
                 lab.after(.zero) { [unowned lab] in Self.forgeVotes(for: agent, term, in: lab) }
             case (.doubleVotes, .became(let agent, .candidate, let term)):
-                // A second candidate of the term, so that there is somebody to vote for again.
+                // Start a second candidate in the same term, so that servers can vote again.
                 lab.after(.microseconds(30)) { [unowned lab] in Self.stand(after: agent, term, in: lab) }
                 for delay in stride(from: 100, to: 400, by: 10) {
                     lab.after(.microseconds(delay)) { [unowned lab] in Self.forgetVotes(in: lab) }
@@ -89,7 +89,7 @@ enum Sabotage: String, CaseIterable {
         server.raft.log.truncate(from: max(last > 8 ? last - 8 : 2, server.raft.log.snapshotIndex + 1))
     }
 
-    /// The holder of the key that was just taken is overwritten with another session that lives.
+    /// Overwrites the holder of a newly acquired lock with another live session.
     private static func shareLock(_ agent: Int, _ index: LogIndex, in lab: ClusterLab) {
         guard let server = lab.cluster.agents[agent].server,
             case .command(.kv("lock", let wanted))? = server.raft.log[index]?.kind,

@@ -6,7 +6,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// The files and programs that the configuration of an agent in a process of its own names.
+/// The files and programs that an agent process's configuration refers to.
 @Suite(.live)
 struct AgentFilesTests {
     @Test func agent_runsWatches_andFollowsItsFiles() async throws {

@@ -10,19 +10,19 @@ enum BuiltCommand {
         let errors: String
     }
 
-    /// The command lies beside the test bundle.
+    /// The executable is next to the test bundle.
     static let path: String = {
         let bundle = Bundle.allBundles.first { $0.bundlePath.hasSuffix(".xctest") }?.bundleURL
         let folder = bundle ?? URL(fileURLWithPath: CommandLine.arguments[0])
         return folder.deletingLastPathComponent().appendingPathComponent("fake-consul").path
     }()
 
-    /// Runs it to its end.
+    /// Runs the command to completion.
     ///
     /// - Parameters:
     ///   - environment: variables on top of those of the tests.
     ///   - input: the standard input.
-    ///   - folder: where it runs; by default where the tests do.
+    ///   - folder: the working directory; by default that of the tests.
     static func run(
         _ arguments: [String],
         environment: [String: String] = [:],

@@ -41,8 +41,8 @@ struct CommandLineTests {
         try await expectEqual(completions(of: "fake-consul sim crash "), [])
     }
 
-    /// With `UPDATE_DOCUMENTS=1` in the environment the page is written anew.
-    @Test func commandsPage_isWhatTheHelpSays() async throws {
+    /// With `UPDATE_DOCUMENTS=1` in the environment, the document is regenerated.
+    @Test func commandReference_matchesTheHelp() async throws {
         let path = SourceFile.root + "/docs/commands.md"
         let old = try String(contentsOfFile: path, encoding: .utf8)
         let introduction = try require(old.range(of: "\n## ")).lowerBound
@@ -160,7 +160,7 @@ struct CommandLineTests {
     }
 
     /// `kill -USR1` prints metrics, `-USR2` does nothing. The log has the lines that scripts wait for.
-    @Test func agent_answersSignals_andSaysWhatItFound() async throws {
+    @Test func agent_handlesSignals_andLogsItsState() async throws {
         let story = """
             saw() { for i in $(seq 200); do grep -q "$1" "$2" && return; sleep 0.1; done; }
             mkdir -p d/raft && touch d/raft/raft.db
@@ -220,7 +220,7 @@ struct CommandLineTests {
         expect(outcome.errors, contains: "s1, s2", "\(outcome)")
     }
 
-    @Test func sim_refusesWithTheReason() async throws {
+    @Test func sim_failsWithTheReason() async throws {
         let refusals = [
             ("resume all", "nothing to resume"),
             ("gray all -error a -stall forever", "either error or stall"),

@@ -146,7 +146,7 @@ struct ConsulCommandTests {
         expectEqual(outcome.errors, "Error connecting to Consul agent: Unknown protocol scheme: ftp\n")
     }
 
-    @Test func environment_isRefusedAsConsulDoes() async throws {
+    @Test func environment_isRejectedAsConsulDoes() async throws {
         let consul = try await FakeConsul.start()
         folder.write(Array("no certificate".utf8), to: "text")
         let address = consul.address
@@ -237,7 +237,7 @@ struct ConsulCommandTests {
         await consul.stop()
     }
 
-    @Test func import_takesTheAnswersOfTheAPI_andCleansKeys() async throws {
+    @Test func import_takesTheResponsesOfTheAPI_andCleansKeys() async throws {
         let consul = try await FakeConsul.start()
         let pairs = #"[{"Key":"b//c/","Value":"MQ==","Flags":7},{"key":"/d","value":""}]"#
         let imported = try await run(["kv", "import", "-prefix=a/", pairs], at: consul)
@@ -289,7 +289,7 @@ struct ConsulCommandTests {
             #"invalid value "x" for flag -upstream: Upstream value should be name:addr in "x""#
         ),
     ])
-    func brokenFlags_areRefusedInGosWords(_ arguments: [String], _ words: String) async throws {
+    func brokenFlags_areRejectedWithGosMessage(_ arguments: [String], _ words: String) async throws {
         let outcome = try await run(arguments)
         expectEqual(outcome.status, 1, "\(outcome)")
         expect(outcome.errors, hasPrefix: words + "\nUsage:\n", "\(outcome)")
@@ -309,7 +309,7 @@ struct ConsulCommandTests {
             #"invalid boolean value "x" for -cleanup-dead-servers: strconv.ParseBool: parsing "x": invalid syntax"#
         ),
     ])
-    func someCommands_repeatWhyTheyRefuseFlags(
+    func someCommands_repeatWhyTheyRejectFlags(
         _ arguments: [String],
         _ prefix: String,
         _ words: String

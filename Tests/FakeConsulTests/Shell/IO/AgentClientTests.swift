@@ -6,10 +6,10 @@ import Testing
 
 @testable import FakeConsul
 
-/// The client with which commands ask an agent, and wait.
+/// The blocking client that commands use to send requests to an agent.
 @Suite(.live)
 struct AgentClientTests {
-    @Test func answer_comesWhole_alsoFromBelowAPath() throws {
+    @Test func response_isComplete_evenWithAPathPrefix() throws {
         let server = try TestHTTPServer()
         let client = try AgentClient(address: "http://127.0.0.1:\(server.port)/proxy")
         let answer = try client.send("PUT", "/a?b", Array("12345".utf8))
@@ -22,7 +22,7 @@ struct AgentClientTests {
         server.stop()
     }
 
-    /// The server stands in for the proxy. Nobody listens at the agent's address.
+    /// The server stands in for the proxy. Nothing listens at the agent's address.
     @Test func proxy_getsTheWholeURL() throws {
         let server = try TestHTTPServer()
         let proxy = "http://me:secret@127.0.0.1:\(server.port)"
@@ -61,7 +61,7 @@ struct AgentClientTests {
         }
     }
 
-    @Test func pieces_comeUntilTheyAreEnough() throws {
+    @Test func chunks_arriveUntilTheCallerStops() throws {
         let server = try TestHTTPServer()
         var count = 0
         let client = try AgentClient(address: "127.0.0.1:\(server.port)")
@@ -77,7 +77,7 @@ struct AgentClientTests {
         server.stop()
     }
 
-    /// A server that verifies its clients says nothing after the handshake until it is asked.
+    /// A server that verifies its clients sends nothing after the handshake until it gets a request.
     @Test(.enabled(if: TLSFixtures.hasLibrary), arguments: [false, true])
     func https_worksWithAndWithoutVerifiedClients(_ verifies: Bool) throws {
         let acceptor = try TLSAcceptor(TLSFixtures.settings(verifies: verifies), timeout: .seconds(5))
@@ -110,7 +110,7 @@ struct AgentClientTests {
             }
 
             Sockets.endOutput(accepted)
-            // A client that goes on regardless is stopped in the end.
+            // A client that continues regardless is eventually stopped.
             while hasNews(accepted),
                 let bytes = try? Sockets.receive(accepted, most: 4096),
                 !bytes.isEmpty

@@ -6,7 +6,7 @@ import Testing
 @testable import FakeConsul
 
 struct ConnectionLimiterTests {
-    @Test func client_isRefused_whenItHasTooMany() {
+    @Test func client_isRejected_whenItHasTooMany() {
         let limiter = ConnectionLimiter(maxPerClient: 2)
         expect(limiter.admit("a"))
         expect(limiter.admit("a"))

@@ -40,7 +40,7 @@ struct EventLoopTests {
         loop.stop()
     }
 
-    @Test func timers_runInOrder_andWorkIsTakenUp() {
+    @Test func timers_runInOrder_andDeferredWorkRuns() {
         let loop = EventLoop()
         var log: [String] = []
         loop.schedule(after: .milliseconds(2)) {

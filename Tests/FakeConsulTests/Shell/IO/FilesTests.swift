@@ -34,7 +34,7 @@ struct FilesTests {
         try expect(Files.names(in: folder.path + "/none").isEmpty)
     }
 
-    @Test func refusals_areGos() throws {
+    @Test func errors_matchGo() throws {
         folder.write([], to: "file")
         let path = folder.path + "/file/sub"
         #expect(throws: IOError("mkdir \(folder.path)/file: not a directory")) {
@@ -43,7 +43,7 @@ struct FilesTests {
         #expect(throws: IOError("open \(path): not a directory")) { try Files.read(path) }
     }
 
-    @Test func directory_thatCannotBeMade_isRefusedForItsReason() throws {
+    @Test func directory_thatCannotBeMade_isRejectedForItsReason() throws {
         // Something is there, and is not a directory: true for every user.
         let link = folder.path + "/link"
         try FileManager.default.createSymbolicLink(atPath: link, withDestinationPath: "/nowhere/at/all")
@@ -63,7 +63,7 @@ struct FilesTests {
     }
 
     @Test(arguments: [("/a/b", "/a"), ("/a", "/"), ("a", "."), ("a/b/", "a"), ("/", "/")])
-    func directory_isWhatStandsBeforeTheName(_ path: String, _ directory: String) {
+    func directory_isThePathBeforeTheName(_ path: String, _ directory: String) {
         expectEqual(Files.directory(of: path), directory)
     }
 }

@@ -63,7 +63,7 @@ struct HTTPServerTests {
         server.stop()
     }
 
-    @Test func pipelinedRequests_areAnsweredInOrder_whenOneIsParked() throws {
+    @Test func pipelinedRequests_getResponsesInOrder_whenOneIsParked() throws {
         let server = try TestHTTPServer()
         let client = try TestClient(port: server.port)
         let park = "GET /park HTTP/1.1\r\nHost: x\r\n\r\n"
@@ -79,7 +79,7 @@ struct HTTPServerTests {
         server.stop()
     }
 
-    @Test func pipelinedRequests_areAllAnswered_whenTheCoreAnswersOneATurn() throws {
+    @Test func pipelinedRequests_allGetResponses_whenTheCoreHandlesOnePerIteration() throws {
         let server = try TestHTTPServer()
         let client = try TestClient(port: server.port)
         let delay = "GET /delay HTTP/1.1\r\nHost: x\r\n\r\n"
@@ -92,7 +92,7 @@ struct HTTPServerTests {
         server.stop()
     }
 
-    @Test func thousandPipelinedRequests_areAllAnswered() throws {
+    @Test func thousandPipelinedRequests_allGetResponses() throws {
         let server = try TestHTTPServer()
         let client = try TestClient(port: server.port)
         try client.send(String(repeating: get, count: 1000) + "GET /last HTTP/1.0\r\n\r\n")
@@ -129,7 +129,7 @@ struct HTTPServerTests {
         server.stop()
     }
 
-    @Test func halfClosedClient_isAnswered_whenTheAnswerTakesNoWaiting() throws {
+    @Test func halfClosedClient_getsAResponse_whenItIsReadyImmediately() throws {
         let server = try TestHTTPServer()
         for path in ["/a", "/delay"] {
             let client = try TestClient(port: server.port)
@@ -141,7 +141,7 @@ struct HTTPServerTests {
         server.stop()
     }
 
-    @Test func garbage_isRefused_andTheConnectionEnds() throws {
+    @Test func garbage_isRejected_andTheConnectionEnds() throws {
         let server = try TestHTTPServer()
         let client = try TestClient(port: server.port)
         try client.send("nonsense\r\n")
@@ -155,7 +155,7 @@ struct HTTPServerTests {
         server.stop()
     }
 
-    @Test func largeBodies_areReadOrRefused() throws {
+    @Test func largeBodies_areReadOrRejected() throws {
         let server = try TestHTTPServer()
         let body = String(repeating: "x", count: 1 << 20)
         let client = try TestClient(port: server.port)
@@ -174,7 +174,7 @@ struct HTTPServerTests {
         server.stop()
     }
 
-    @Test func largeAnswer_reachesASlowClient() throws {
+    @Test func largeResponse_reachesASlowClient() throws {
         let server = try TestHTTPServer()
         let client = try TestClient(port: server.port)
         try client.send("GET /big HTTP/1.1\r\nHost: x\r\n\r\nGET /last HTTP/1.0\r\n\r\n")
@@ -196,7 +196,7 @@ struct HTTPServerTests {
         server.stop()
     }
 
-    @Test func hangUps_areAsOrdered() throws {
+    @Test func hangUps_happenAsRequested() throws {
         let server = try TestHTTPServer()
         for path in ["/reset", "/empty", "/truncated"] {
             let client = try TestClient(port: server.port)
@@ -208,7 +208,7 @@ struct HTTPServerTests {
         server.stop()
     }
 
-    @Test func client_isTurnedAway_whenItHasTooManyConnections() throws {
+    @Test func client_isRejected_whenItHasTooManyConnections() throws {
         let server = try TestHTTPServer(maxPerClient: 2)
         var clients = [try TestClient(port: server.port), try TestClient(port: server.port)]
         expect(server.eventually { _, http in http.connectionCount == 2 })

@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// Clients that mean harm, or die in the middle, over real sockets: others lose nothing by them.
+/// Clients that are malicious or die mid-request, over real sockets. They must not affect other clients.
 @Suite(.live)
 struct HostileClientsTests {
     private func client(of consul: FakeConsul) throws -> TestClient {
@@ -23,7 +23,7 @@ struct HostileClientsTests {
         answer.utf8.count < 12 ? 0 : Int(answer.dropFirst(9).prefix(3)) ?? 0
     }
 
-    /// Looks again until it is so, for up to 30 seconds.
+    /// Polls until the condition is true, for up to 30 seconds.
     private func eventually(_ condition: () async -> Bool) async -> Bool {
         let clock = ContinuousClock()
         let end = clock.now + .seconds(30)
@@ -41,7 +41,7 @@ struct HostileClientsTests {
         "PUT /v1/kv/\(key) HTTP/1.1\r\nHost: x\r\nContent-Length: \(length ?? body.utf8.count)\r\n\r\n\(body)"
     }
 
-    // MARK: Half of something
+    // MARK: Incomplete requests
 
     @Test func halfOpenConnections_costOthersNothing() async throws {
         let consul = try await FakeConsul.start(seed: 1)
@@ -78,7 +78,8 @@ struct HostileClientsTests {
         await consul.stop()
     }
 
-    /// Consul's handler gets `unexpected EOF` from its body, and answers it to a client that only ended its output.
+    /// Consul's handler gets `unexpected EOF` from the body, and returns that error to a client that has only
+    /// half-closed.
     @Test func shortBody_isNotWritten() async throws {
         let consul = try await FakeConsul.start(seed: 1)
         let client = try client(of: consul)
@@ -128,7 +129,7 @@ struct HostileClientsTests {
 
     // MARK: A hundred megabytes
 
-    @Test func hugeBody_isRefusedAtOnce_whenItsLengthIsDeclared() async throws {
+    @Test func hugeBody_isRejectedImmediately_whenItsLengthIsDeclared() async throws {
         let consul = try await FakeConsul.start(seed: 1)
         let client = try client(of: consul)
         try client.send("PUT /v1/kv/x HTTP/1.1\r\nHost: x\r\nContent-Length: 104857600\r\n\r\n")
@@ -144,8 +145,8 @@ struct HostileClientsTests {
         await consul.stop()
     }
 
-    /// The server goes on reading for a moment, so that the client sees the answer.
-    @Test func endlessChunks_areRefused() async throws {
+    /// The server keeps reading for a moment, so that the client sees the response.
+    @Test func endlessChunks_areRejected() async throws {
         let consul = try await FakeConsul.start(seed: 1)
         let client = try client(of: consul)
         try client.send("PUT /v1/kv/x HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n")
@@ -162,7 +163,7 @@ struct HostileClientsTests {
         await consul.stop()
     }
 
-    // MARK: Many
+    // MARK: Many connections
 
     @Test func slowConnections_doNotStopOthers() async throws {
         let consul = try await FakeConsul.start(

@@ -7,7 +7,7 @@ import Testing
 @testable import FakeConsul
 
 struct ListenAddressTests {
-    @Test func takenPort_isRefused_inGosWords() throws {
+    @Test func takenPort_isRejected_withGosMessage() throws {
         let server = try TestHTTPServer()
         let port = server.port
         let words = "listen tcp 127.0.0.1:\(port): bind: address already in use"
@@ -50,7 +50,7 @@ struct ListenAddressTests {
         expectNotEqual(stat(path, &status), 0)
     }
 
-    @Test func badPermissions_areRefused_inConsulsWords() {
+    @Test func badPermissions_areRejected_withConsulsMessage() {
         let path = "/tmp/fake-consul-test-\(getpid())-bad.sock"
         let bad = ListenAddress.unix(path: path, UnixSocketPermissions(mode: "abc"))
         #expect(throws: IOError("Failed setting up socket: invalid mode specified: abc")) { try bad.open() }

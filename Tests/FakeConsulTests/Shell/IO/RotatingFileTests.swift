@@ -38,7 +38,7 @@ struct RotatingFileTests {
         expectEqual(folder.permissions(of: name).map { $0 & 0o777 }, 0o640)
     }
 
-    @Test func longFile_isBegunAnew_atTheEndOfALine() throws {
+    @Test func longFile_isRotated_atTheEndOfALine() throws {
         let clock = Clock()
         var limits = RotatingFile.Limits()
         limits.bytes = 8
@@ -51,7 +51,7 @@ struct RotatingFileTests {
         try expectEqual(names().map(content), ["aaaa\nbbbb\n", "cccc\ndd\n", "ee\n"])
     }
 
-    @Test func oldFile_isBegunAnew() throws {
+    @Test func oldFile_isRotated() throws {
         let clock = Clock()
         var limits = RotatingFile.Limits()
         limits.age = .seconds(10)

@@ -9,7 +9,7 @@ import Testing
 struct ServiceNotifierTests {
     private let folder = TemporaryDirectory()
 
-    /// What systemd hears at the socket of that name.
+    /// Returns the messages that systemd would receive on the named socket.
     private func heard(at name: String, _ body: (ServiceNotifier) throws -> Void) throws -> [String] {
         let address = try require(SocketAddress(unixName: name))
         let descriptor = try Sockets.open(address.family, .datagram)

@@ -25,13 +25,13 @@ struct SyslogTests {
     }
 
     @Test(arguments: ["LOCAL8", "LOCALX", "NOTHING", ""])
-    func unknownFacility_isRefused(_ name: String) {
+    func unknownFacility_isRejected(_ name: String) {
         #expect(throws: IOError("Syslog setup did not succeed within timeout (1m0s).")) {
             _ = try Syslog(facility: name)
         }
     }
 
-    @Test func missingSocket_isRefused() {
+    @Test func missingSocket_isRejected() {
         #expect(throws: IOError.self) {
             _ = try Syslog(facility: "LOCAL0", paths: [folder.path + "/none"])
         }

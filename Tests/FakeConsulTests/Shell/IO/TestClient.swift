@@ -6,7 +6,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// A blocking client of the tests: every wait ends after 30 seconds.
+/// A blocking client for tests. Every wait times out after 30 seconds.
 final class TestClient {
     let descriptor: Int32
 
@@ -38,7 +38,7 @@ final class TestClient {
         try require(address?.split(separator: ":").last.flatMap { UInt16($0) })
     }
 
-    /// Sends a request over a connection of its own, and returns everything until that ends.
+    /// Sends a request over a new connection, and returns everything that arrives until it closes.
     ///
     /// - Parameter line: the method and the target, such as `GET /v1/kv/a`.
     static func exchange(_ line: String, _ body: String = "", at port: UInt16) throws -> String {
@@ -72,7 +72,7 @@ final class TestClient {
         Sockets.resetOnClose(descriptor)
     }
 
-    /// Everything until the server ends the connection.
+    /// Reads until the server closes the connection.
     func readToEnd() -> String {
         var text: [UInt8] = []
         while let more = readSome() {
@@ -81,7 +81,7 @@ final class TestClient {
         return String(decoding: text, as: UTF8.self)
     }
 
-    /// What comes until the text ends so.
+    /// Reads until the received data ends with the given suffix.
     func read(until end: String) -> String {
         var text: [UInt8] = []
         while !text.reversed().starts(with: end.utf8.reversed()), let more = readSome() {
@@ -90,7 +90,7 @@ final class TestClient {
         return String(decoding: text, as: UTF8.self)
     }
 
-    /// Returns nil at the end, after an error, and if nothing comes in time. Without a time, silence is a failure.
+    /// Returns nil at EOF, after an error, or on timeout. Without an explicit timeout, a timeout fails the test.
     func readSome(waiting time: Int32? = nil) -> [UInt8]? {
         var room = [UInt8](repeating: 0, count: 65536)
         while true {
@@ -135,7 +135,7 @@ final class TestClient {
     }
 }
 
-/// How many descriptors this process may have.
+/// Returns the number of descriptors that this process may open.
 func openFileLimit() -> Int {
     sysconf(Int32(_SC_OPEN_MAX))
 }

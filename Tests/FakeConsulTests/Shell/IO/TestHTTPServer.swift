@@ -4,7 +4,7 @@ import LibC
 
 @testable import FakeConsul
 
-/// A server on a loop of its own whose service echoes, parks, streams or fails as the path says.
+/// A server on its own loop. Its service echoes, parks, streams or fails, depending on the path.
 final class TestHTTPServer: HTTPService, EventLoop.Core, @unchecked Sendable {
     let loop = EventLoop()
     private(set) var port: UInt16 = 0
@@ -32,8 +32,8 @@ final class TestHTTPServer: HTTPService, EventLoop.Core, @unchecked Sendable {
         loop.startThread()
     }
 
-    /// Runs on the loop and waits for the result. It holds up this thread and not a task: tasks wait for one another
-    /// where the machine is busy.
+    /// Runs a closure on the loop and waits for the result. It blocks this thread instead of suspending a task, because
+    /// tasks are delayed on a busy machine.
     func onLoop<Result: Sendable>(_ body: @escaping @Sendable (TestHTTPServer, HTTPServer) -> Result) -> Result? {
         let box = Box<Result>()
         loop.perform { [self] in box.put(server.map { body(self, $0) }) }
@@ -47,7 +47,7 @@ final class TestHTTPServer: HTTPService, EventLoop.Core, @unchecked Sendable {
         }
     }
 
-    /// Looks again until it is so, for up to 30 seconds.
+    /// Polls until the condition is true, for up to 30 seconds.
     func eventually(_ condition: @escaping @Sendable (TestHTTPServer, HTTPServer) -> Bool) -> Bool {
         let start = loop.clock.now
         while loop.clock.now - start < .seconds(30) {
@@ -60,7 +60,7 @@ final class TestHTTPServer: HTTPService, EventLoop.Core, @unchecked Sendable {
         return onLoop(condition) == true
     }
 
-    /// Why clients could not be talked to over TLS.
+    /// The errors of failed TLS handshakes.
     var handshakeFailures: [String] { onLoop { owner, _ in owner.failures } ?? [] }
 
     func handshakeFailed(with client: String, _ reason: String, at listener: ListenerID) {

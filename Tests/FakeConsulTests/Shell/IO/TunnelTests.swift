@@ -8,7 +8,7 @@ import Testing
 
 @Suite(.live)
 struct TunnelTests {
-    /// A tunnel between a client and a program. The test plays both.
+    /// A tunnel between a client and a program. The test acts as both.
     private final class Bench: @unchecked Sendable {
         let loop = EventLoop()
         let end = Box<Tunnel.End>()
@@ -103,7 +103,7 @@ struct TunnelTests {
         expectEqual(bench.end.take(), .reset(byClient: false))
     }
 
-    @Test func client_isReset_whenNobodyListens() throws {
+    @Test func client_isReset_whenNothingListens() throws {
         let bench = try Bench(to: "127.0.0.1:1")
         expect(bench.client.isReset())
         expectEqual(bench.end.take(), .unreachable("dial tcp 127.0.0.1:1: connect: connection refused"))
@@ -120,7 +120,7 @@ struct TunnelTests {
         expect(program.isReset())
     }
 
-    @Test func pausedConnection_isSilent_untilItGoesOn() throws {
+    @Test func pausedConnection_isSilent_untilItResumes() throws {
         let bench = try Bench { $0.isPaused = true }
         try bench.client.send("question")
         bench.change { $0.isPaused = false }

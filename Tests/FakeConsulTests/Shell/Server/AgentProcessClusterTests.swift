@@ -60,7 +60,7 @@ struct AgentProcessClusterTests {
         expectEqual(String(decoding: folder.content("data/s1/node-id"), as: UTF8.self), ids[0])
         expectEqual(String(decoding: folder.content("data/s1.dc2/node-id"), as: UTF8.self), ids[1])
 
-        // Another seed changes nothing in what was kept.
+        // A different seed does not change the stored data.
         let second = try start(["-sim-datacenters=dc1=1,dc2=1", "-sim-seed=8"])
         expectEqual(second.host.plan.agents.map(\.identity.nodeID), ids)
         expectEqual(send("GET", "/v1/kv/k?raw", to: 0, second.host), "one")
@@ -69,7 +69,7 @@ struct AgentProcessClusterTests {
         second.host.close()
     }
 
-    @Test func severalServers_goOnWithWhatTheyKept() throws {
+    @Test func severalServers_resumeFromStoredData() throws {
         let flags = ["-sim-servers=3", "-hcl=performance { raft_multiplier = 1 }"]
         let first = try start(flags)
         first.host.pause()
@@ -102,7 +102,7 @@ struct AgentProcessClusterTests {
     }
 
     /// `server_rejoin_age_max`
-    @Test func serverThatWasAwayTooLong_isRefused() throws {
+    @Test func serverThatWasOfflineTooLong_isRejected() throws {
         let first = try start(["-server", "-bootstrap"])
         try first.attendFiles()
         first.host.close()
@@ -130,14 +130,14 @@ struct AgentProcessClusterTests {
         process.host.close()
     }
 
-    @Test func readyFile_ofAColdStart_isWrittenAtOnce() throws {
+    @Test func readyFile_ofAColdStart_isWrittenImmediately() throws {
         let process = try start(["-sim-servers=3", "-sim-cold-start"])
         process.writeReadyFile()
         expect(ready, hasSuffix: #""leaders":{"dc1":""}}"# + "\n")
         process.host.close()
     }
 
-    @Test func readyFile_thatCannotBeWritten_isRefusedAtOnce() throws {
+    @Test func readyFile_thatCannotBeWritten_isRejectedImmediately() throws {
         let path = "\(folder.path)/none/ready"
         var refusal = ""
         do {
@@ -147,7 +147,7 @@ struct AgentProcessClusterTests {
         }
 
         expectEqual(refusal, "Cannot write the ready file: open \(path).tmp: no such file or directory")
-        // Nothing was begun.
+        // Nothing was started.
         try expect(Files.names(in: folder.path).isEmpty)
     }
 

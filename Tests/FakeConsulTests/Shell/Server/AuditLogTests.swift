@@ -9,7 +9,7 @@ import Testing
 struct AuditLogTests {
     private let folder = TemporaryDirectory()
 
-    /// Asks an agent with an audit log over a socket, and gives the lines of the log.
+    /// Sends requests over a socket to an agent with an audit log, and returns the log's lines.
     private func lines(_ hcl: String, _ requests: [String]) async throws -> [JSONValue] {
         let consul = try await FakeConsul.start(configuration: "audit { enabled = true \(hcl) }", seed: 1)
         let port = try TestClient.port(of: consul.address)

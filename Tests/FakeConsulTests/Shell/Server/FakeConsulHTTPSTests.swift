@@ -14,7 +14,7 @@ struct FakeConsulHTTPSTests {
         return client.readToEnd()
     }
 
-    @Test func everyAgent_answersOverTLS() async throws {
+    @Test func everyAgent_respondsOverTLS() async throws {
         let consul = try await FakeConsul.start(
             servers: 2,
             configuration: TLSFixtures.configuration(),
@@ -30,7 +30,7 @@ struct FakeConsulHTTPSTests {
         await consul.stop()
     }
 
-    @Test func deprecatedKeys_andVerification_hold() async throws {
+    @Test func deprecatedKeys_andVerification_areHonored() async throws {
         let configuration = """
             ports { https = 0 grpc = -1 }
             ca_file = "\(TLSFixtures.path("ca.pem"))"
@@ -60,7 +60,7 @@ struct FakeConsulHTTPSTests {
         }
 
         let start = try await secondsLeft()
-        // The certificate ends on 2126-10-31. A Float32 carries seven digits.
+        // The certificate expires on 2126-10-31. A Float32 has seven significant digits.
         let now = await consul.now
         expectLessThan(abs(start - Int(4_949_141_076 - now.seconds)), 1000)
 
@@ -98,7 +98,7 @@ struct FakeConsulHTTPSTests {
         await consul.stop()
     }
 
-    @Test func brokenCertificates_areRefusedAtTheStart() async {
+    @Test func brokenCertificates_areRejectedAtTheStart() async {
         let configuration =
             "ports { https = 0 grpc = -1 } tls { defaults { cert_file = \"/absent\" key_file = \"/absent\" } }"
         await #expect { _ = try await FakeConsul.start(configuration: configuration) } throws: { error in

@@ -5,10 +5,10 @@ import Testing
 
 @testable import FakeConsul
 
-/// Several agents over sockets: where they listen, and what becomes of their connections when their process ends.
+/// Several agents over sockets: where they listen, and what happens to their connections when their process exits.
 @Suite(.live)
 struct HostListeningTests {
-    /// A host whose loop has its own thread; what is asked of it there is waited for.
+    /// A host whose loop runs on its own thread. Calls to it block until they complete.
     private final class Served: @unchecked Sendable {
         let host: Host
         var ports: [UInt16] = []
@@ -42,7 +42,7 @@ struct HostListeningTests {
             || client.readToEnd().isEmpty
     }
 
-    @Test func everyAgent_answersAtItsOwnPort() throws {
+    @Test func everyAgent_respondsAtItsOwnPort() throws {
         let served = try Served(["-sim-servers=2", "-sim-clients=1"])
         expectEqual(Set(served.ports).count, 3)
 
@@ -66,7 +66,7 @@ struct HostListeningTests {
         expect(isRefused(port))
         try expect(TestClient.exchange("GET /v1/agent/self", at: served.ports[0]), contains: "200 OK")
 
-        // Closed for two reasons, it is open when both are gone.
+        // A listener that was closed for two reasons reopens when both are gone.
         _ = served.onLoop { $0.refuseConnections(to: 1, because: .wire) }
         _ = served.onLoop { $0.acceptConnections(to: 1, despite: .process) }
         expect(isRefused(port))
@@ -77,8 +77,8 @@ struct HostListeningTests {
         served.stop()
     }
 
-    /// On a busy machine the answer to a leave and the end of the process fall into one turn of the loop.
-    @Test func answerToALeave_isSentBeforeTheProcessEnds() throws {
+    /// On a busy machine, the response to a leave and the exit of the process fall into the same loop iteration.
+    @Test func responseToALeave_isSentBeforeTheProcessExits() throws {
         let served = try Served([])
         _ = served.onLoop { $0.pause() }
         let client = try TestClient(port: served.ports[0])
@@ -90,7 +90,7 @@ struct HostListeningTests {
         served.stop()
     }
 
-    @Test func deadProcess_givesNoAnswerInThisProcessEither() throws {
+    @Test func deadProcess_failsInProcessRequestsToo() throws {
         let served = try Served(["-sim-servers=1", "-sim-clients=1"])
         let answers = served.onLoop { host in
             var answers: [String] = []
@@ -122,7 +122,7 @@ struct HostListeningTests {
         expectEqual(log?.contains("cannot listen again"), true)
 
         thief.stop()
-        // The next attempt comes by itself.
+        // The host retries automatically.
         while isRefused(served.ports[1]) {}
         try expect(
             TestClient.exchange("GET /v1/agent/self", at: served.ports[1]),
@@ -162,7 +162,7 @@ struct HostListeningTests {
         served.stop()
     }
 
-    // MARK: The simulation's own address
+    // MARK: The control API's address
 
     @Test func control_outlivesFaultsAndResets() throws {
         let served = try Served(["-http-port=0"])
@@ -182,7 +182,7 @@ struct HostListeningTests {
         served.stop()
     }
 
-    @Test func control_takesTheConfiguredAddress_orSaysWhyNot() throws {
+    @Test func control_usesTheConfiguredAddress_orReportsAnError() throws {
         let first = try Served(["-http-port=0", "-sim-addr=[::1]:0"])
         let address = try require(first.onLoop { $0.simAddress })
         expect(address, hasPrefix: "[::1]:")
@@ -211,13 +211,13 @@ struct HostListeningTests {
         }
     }
 
-    @Test func runningSimulations_areToldFromOtherPrograms() throws {
+    @Test func runningSimulations_areDistinguishedFromOtherPrograms() throws {
         let open = try Served(["-http-port=0", "-sim-servers=2"])
         let guarded = try Served(["-http-port=0", "-sim-addr=0.0.0.0:0", "-sim-token=secret"])
         let simulations = [open, guarded].compactMap { $0.onLoop { $0.simAddress } }
         let stranger = try TestHTTPServer()
 
-        // A busy simulation accepts connections, but does not answer yet.
+        // A busy simulation accepts connections, but does not respond yet.
         let busy = try ListenAddress.tcp(ip: "127.0.0.1", port: 0).open()
         defer { closeDescriptor(busy) }
         let silent = try require(SocketAddress(boundTo: busy)).text
@@ -238,7 +238,7 @@ struct HostListeningTests {
         }
     }
 
-    @Test func largeCluster_listensWhereSomebodyAsks() throws {
+    @Test func largeCluster_listensOnDemand() throws {
         let served = try Served(["-http-port=0", "-sim-clients=60"])
         expectEqual(served.ports.count, 51)
 
@@ -256,7 +256,7 @@ struct HostListeningTests {
             contains: "c51 to c60: 10 clients in 'dc1' (no ports yet: `fake-consul sim listen c51`)"
         )
 
-        // Nothing answers for a dead agent.
+        // A dead agent's port refuses connections.
         _ = served.onLoop { _ = try? $0.inject(Injection(.crash("c59"))) }
         let names = #"{"agents":["c1","c59","c60"]}"#
         let answer = try TestClient.exchange("POST /sim/v1/listeners", names, at: control)

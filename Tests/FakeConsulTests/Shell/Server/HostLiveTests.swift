@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// The simulation's page and what it lives on, over sockets.
+/// The web UI and the endpoints that it uses, over sockets.
 @Suite(.live)
 struct HostLiveTests {
     private func withSimulation(_ body: (FakeConsul, UInt16) async throws -> Void) async throws {
@@ -15,7 +15,7 @@ struct HostLiveTests {
         await consul.stop()
     }
 
-    @Test func page_isServed_andMayOnlyLoadItsOwnFiles() async throws {
+    @Test func webUI_isServed_andMayOnlyLoadItsOwnFiles() async throws {
         try await withSimulation { consul, port in
             let page = try TestClient.exchange("GET /", at: port)
             expect(page, hasPrefix: "HTTP/1.1 200")
@@ -25,7 +25,7 @@ struct HostLiveTests {
         }
     }
 
-    @Test func stream_sendsOnlyNews_andRestartsAfterAReset() async throws {
+    @Test func stream_sendsOnlyUpdates_andRestartsAfterAReset() async throws {
         try await withSimulation { consul, port in
             let client = try TestClient(port: port)
             try client.send("GET /sim/v1/live HTTP/1.1\r\nHost: localhost\r\n\r\n")

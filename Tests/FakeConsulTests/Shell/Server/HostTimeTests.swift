@@ -26,7 +26,7 @@ struct HostTimeTests {
         expectEqual(statuses, Array(repeating: 200, count: 50))
     }
 
-    /// At a rate of 20, half a second without a processor is ten seconds of a scenario.
+    /// At a rate of 20, half a second without CPU time is ten seconds of a scenario.
     @Test func simulatedClients_doNotNotice_thatTheProcessWasHeldUp() throws {
         let configuration = try AgentConfiguration.development("simulation { servers = 3 clients = 1 }")
         let host = Host(loop: EventLoop(), plan: WorldPlan(configuration, seed: 1))

@@ -6,7 +6,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// Service instances that pass connections on to a program, which the test plays.
+/// Service instances that forward connections to a program. The test acts as that program.
 @Suite(.live)
 struct HostTunnelsTests {
     private func start(forward: String) async throws -> (consul: FakeConsul, instances: [SocketAddress]) {
@@ -69,7 +69,7 @@ struct HostTunnelsTests {
     }
 
     @Test(.enabled(if: FailedCalls.areReported))
-    func journal_hasCalls_thatFindNobody() async throws {
+    func journal_hasCalls_thatReachNoInstance() async throws {
         let (consul, instances) = try await start(forward: "")
         try await consul.inject(.crash("web-2"))
         try await consul.wait(until: "the call is in the journal") {

@@ -8,7 +8,7 @@ import Testing
 struct ProcessLogTests {
     private let folder = TemporaryDirectory()
 
-    /// A new cluster lives its first seconds in the past, so that it has a leader at once.
+    /// A new cluster simulates its first seconds in the past, so that it has a leader immediately.
     @Test func lines_areInOrder_andNoneIsOlderThanTheProcess() throws {
         let start = WallClock().now
         let configuration = try AgentConfiguration.development(

@@ -41,7 +41,7 @@ struct WireFaultTests {
         return text
     }
 
-    @Test func reset_andEmptyReply_sayNothing() async throws {
+    @Test func reset_andEmptyReply_sendNothing() async throws {
         try await expectEqual(answer(.reset()), "")
         try await expectEqual(answer(.emptyReply), "")
     }
@@ -112,7 +112,7 @@ struct WireFaultTests {
         await consul.stop()
     }
 
-    @Test func drip_comesInItsPieces_withALength() async throws {
+    @Test func drip_comesInItsChunks_withALength() async throws {
         let (consul, client) = try await fake(.drip(bytes: 2, every: .seconds(1)))
         await consul.pause()
         try client.send(get("/v1/kv/a?raw"))

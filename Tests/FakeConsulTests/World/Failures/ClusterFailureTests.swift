@@ -18,7 +18,7 @@ struct ClusterFailureTests {
         world.world.end(setup)
         expect(world.wait { world.leader != nil })
 
-        // Gossip may take half a minute to tell everybody who is there again.
+        // Gossip may take half a minute to notify all members that the servers are back.
         world.advance(by: .seconds(35))
         let written = world.send("PUT", "/v1/kv/a", "one", at: "s1")
         expectEqual(written?.text.hasPrefix("true"), true, "\(String(describing: written))")
@@ -93,7 +93,7 @@ struct ClusterFailureTests {
         expect(world.wait { !old.isLeading })
     }
 
-    @Test func grayServer_answersErrors_andTheOthersDoNot() throws {
+    @Test func grayServer_returnsErrors_andTheOthersDoNot() throws {
         let world = try TestWorld(servers: 3)
         _ = try world.world.produce(.grayServer)
         let statuses = ["s1", "s2", "s3"].compactMap {

@@ -7,7 +7,7 @@ import Testing
 
 /// Each row of the catalogue, as a client of a lone agent sees it.
 struct FailureTests {
-    /// What is asked, and what comes.
+    /// A request and its expected response.
     struct Row: Sendable, CustomTestStringConvertible {
         let failure: Failure
         var method = "GET"
@@ -182,7 +182,7 @@ struct FailureTests {
     }
 
     @Test(arguments: rows)
-    func failure_givesTheExpectedAnswer(_ row: Row) throws {
+    func failure_givesTheExpectedResponse(_ row: Row) throws {
         let world = try world()
         let setup = try world.produce(row.failure)
         let id = world.submit(row.method, row.target, headers: [("Accept-Encoding", row.accepts)])
@@ -212,7 +212,7 @@ struct FailureTests {
         expectEqual(world.send("GET", "/v1/kv/a?stale").status, .ok)
     }
 
-    @Test func leadershipLost_carriesOutSomeWrites() throws {
+    @Test func leadershipLost_executesSomeWrites() throws {
         let world = try world()
         let setup = try world.produce(.leadershipLost)
         for number in 0..<20 {
@@ -224,7 +224,7 @@ struct FailureTests {
         expect(written, isIn: 3...17)
     }
 
-    /// Everything is as after a real restore: only one query waits in vain, and then all is normal.
+    /// As after a real restore, only one query blocks needlessly, and then everything is back to normal.
     @Test(arguments: ["/v1/kv/a", "/v1/kv/?recurse", "/v1/catalog/service/web", "/v1/health/service/web"])
     func index_goesBackOnce(_ path: String) throws {
         let world = try world()
@@ -258,7 +258,7 @@ struct FailureTests {
         expectNotEqual(before, body(news))
     }
 
-    @Test func earlyAnswer_hasTheSameIndexAndValue() throws {
+    @Test func earlyResponse_hasTheSameIndexAndValue() throws {
         let world = try world()
         let index = try require(world.index("/v1/kv/a"))
         try world.produce(.earlyAnswer)
@@ -269,7 +269,7 @@ struct FailureTests {
     }
 
     @Test(arguments: [Failure.watchesAbandoned, .thunderingHerd])
-    func allWatches_wakeAtOnce(_ failure: Failure) throws {
+    func allWatches_wakeTogether(_ failure: Failure) throws {
         let world = try world()
         let index = try require(world.index("/v1/kv/a"))
         let ids = (0..<5).map { world.submit("GET", "/v1/kv/a?index=\(index)&n=\($0)") }
@@ -413,7 +413,7 @@ struct FailureTests {
     }
 
     @Test(arguments: [Failure.slowAnswers, .slowBody])
-    func answers_areSlow(_ failure: Failure) throws {
+    func responses_areSlow(_ failure: Failure) throws {
         let world = try world()
         try world.produce(failure)
         let start = world.now
@@ -475,7 +475,7 @@ struct FailureTests {
         expectEqual(response?.status, name == "starts-empty" ? .notFound : .ok)
     }
 
-    @Test func failure_thatALoneAgentCannotHave_isRefused() throws {
+    @Test func failure_thatALoneAgentCannotHave_isRejected() throws {
         let world = try world()
         for failure in [Failure.gossipFlap, .staleFollower] {
             #expect(throws: SettingError("\(failure.name) needs a cluster with several servers")) {

@@ -51,7 +51,7 @@ struct HistoryTests {
         try expectEqual(states(of: old.name).last, "follower")
     }
 
-    @Test func clientAgent_asksAnotherServer_whenItsOwnFails() throws {
+    @Test func clientAgent_switchesServers_whenItsOwnFails() throws {
         func askedServer() throws -> String {
             let history = try history()
             let agents = history["agents"]?.elements ?? []

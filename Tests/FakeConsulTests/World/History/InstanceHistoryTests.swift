@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// What pictures tell about service instances.
+/// What diagrams show about service instances.
 struct InstanceHistoryTests {
     private let world: TestWorld
 
@@ -48,7 +48,7 @@ struct InstanceHistoryTests {
         try expectEqual(states(of: "web-1"), ["running 0"])
     }
 
-    @Test func calls_areToldOnce_byInstance() throws {
+    @Test func calls_areReportedOnce_byInstance() throws {
         var reader = HistoryReader(from: world.world.readyAt)
         let first = try news(for: &reader)
         expectEqual(first["instances"]?.elements.map { $0.text("at") }, ["c1", "c1", "c1"])

@@ -70,7 +70,7 @@ struct DeploymentTests {
         expect(world.cluster.state.faults.isEmpty)
     }
 
-    @Test func scale_isRefused_ifOtherProcessesHaveJoined() throws {
+    @Test func scale_isRejected_ifOtherProcessesHaveJoined() throws {
         let world = try TestWorld(servers: 1, clients: 1)
         world.cluster.requests.meetsProcesses = true
         expect(world.refusal(.scale("web", to: 2))?.contains("instances cannot live in several processes") ?? false)
@@ -132,7 +132,7 @@ struct DeploymentTests {
         expect(world.cluster.faults.active.isEmpty)
     }
 
-    @Test func deployment_ofAgents_isRefused() throws {
+    @Test func deployment_ofAgents_isRejected() throws {
         let refusal = try InstanceTests.world().refusal(.deploy("s1"))
         expectEqual(refusal, "deploy: only works on instances of services, and s1 is an agent")
     }

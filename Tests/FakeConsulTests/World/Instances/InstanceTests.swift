@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// Service instances that answer, die, hang and come back, in virtual time.
+/// Service instances that respond, die, hang and come back, in virtual time.
 struct InstanceTests {
     static func world(
         _ settings: String = #""instance_counts":"web=3""#,
@@ -49,7 +49,7 @@ struct InstanceTests {
         )
     }
 
-    @Test func instance_answersAsConfigured() throws {
+    @Test func instance_respondsAsConfigured() throws {
         let world = try Self.world(
             #""instances":{"web":{"port":90,"status":503,"body":"busy","delay":"2s","tags":["v1"]}}"#
         )
@@ -99,7 +99,7 @@ struct InstanceTests {
         expectEqual(world.refusal(.leave("web")), "web-1 cannot leave: it is paused")
     }
 
-    @Test func frozenInstance_answersLater_andFailsItsCheckByTimeout() throws {
+    @Test func frozenInstance_respondsLater_andFailsItsCheckByTimeout() throws {
         let world = try Self.world()
         let pause = try world.inject(.pause("web-1"))
         expectNil(world.call("web-1", within: .seconds(5)))
@@ -115,7 +115,7 @@ struct InstanceTests {
         expectEqual(world.call("web-1")?.status, .ok)
     }
 
-    @Test func cutOffInstance_doesNotAnswer_untilTheNetworkIsWhole() throws {
+    @Test func cutOffInstance_doesNotResponse_untilTheNetworkIsWhole() throws {
         let world = try Self.world()
         let cut = try world.inject(.partition([["web-1"]]))
         expectNil(world.call("web-1", within: .seconds(3)))
@@ -124,7 +124,7 @@ struct InstanceTests {
         expectEqual(world.call("web-1")?.status, .ok)
     }
 
-    @Test func slowInstance_answersLate() throws {
+    @Test func slowInstance_respondsLate() throws {
         let world = try Self.world()
         try world.inject(.slow("web-1", latency: .milliseconds(300)))
         let start = world.now
@@ -132,7 +132,7 @@ struct InstanceTests {
         expectAtLeast(world.now - start, .milliseconds(600))
     }
 
-    @Test func slowLink_betweenInstances_isRefused() throws {
+    @Test func slowLink_betweenInstances_isRejected() throws {
         let refusal = try Self.world().refusal(.slow("web", to: "web", latency: .seconds(1)))
         expectEqual(refusal, "slow: there is no link from web-1, web-2, web-3 to another agent")
     }
@@ -175,7 +175,7 @@ struct InstanceTests {
         expectEqual(world.send("GET", "/v1/status/leader", at: "c1")?.status, 200)
     }
 
-    @Test func journal_hasCalls_andThoseThatFoundNobody() throws {
+    @Test func journal_hasCalls_andFailedConnections() throws {
         let world = try Self.world()
         _ = world.call("web-1")
         try world.inject(.crash("web-2"))
@@ -189,7 +189,7 @@ struct InstanceTests {
         expectEqual(world.cluster.instanceStates[1].note, "1 call after its death, for 3s")
     }
 
-    @Test func instance_thatOthersAreCalledInsteadOf_isNoted_unlessAllCallersHadEndedBefore() throws {
+    @Test func instance_thatOthersAreCalledInsteadOf_isFlagged_unlessAllCallersHadEndedBefore() throws {
         let world = try Self.world()
         let notes = { world.cluster.instanceStates.map(\.note) }
         world.advance(by: .seconds(12))
@@ -223,7 +223,7 @@ struct InstanceTests {
         ("disk", .fillDisk("web-1")),
         ("clock", .skewClock("web")),
     ])
-    func fault_withoutMeaningForInstances_isRefused(_ name: String, _ fault: Fault) throws {
+    func fault_withoutMeaningForInstances_isRejected(_ name: String, _ fault: Fault) throws {
         let refusal = try require(Self.world().refusal(fault), "\(name)")
         expect(
             refusal.contains("service instances cannot have this fault") || refusal.contains("needs"),
@@ -244,7 +244,7 @@ struct InstanceTests {
         (#""instances":{"web":{"status":20}}"#, "status must be from 200 to 599"),
         (#""instances":{"web":{"prot":1}}"#, "invalid config key simulation.instances[web].prot"),
     ])
-    func setting_isRefused(_ settings: String, _ words: String) {
+    func setting_isRejected(_ settings: String, _ words: String) {
         do {
             _ = try Self.world(settings)
             expect(false, "\(settings) is accepted")
@@ -259,7 +259,7 @@ extension TestWorld {
         cluster.instances.named(name)?.location
     }
 
-    /// Calls an instance. Returns nil if there is no answer in time, or if the connection broke.
+    /// Calls an instance. Returns nil if there is no response in time, or if the connection broke.
     func call(_ name: String, within limit: Duration = .seconds(10)) -> Response? {
         guard let instance = cluster.instances.named(name) else { return nil }
         let id = send(Self.request("GET", "/"), to: instance.number)

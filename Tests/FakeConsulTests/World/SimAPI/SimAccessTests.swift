@@ -41,13 +41,13 @@ struct SimAccessTests {
         "0.0.0.0:8400",
         "[::]:8400",
     ])
-    func loopback_refusesOtherNames_againstDNSRebinding(_ host: String) throws {
+    func loopback_rejectsOtherNames_againstDNSRebinding(_ host: String) throws {
         try expectEqual(refusal(Self.loopback, [("Host", host)])?.contains("-sim-token"), true)
         let token = (name: "X-Sim-Token", value: "secret")
         try expectNil(refusal(SimAccess(token: "secret"), [("Host", host), token]))
     }
 
-    @Test func webPages_areRefused_unlessTheyAreOurs() throws {
+    @Test func webPages_areRejected_unlessTheyAreOurs() throws {
         let host = (name: "Host", value: "localhost:8400")
         try expectNil(refusal(Self.loopback, [host, ("Origin", "http://localhost:8400")]))
         for origin in ["http://evil.example", "null", "http://localhost:8401", "https://localhost:8400"] {

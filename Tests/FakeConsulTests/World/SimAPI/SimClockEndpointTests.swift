@@ -31,7 +31,7 @@ struct SimClockEndpointTests {
     }
 
     @Test(arguments: ["paused", "running"])
-    func advance_runsWhatIsDue_beforeItIsAnswered(mode: String) {
+    func advance_runsWhatIsDue_beforeItIsResponseed(mode: String) {
         _ = clock("PUT", "/sim/v1/clock", #"{"mode":"\#(mode)"}"#)
         let query = world.submit("GET", "/v1/kv/absent?index=5&wait=10s")
         expect(world.isWaiting(query))
@@ -96,7 +96,7 @@ struct SimClockEndpointTests {
         ("POST", "/sleep", #"{"for":"-1s"}"#, "for: must be from 0s to 87600h0m0s, not -1s"),
         ("POST", "/sleep", #"{"for":"99999h"}"#, "for: must be from 0s to 87600h0m0s, not 99999h0m0s"),
     ])
-    func order_isRefused_andNothingChanges(
+    func invalidRequest_isRejected_andNothingChanges(
         _ method: String,
         _ tail: String,
         _ body: String,

@@ -22,7 +22,7 @@ struct SimClusterEndpointTests {
         return (value.list("agents").map { $0.text("name") }, groups)
     }
 
-    @Test func clientsWithoutTrouble_shareALine() throws {
+    @Test func clientsWithoutProblem_shareALine() throws {
         try expect(cluster() == (["s1", "s2", "s3"], ["c1 to c70: 70 running"]))
         try world.inject(.crash("c17,c5"))
         try world.inject(.slow("c9", latency: .milliseconds(100)))
@@ -40,7 +40,7 @@ struct SimClusterEndpointTests {
         expectEqual(links, ["s1 c17", "s2 c17", "s3 c17", "c17 s1", "c17 s2", "c17 s3"])
     }
 
-    @Test func manyWithTheSameTrouble_shareALine() throws {
+    @Test func manyWithTheSameProblem_shareALine() throws {
         let names = (51...70).map { "c\($0)" }.joined(separator: ",")
         try world.inject(.crash(Selector(names)))
         try expect(cluster() == (["s1", "s2", "s3"], ["c1 to c50: 50 running", "c51 to c70: 20 dead"]))

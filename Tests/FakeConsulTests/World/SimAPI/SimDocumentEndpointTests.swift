@@ -6,7 +6,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// Holds the OpenAPI document against the code, and the code against the document.
+/// Checks that the OpenAPI document and the code agree.
 struct SimDocumentEndpointTests {
     /// The schemas that follow from the forms of faults and wire actions.
     private static let derived: [(name: String, schema: Schema, summary: String)] = [
@@ -15,7 +15,7 @@ struct SimDocumentEndpointTests {
         ("WireAction", WireAction.schema, "An action: its name, or an object with its name and options."),
     ]
 
-    /// With `UPDATE_DOCUMENTS=1` in the environment, these schemas are written anew.
+    /// With `UPDATE_DOCUMENTS=1` in the environment, these schemas are regenerated.
     @Test func faultsAndActions_areWhatTheCodeSays() throws {
         let isUpdate = ProcessInfo.processInfo.environment["UPDATE_DOCUMENTS"] == "1"
         var schemas = SimDocument.schemas.members
@@ -200,14 +200,14 @@ struct SimDocumentEndpointTests {
         }
     }
 
-    // MARK: Answers
+    // MARK: Responses
 
-    /// What is only asked, or is of any form.
+    /// The schemas that only occur in requests, or allow any value.
     private static let asked = [
         "Document", "Fault", "JournalCheck", "JournalMatch", "RequestMatch", "WireAction", "WireRule",
     ]
 
-    @Test func answers_haveWhatIsDescribed_andEachMemberOccurs() throws {
+    @Test func responses_haveWhatIsDescribed_andEachMemberOccurs() throws {
         let world = try TestWorld(
             servers: 3,
             clients: 1,
@@ -329,7 +329,7 @@ extension JSONValue {
     }
 }
 
-/// Holds JSON values against schemas.
+/// Validates JSON values against schemas.
 private struct SchemaChecker {
     var problems: [String] = []
     /// `Schema.member` of all that occurred.

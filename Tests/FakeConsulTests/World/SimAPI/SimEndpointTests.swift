@@ -23,13 +23,13 @@ struct SimEndpointTests {
         expectEqual(world.text("DELETE", "/sim/v1/faults/").status, 404)
     }
 
-    @Test func agents_answerAsConsulDoes() throws {
+    @Test func agents_respondAsConsulDoes() throws {
         let world = try TestWorld(servers: 3, clients: 1)
         let answer = world.ask(agent: "s1", "GET", "/sim/v1/clock")
         expectEqual(answer?.status, .notFound)
     }
 
-    @Test func answers_haveNoHeadersOfConsul() throws {
+    @Test func responses_haveNoHeadersOfConsul() throws {
         let answer = try TestWorld().send("GET", "/sim/v1/clock")
         expectEqual(answer.headers.fields.map(\.name.name), ["Content-Type"])
     }

@@ -57,7 +57,7 @@ struct SimExporterEndpointTests {
         expectEqual(series.keys.count { $0.hasPrefix("consul_catalog_kv") }, 1)
     }
 
-    /// The exporter accepts stale answers, so only a dead agent, or one without servers, makes `consul_up` 0.
+    /// The exporter accepts stale responses, so only a dead agent, or one without servers, makes `consul_up` 0.
     @Test func deadAgent_isNotUp() throws {
         let world = try TestWorld(servers: 3, clients: 1)
         _ = world.send("POST", "/sim/v1/faults", #"{"kind":"crash","selector":"s2"}"#, at: "s1")
@@ -65,7 +65,7 @@ struct SimExporterEndpointTests {
         expectEqual(Self.series(world, "?agent=s1")["consul_up"], "1")
     }
 
-    @Test func unknownAgent_isRefused() throws {
+    @Test func unknownAgent_isRejected() throws {
         let answer = try TestWorld(servers: 3, clients: 1).send("GET", "/sim/v1/exporter/metrics?agent=s11", at: "s1")
         expectEqual(answer?.status, 400)
         expectEqual(answer?.text, "agent: there is no agent \"s11\"; did you mean s1?")

@@ -26,7 +26,7 @@ struct SimFailureEndpointTests {
         expectEqual(world.text("GET", "/v1/kv/a").status, 404)
     }
 
-    @Test func allFailures_areEndedAtOnce() throws {
+    @Test func allFailures_areEndedTogether() throws {
         let world = try TestWorld()
         for name in ["C9", "slow-answers"] {
             expectEqual(world.text("POST", "/sim/v1/failures", #"{"name":"\#(name)"}"#).status, 200)
@@ -53,7 +53,7 @@ struct SimFailureEndpointTests {
         (#"{"name":"gossip-flap"}"#, 400, "several servers"),
         (#"{"name":"C1","x":1}"#, 400, "x"),
     ])
-    func wrongOrder_isRefused(_ body: String, _ status: Int, _ words: String) throws {
+    func invalidRequest_isRejected(_ body: String, _ status: Int, _ words: String) throws {
         let world = try TestWorld()
         let answer = world.text("POST", "/sim/v1/failures", body)
         expectEqual(answer.status, status, "\(answer)")

@@ -37,7 +37,7 @@ struct DERReader {
         tag == expected ? try next().content : nil
     }
 
-    /// Reads the next value, whatever its tag. `whole` contains its header, too.
+    /// Reads the next value, regardless of its tag. `whole` includes the value's header.
     mutating func next() throws(CryptoError) -> (tag: Tag, content: DERReader, whole: [UInt8]) {
         let start = position
         guard end - position >= 2 else { throw Self.truncated }
@@ -258,7 +258,7 @@ struct DERWriter {
         value(.objectID, id.encoded)
     }
 
-    /// Writes a text as `PrintableString` if possible, else as `UTF8String`.
+    /// Writes a string as `PrintableString` if possible, otherwise as `UTF8String`.
     mutating func text(_ text: String) {
         let isPrintable = text.utf8.allSatisfy { byte in
             switch byte {

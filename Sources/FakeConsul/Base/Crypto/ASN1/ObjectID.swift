@@ -8,7 +8,7 @@ struct ObjectID: Equatable, Sendable {
         self.encoded = encoded
     }
 
-    /// Encodes an identifier from its numbers. The first two share a byte (X.690, 8.19).
+    /// Encodes an identifier from its components. The first two share a byte (X.690, 8.19).
     init(_ first: UInt64, _ second: UInt64, _ rest: UInt64...) {
         encoded = ([first * 40 + second] + rest).flatMap(Self.base128)
     }

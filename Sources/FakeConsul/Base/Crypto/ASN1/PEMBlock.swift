@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MIT
 
-/// One block of a PEM text (RFC 7468), as Go's `encoding/pem` reads and writes it.
+/// A PEM block (RFC 7468), as Go's `encoding/pem` reads and writes it.
 struct PEMBlock: Sendable {
     /// The label after `BEGIN`, such as `CERTIFICATE`.
     let type: String
     let bytes: [UInt8]
 
-    /// The PEM text, with 64 characters per line and a newline at the end.
+    /// The PEM encoding, with 64 characters per line and a trailing newline.
     var text: String {
         let digits = Array(Base64.standard.encode(bytes).utf8)
         var lines: [UInt8] = Array("-----BEGIN \(type)-----\n".utf8)

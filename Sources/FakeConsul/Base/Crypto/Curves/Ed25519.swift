@@ -31,7 +31,8 @@ struct Ed25519: Sendable {
         )
     }
 
-    /// Returns true if the key signed the message. The signature's scalar must be below the order.
+    /// Returns true if the signature is valid for the message and key. The signature's scalar must be less than the
+    /// group order.
     func verify(_ message: [UInt8], signature: [UInt8], key: [UInt8]) -> Bool {
         guard signature.count == 64,
             let point = decode(key),

@@ -11,7 +11,7 @@ struct NISTCurve<Field: PrimeField>: Sendable {
     let generator: Point
     private let b: Field.Element
     /// Precomputed points for `multiplyGenerator`: all sums of eight multiples of the generator, which are `order.size`
-    /// doublings apart. The bits of the index say which of the eight a sum contains. Empty for rarely used curves.
+    /// doublings apart. The bits of the index select which of the eight a sum contains. Empty for rarely used curves.
     private var multiples: [Point] = []
 
     /// Creates a curve from its constants in hexadecimal.
@@ -92,7 +92,7 @@ struct NISTCurve<Field: PrimeField>: Sendable {
         return Point(x: x, y: y, z: z)
     }
 
-    /// Uses "add-1998-cmo-2". Infinity, equal points and opposite points need cases of their own.
+    /// Uses "add-1998-cmo-2". Infinity, equal points and opposite points are special cases.
     func add(_ p: Point, _ q: Point) -> Point {
         if isInfinity(p) {
             return q
@@ -126,7 +126,8 @@ struct NISTCurve<Field: PrimeField>: Sendable {
         combine(point, times: order.bytes(scalar), neutral: infinity, double: double, add: add)
     }
 
-    /// Returns `scalar × generator`. This is a comb with eight teeth: each step uses eight bits of the scalar.
+    /// Returns `scalar × generator`, using the fixed-base comb method with eight teeth: each step consumes eight bits
+    /// of the scalar.
     func multiplyGenerator(_ scalar: Field.Element) -> Point {
         guard !multiples.isEmpty else { return multiply(scalar, generator) }
 
@@ -152,15 +153,16 @@ struct NISTCurve<Field: PrimeField>: Sendable {
 
 /// ECDSA (FIPS 186-4, 6) with deterministic nonces (RFC 6979): the same key and message always give the same signature.
 ///
-/// `CurveGroup` hides the field's type from the compiler, so `@_specialize` asks for a fast version with `Field256`.
+/// `CurveGroup` erases the field's type, so `@_specialize` makes the compiler emit a fast version for `Field256`.
 extension NISTCurve: CurveGroup {
-    /// Derives a key from random bytes. With 8 more than the order has, all keys are equally likely (FIPS 186-4 B.4.1).
+    /// Derives a key from random bytes. If the input is 8 bytes longer than the order, the keys are uniformly
+    /// distributed (FIPS 186-4 B.4.1).
     func privateKey(from random: [UInt8]) -> [UInt8] {
         let value = order.reduced(random)
         return order.bytes(value == order.zero ? order.one : value)
     }
 
-    /// Returns the uncompressed public point of a private key. Returns nil if the key is zero or not below the order.
+    /// Returns the uncompressed public point of a private key, or nil if the key is zero or not less than the order.
     @_specialize(where Field == Field256) func publicKey(of key: [UInt8]) -> [UInt8]? {
         guard let scalar = order.element(key), scalar != order.zero else { return nil }
         return bytes(multiplyGenerator(scalar))
@@ -174,7 +176,7 @@ extension NISTCurve: CurveGroup {
         point(bytes) != nil
     }
 
-    /// Returns the two numbers of the signature, each as long as the order. Returns nil if the key is invalid.
+    /// Returns the signature's `r` and `s`, each padded to the size of the order, or nil if the key is invalid.
     @_specialize(where Field == Field256) func sign(
         _ hash: [UInt8],
         key: [UInt8],
@@ -227,7 +229,8 @@ extension NISTCurve: CurveGroup {
         return !isInfinity(point) && order.reduced(field.bytes(affine(point).x)) == r
     }
 
-    /// Truncates a hash to the order's size. Only P-521's order ends inside a byte, and is longer than any hash here.
+    /// Truncates a hash to the size of the order. Whole bytes suffice: only P-521's order isn't byte-aligned, and it is
+    /// longer than any supported hash.
     private func leftmost(_ hash: [UInt8]) -> [UInt8] {
         Array(hash.prefix(order.size))
     }

@@ -20,7 +20,7 @@ enum BigEndian {
         return a.count == b.count ? a.lexicographicallyPrecedes(b) : a.count < b.count
     }
 
-    /// Returns `a − b` in as many bytes as `a`. It must not be negative.
+    /// Returns `a − b`, with the same length as `a`. The result must not be negative.
     static func subtract(_ a: [UInt8], _ b: [UInt8]) -> [UInt8] {
         var result = a
         var borrow = 0
@@ -142,7 +142,7 @@ enum BigEndian {
 
 /// Returns the factor for Montgomery reduction: −1 / `lowest` modulo 2⁶⁴. `lowest` is the lowest limb of the modulus.
 func montgomeryFactor(_ lowest: UInt64) -> UInt64 {
-    // Newton's method: each step doubles the number of correct bits. The first value has three.
+    // Newton's method: each step doubles the number of correct bits. The initial value has three correct bits.
     var inverse = lowest
     for _ in 0..<5 {
         inverse = inverse &* (2 &- lowest &* inverse)

@@ -126,7 +126,7 @@ struct Field256: PrimeField {
         return reduce(sum, carry, modulus)
     }
 
-    /// Subtracts the modulus if the number is not below it. `top` is the number's fifth limb.
+    /// Subtracts the modulus if the number is greater than or equal to it. `top` is the number's fifth limb.
     @inline(__always) private static func reduce(
         _ a: UInt256,
         _ top: UInt64,

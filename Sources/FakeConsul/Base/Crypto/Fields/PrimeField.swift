@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-/// Arithmetic modulo an odd number. Elements are in Montgomery form, so only the field that made them can read them.
+/// Arithmetic modulo an odd number. Elements are in Montgomery form, so they are only meaningful to the field that
+/// created them.
 protocol PrimeField: Sendable {
     associatedtype Element: Equatable, Sendable
 
@@ -14,7 +15,7 @@ protocol PrimeField: Sendable {
     func add(_ a: Element, _ b: Element) -> Element
     func subtract(_ a: Element, _ b: Element) -> Element
     func multiply(_ a: Element, _ b: Element) -> Element
-    /// Converts a number to an element. Returns nil if it is not below the modulus.
+    /// Converts a number to an element. Returns nil unless it is less than the modulus.
     func element(_ bytes: [UInt8]) -> Element?
     func bytes(_ element: Element) -> [UInt8]
 }
@@ -50,7 +51,7 @@ extension PrimeField {
         return sum
     }
 
-    /// Converts a number of any size, reduced by the modulus.
+    /// Converts a number of any size to an element, reducing it modulo the modulus.
     func reduced(_ bytes: [UInt8]) -> Element {
         // Nearly all numbers are already below the modulus.
         if let whole = element(bytes) {
@@ -71,7 +72,8 @@ extension PrimeField {
     }
 }
 
-/// Combines a value with itself as often as a big-endian number says, using four bits of the number at a time.
+/// Applies a group operation to a value `number` times (scalar multiplication or exponentiation), using a 4-bit window.
+/// `number` is big-endian.
 func combine<Value>(
     _ value: Value,
     times number: [UInt8],

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// A field with a modulus of any size, for rare calculations: RSA, and curves above 256 bits.
+/// A field with a modulus of any size, for infrequent operations: RSA, and curves of more than 256 bits.
 struct WideField: PrimeField {
     let modulus: [UInt8]
     let one: [UInt64]

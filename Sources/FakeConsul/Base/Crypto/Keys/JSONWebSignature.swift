@@ -7,7 +7,8 @@ struct JSONWebSignature: Sendable {
     /// The ID of the signing key (`kid`); empty if the header has none.
     let keyID: String
     private let input, signature: [UInt8]
-    /// True if the header's `crit` lists an unknown extension. Then no key verifies the token (RFC 7515, 4.1.11).
+    /// True if the header's `crit` lists an unknown extension, in which case verification always fails (RFC 7515,
+    /// 4.1.11).
     private let hasUnknownExtension: Bool
 
     init(_ text: String) throws(CryptoError) {

@@ -5,7 +5,7 @@ enum PrivateKey: Sendable, Equatable {
     case ec(Curve, scalar: [UInt8])
     case rsa(RSAPrivateKey)
 
-    /// Reads the first block of a PEM text. Errors use Consul's wording (`connect.ParseSigner`).
+    /// Parses the first PEM block. Errors use Consul's wording (`connect.ParseSigner`).
     init(pem: String) throws(CryptoError) {
         guard let block = PEMBlock.first(in: pem) else { throw CryptoError("no PEM-encoded data found") }
 
@@ -62,7 +62,7 @@ enum PrivateKey: Sendable, Equatable {
 
     var pem: String { pem(with: publicKey) }
 
-    /// Returns the same as `pem`, without calculating the public key, which is slow.
+    /// Returns the same as `pem`, but avoids the slow derivation of the public key.
     func pem(with publicKey: PublicKey) -> String {
         switch self {
         case .rsa(let key):
@@ -110,7 +110,8 @@ enum PrivateKey: Sendable, Equatable {
         }
     }
 
-    /// Returns the content of a certificate or request together with its signature.
+    /// Signs the body of a certificate or certificate request. Returns the DER sequence of body, algorithm and
+    /// signature.
     func signed(_ part: [UInt8]) -> [UInt8] {
         DERWriter.sequence { der in
             der.raw(part)

@@ -6,7 +6,7 @@ enum PublicKey: Sendable, Equatable {
     case rsa(RSAPublicKey)
     case ed25519([UInt8])
 
-    /// Reads the key from a PEM text: a `PUBLIC KEY` or a certificate (go-sso's `parsePublicKeyPEM`).
+    /// Parses a PEM-encoded `PUBLIC KEY` or certificate (go-sso's `parsePublicKeyPEM`).
     init(pem: String) throws(CryptoError) {
         guard let block = PEMBlock.first(in: pem) else {
             throw CryptoError("data does not contain any valid RSA, ECDSA, or ED25519 public keys")
@@ -81,7 +81,8 @@ enum PublicKey: Sendable, Equatable {
         }
     }
 
-    /// Returns true if this key signed the message. ECDSA signatures are two numbers of equal size, without DER.
+    /// Returns true if the signature is valid for this key. An ECDSA signature is the raw concatenation of `r` and `s`,
+    /// not DER.
     func verify(_ message: [UInt8], signature: [UInt8], _ algorithm: SignatureAlgorithm) -> Bool {
         switch (self, algorithm) {
         case (.ec(let curve, let point), .ecdsa(let hash)):
@@ -103,7 +104,7 @@ enum PublicKey: Sendable, Equatable {
         }
     }
 
-    /// Verifies a signature in the form that certificates use: ECDSA's two numbers are a DER sequence.
+    /// Verifies a signature in the format that certificates use, where ECDSA's `r` and `s` form a DER sequence.
     func verify(_ message: [UInt8], derSignature: [UInt8], _ algorithm: SignatureAlgorithm) -> Bool {
         guard case (.ec(let curve, let point), .ecdsa(let hash)) = (self, algorithm) else {
             return verify(message, signature: derSignature, algorithm)

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MIT
 
-/// An RSA key to verify signatures with (RFC 8017).
+/// An RSA public key (RFC 8017).
 struct RSAPublicKey: Sendable, Equatable {
     /// Both are big-endian, without leading zeros.
     let modulus: [UInt8]
     let exponent: [UInt8]
 
-    /// The largest supported key, in bits. Clients could keep a server busy with larger ones.
+    /// The maximum key size in bits. Larger keys would let a client tie up a server's CPU.
     static let largest = 8192
 
     init(modulus: [UInt8], exponent: [UInt8]) throws(CryptoError) {
@@ -37,7 +37,7 @@ struct RSAPublicKey: Sendable, Equatable {
         return message == expected
     }
 
-    /// Returns the hash with its hash function's name and padding (9.2), or nil if the key is too short for it.
+    /// Returns the padded `DigestInfo` of a hash (9.2), or nil if the key is too short for it.
     static func padded(_ hash: [UInt8], _ algorithm: HashAlgorithm, size: Int) -> [UInt8]? {
         let digest = DERWriter.sequence { der in
             der.sequence { der in
@@ -77,7 +77,7 @@ struct RSAPublicKey: Sendable, Equatable {
         return algorithm.hash([UInt8](repeating: 0, count: 8) + hash + salt) == digest
     }
 
-    /// Recovers the padded hash from a signature. Returns nil if the signature doesn't fit the modulus.
+    /// Recovers the padded hash from a signature. Returns nil if the signature has the wrong length or is out of range.
     private func open(_ signature: [UInt8]) -> [UInt8]? {
         guard signature.count == modulus.count else { return nil }
         let field = WideField(modulus: modulus)
@@ -86,7 +86,7 @@ struct RSAPublicKey: Sendable, Equatable {
     }
 }
 
-/// An RSA key to sign with (RFC 8017, 3.2).
+/// An RSA private key (RFC 8017, 3.2).
 struct RSAPrivateKey: Sendable, Equatable {
     let publicKey: RSAPublicKey
     let exponent: [UInt8]
@@ -216,7 +216,7 @@ extension RSAPrivateKey {
         !(2..<number).contains { number % $0 == 0 }
     }
 
-    /// The Miller–Rabin test. Fewer than one result in 2¹⁰⁰ is wrong (FIPS 186-4, C.3).
+    /// Runs the Miller–Rabin test. The error probability is below 2⁻¹⁰⁰ (FIPS 186-4, C.3).
     private static func isProbablyPrime(_ number: [UInt8]) -> Bool {
         let field = WideField(modulus: number)
         let minusOne = field.negate(field.one)

@@ -88,7 +88,7 @@ enum HashAlgorithm: Sendable {
         return hash(key.map { $0 ^ 0x5c } + hash(key.map { $0 ^ 0x36 } + bytes))
     }
 
-    /// Derives `count` bytes from a seed, with the mask function of RFC 8017 B.2.1.
+    /// Derives `count` bytes from a seed with MGF1 (RFC 8017, B.2.1).
     func mask(from seed: [UInt8], count: Int) -> [UInt8] {
         var bytes: [UInt8] = []
         var counter: UInt32 = 0

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// An X.509 certificate (RFC 5280), read from its encoded form.
+/// A parsed X.509 certificate (RFC 5280).
 struct Certificate: Sendable {
     let der: [UInt8]
     let signedPart: [UInt8]
@@ -10,21 +10,21 @@ struct Certificate: Sendable {
     /// Big-endian, without leading zeros.
     let serialNumber: [UInt8]
     let issuer, subject: DistinguishedName
-    /// Seconds since 1970, both ends included.
+    /// The validity period in seconds since 1970, inclusive.
     let notBefore: Int64
     let notAfter: Int64
     let publicKey: PublicKey
     let extensions: [CertificateExtension]
     let alternativeNames: AlternativeNames
     let isAuthority: Bool
-    /// The maximum number of authorities between this one and a leaf. Nil means any number.
+    /// The maximum number of intermediate CAs between this certificate and a leaf. Nil means unlimited.
     let pathLength: Int?
     let keyUsage: KeyUsage
     /// Both key IDs are empty if missing.
     let subjectKeyID: [UInt8]
     let authorityKeyID: [UInt8]
 
-    /// Reads the first block of a PEM text. Errors use Consul's wording (`connect.ParseCert`).
+    /// Parses the first PEM block. Errors use Consul's wording (`connect.ParseCert`).
     init(pem: String) throws(CryptoError) {
         guard let block = PEMBlock.first(in: pem) else { throw CryptoError("no PEM-encoded data found") }
         guard block.type == "CERTIFICATE" else {
@@ -185,7 +185,8 @@ struct CertificateTemplate: Sendable {
     private var authorityKey: [UInt8] { DERWriter.sequence { $0.value(.implicit(0), authorityKeyID) } }
 }
 
-/// The name of a subject or issuer. It stays encoded, because both must match byte by byte.
+/// The name of a subject or issuer. It is kept DER-encoded, because an issuer must match its CA's subject byte for
+/// byte.
 struct DistinguishedName: Equatable, Sendable {
     let der: [UInt8]
 

@@ -46,7 +46,7 @@ extension [CertificateExtension] {
         }
     }
 
-    /// True for an authority, with the maximum number of authorities below it.
+    /// Whether the subject is a CA, and the maximum number of intermediate CAs below it.
     var basicConstraints: (isCA: Bool, pathLength: Int?) {
         get throws(CryptoError) {
             guard let value = self[.basicConstraints] else { return (false, nil) }
@@ -57,7 +57,7 @@ extension [CertificateExtension] {
     }
 }
 
-/// The alternative names of a certificate's subject (RFC 5280, 4.2.1.6). Unused kinds are left out.
+/// The alternative names of a certificate's subject (RFC 5280, 4.2.1.6). Name types that we don't use are omitted.
 struct AlternativeNames: Equatable, Sendable {
     var dnsNames: [String] = []
     var emailAddresses: [String] = []
@@ -119,7 +119,7 @@ extension AlternativeNames {
     }
 }
 
-/// The permitted uses of a certificate's key (RFC 5280, 4.2.1.3). The first use is the highest bit of the first byte.
+/// The permitted uses of a certificate's key (RFC 5280, 4.2.1.3). Bit 0 is the highest bit of the first byte.
 struct KeyUsage: OptionSet, Sendable {
     let rawValue: UInt16
 
@@ -140,7 +140,7 @@ struct KeyUsage: OptionSet, Sendable {
         rawValue = UInt16(bytes.first ?? 0) << 8 | UInt16(bytes.dropFirst().first ?? 0)
     }
 
-    /// The extension's value, with no more bits than needed.
+    /// The extension's value, without trailing zero bits.
     var der: [UInt8] {
         let bits = 16 - rawValue.trailingZeroBitCount
         let bytes = [UInt8(rawValue >> 8), UInt8(rawValue & 0xff)].prefix((bits + 7) / 8)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// A request for a certificate (PKCS #10, RFC 2986).
+/// A certificate signing request (PKCS #10, RFC 2986).
 struct CertificateRequest: Sendable {
     let der: [UInt8]
     let subject: DistinguishedName
@@ -11,7 +11,7 @@ struct CertificateRequest: Sendable {
     private let signatureAlgorithm: SignatureAlgorithm?
     private let signature: [UInt8]
 
-    /// Reads the first block of a PEM text. Errors use Consul's wording (`connect.ParseCSR`).
+    /// Parses the first PEM block. Errors use Consul's wording (`connect.ParseCSR`).
     init(pem: String) throws(CryptoError) {
         guard let block = PEMBlock.first(in: pem) else { throw CryptoError("no PEM-encoded data found") }
         guard block.type == "CERTIFICATE REQUEST" else {

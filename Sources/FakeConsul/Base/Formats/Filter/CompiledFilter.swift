@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MIT
 
-/// A type-checked filter: its selectors exist, its operators fit, and its values are converted.
+/// A type-checked filter: its selectors exist, its operators suit their types, and its operands are converted.
 struct CompiledFilter: Sendable {
     let root: FilterNode<FilterMatch>
 
-    /// Compiles a `?filter=` (`bexpr.CreateFilter`). An empty text matches everything.
+    /// Compiles a `?filter=` (`bexpr.CreateFilter`). An empty string matches everything.
     init(_ text: String, for schema: FilterSchema) throws(FormatError) {
         guard !text.isEmpty else {
             root = .all([])
@@ -42,8 +42,8 @@ extension FormatError {
 }
 
 extension FilterExpression {
-    /// Parses a filter like `bexpr.CreateFilter` does without a type. Consul binds such a filter when it has a first
-    /// value to apply it to. It reports errors of the binding without the prefix (`/v1/agent/checks`).
+    /// Parses a filter like `bexpr.CreateFilter` does without a type. Consul binds such a filter when it first applies
+    /// it to a value, and reports binding errors without the prefix (`/v1/agent/checks`).
     static func unbound(_ text: String) throws(FormatError) -> FilterExpression? {
         guard !text.isEmpty else { return nil }
         do throws(FormatError) {
@@ -123,7 +123,7 @@ struct FilterMatch: Sendable {
         }
     }
 
-    /// Returns true if the comparison holds for a value. Selectors before `depth` have already been followed.
+    /// Returns true if a value satisfies the comparison. The selector's components before `depth` are already resolved.
     func holds(for value: FilterValue?, from depth: Int) -> Bool {
         guard let value else { return matchesMissingValue }
         guard depth < match.selector.count else { return match.isNegated != compare(value) }
@@ -140,8 +140,8 @@ struct FilterMatch: Sendable {
         }
     }
 
-    /// The result for a key that a map doesn't have. The missing value is empty, and neither equal to nor contained in
-    /// anything. As in Consul, both `matches` and `not matches` are true.
+    /// The result for a missing map key. The missing value is empty, and neither equal to nor contained in anything. As
+    /// in Consul, both `matches` and `not matches` are true.
     private var matchesMissingValue: Bool {
         switch match.comparison {
         case .equal, .contains: return match.isNegated

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MIT
 
-/// The rules for expressions. Their names and order are those of go-bexpr's grammar, because both show in its error
-/// messages. Chains of `and`, `or` and `not` are read in loops, because recursion would read their parts repeatedly.
+/// The rules for expressions. Their names and order match go-bexpr's grammar, because both appear in its error
+/// messages. Chains of `and`, `or` and `not` are parsed in loops, because recursion would parse their operands
+/// repeatedly.
 extension FilterParser {
     typealias Node = FilterNode<FilterExpression.Match>
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// The rules for selectors, values and space.
+/// The rules for selectors, values and whitespace.
 extension FilterParser {
     mutating func selector() -> [String]? {
         rule("\"selector\"") { parser in

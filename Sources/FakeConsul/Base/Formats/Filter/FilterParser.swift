@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: MIT
 
-/// Parses filters like go-bexpr's generated parser: by ordered choice, and with a record of what would have been
-/// accepted at the furthest position. Error messages are made from that record. The rules are in
-/// `FilterParser+Grammar.swift`.
+/// Parses filters like go-bexpr's generated PEG parser: it uses ordered choice, and records which tokens were expected
+/// at the furthest position to build its error messages. The rules are in `FilterParser+Grammar.swift`.
 ///
-/// Consul's parser reads a group in parentheses again for each way to read the text around it, so the time grows
-/// exponentially with the depth. Here, each group is read once: another try could only repeat the same errors. The
-/// depth is limited to ``maximumDepth``. Consul could not answer deeper filters, either.
+/// Consul's parser reparses a parenthesized group for each alternative around it, so its run time is exponential in the
+/// depth. This parser memoizes groups, since another attempt could only repeat the same errors. The depth is limited to
+/// ``maximumDepth``; Consul would never finish parsing deeper filters either.
 struct FilterParser {
     static let maximumDepth = 64
-    /// The maximum number of errors in a message. Only a text with many invalid UTF-8 bytes has more.
+    /// The maximum number of errors in a message. Only input with many invalid UTF-8 bytes produces more.
     static let maximumErrors = 64
 
     struct Cursor {
@@ -20,7 +19,7 @@ struct FilterParser {
 
     let text: [UInt8]
     var cursor = Cursor()
-    /// The result of each group in parentheses, by the offset where the group begins.
+    /// The memoized result of each parenthesized group, keyed by its start offset.
     var groups: [Int: (node: Node?, end: Cursor)] = [:]
     var depth = 0
 
@@ -62,7 +61,7 @@ struct FilterParser {
         return attempt(body)
     }
 
-    /// Applies the body. If it returns nil, the cursor moves back.
+    /// Runs the body, and backtracks if it returns nil.
     mutating func attempt<T>(_ body: (inout FilterParser) -> T?) -> T? {
         let start = cursor
         guard let value = body(&self) else {

@@ -56,8 +56,8 @@ indirect enum FilterKind: Sendable {
         }
     }
 
-    /// Returns the type that the next name of a selector leads to, or nil if there is none. A list passes the name on
-    /// to its elements, so a list of lists counts as flat.
+    /// Returns the type of the selector's next component, or nil if there is none. A list forwards the name to its
+    /// elements, so nested lists are treated as flat.
     func member(_ name: String) -> FilterKind? {
         switch self {
         case .record(let schema): return schema.member(name)
@@ -80,7 +80,7 @@ indirect enum FilterKind: Sendable {
     }
 }
 
-/// A record that `?filter=` can select from. Its fields are read one by one, so a filter only reads what it selects.
+/// A record that `?filter=` can select from. Fields are read on demand, so a filter only reads what it selects.
 protocol Filterable {
     static var filterSchema: FilterSchema { get }
 

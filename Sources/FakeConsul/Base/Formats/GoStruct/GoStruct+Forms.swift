@@ -19,7 +19,7 @@ extension PlainGoStruct {
     }
 }
 
-// MARK: The stored form
+// MARK: Binary encoding
 
 extension GoStruct {
     mutating func fields(_ io: inout some BinaryFields) {
@@ -47,7 +47,7 @@ extension GoStruct {
         json.object { visit(by: &$0) }
     }
 
-    /// Writes the struct as in responses to transactions, where all nil lists are null.
+    /// Writes the struct as it appears in transaction responses, where all nil lists are null.
     func writeAsStored(to json: inout JSONWriter) {
         let showsNil = json.showsNil
         json.showsNil = true
@@ -147,7 +147,7 @@ extension JSONObjectReader: FieldVisitor {
         }
     }
 
-    /// Reads all fields of a struct except some, which keep their values.
+    /// Reads all fields of a struct except the named ones, which keep their values.
     mutating func read(_ value: inout some GoStruct, except skipped: String...) {
         self.skipped = skipped
         value.members(&self)
@@ -243,7 +243,7 @@ extension StaticString {
 extension GoStruct {
     static var goType: GoType { fieldTypes }
 
-    /// Types with large tables keep this as their `goType`.
+    /// The Go type derived from the fields. Types with many fields cache it as their `goType`.
     static var fieldTypes: GoType {
         var list = GoTypeList()
         Self().visit(by: &list)
@@ -253,7 +253,7 @@ extension GoStruct {
 
 private struct GoTypeList: FieldVisitor {
     var fields: [GoRecord.Field] = []
-    /// The change that brought the next field.
+    /// The change that introduced the next field.
     private var since: Change?
 
     mutating func has(_ change: Change) -> Bool {
@@ -285,7 +285,7 @@ extension GoStruct {
         var copy = self
         copy.members(&cutter)
 
-        // Otherwise the value keeps sharing its lists with others.
+        // Assign only if something changed, so that the value keeps sharing its copy-on-write storage.
         if cutter.hasCut {
             self = copy
         }

@@ -1,19 +1,20 @@
 // SPDX-License-Identifier: MIT
 
-/// A Go struct of Consul, with its fields listed once:
+/// One of Consul's Go structs, with its fields listed once:
 ///
 ///     mutating func members(_ field: inout some FieldVisitor) {
 ///         field("ID", &id)
 ///         field("SocketPath", &socketPath, .omitEmpty)
 ///     }
 ///
-/// Everything else follows from this list: reading and writing JSON, filters, the stored form, snapshots and hashes.
-/// Fields are in the order of Consul's JSON. If the order or the types change, older data directories no longer load.
+/// Everything else is derived from this list: JSON encoding and decoding, filters, the binary encoding, snapshots and
+/// hashes. Fields are in the order of Consul's JSON. If the order or the types change, older data directories no longer
+/// load.
 protocol GoStruct: GoElement, BinaryRecord, Filterable, Sendable {
-    /// The struct's name and the errors of its decoder.
+    /// The struct's Go name, and how its decoder reports errors.
     static var shape: JSONStruct { get }
 
-    /// The name of the same struct in Consul's client library. Hashes contain it.
+    /// The name of the same struct in Consul's client library, which is part of its hash.
     static var clientName: String { get }
 
     mutating func members(_ field: inout some FieldVisitor)
@@ -27,9 +28,9 @@ protocol GoStruct: GoElement, BinaryRecord, Filterable, Sendable {
 /// A struct that lists only stored properties. As a field, it is written in place, which saves a copy.
 protocol PlainGoStruct: GoStruct {}
 
-/// Something that goes through the fields of a struct, such as a writer.
+/// A visitor of a struct's fields, such as an encoder.
 protocol FieldVisitor {
-    /// - Parameter type: the field's type in Go, if the Swift type doesn't show it (`types.CheckID`).
+    /// - Parameter type: the field's type in Go, if it can't be derived from the Swift type (`types.CheckID`).
     mutating func visit(
         _ name: StaticString,
         _ value: inout some GoValue,
@@ -37,8 +38,8 @@ protocol FieldVisitor {
         type: StaticString?
     )
 
-    /// Fields that came with a later release stand behind `if field.has(.namedPorts)`, each behind its own. What is
-    /// stored has all of them.
+    /// Returns whether to visit a field that a later release added. Guard each such field with its own `if
+    /// field.has(.namedPorts)`. The binary encoding always includes all fields.
     mutating func has(_ change: Change) -> Bool
 }
 
@@ -63,20 +64,20 @@ extension FieldVisitor {
     }
 }
 
-/// The properties of a field that its type doesn't show.
+/// The properties of a field that can't be derived from its type.
 struct FieldTraits: OptionSet {
     let rawValue: UInt16
 
-    /// JSON leaves out the zero value (`json:",omitempty"`).
+    /// JSON omits the zero value (`json:",omitempty"`).
     static let omitEmpty = FieldTraits(rawValue: 1)
     /// Filters can't select the field (`bexpr:"-"`).
     static let unfiltered = FieldTraits(rawValue: 2)
     /// JSON doesn't contain the field, but snapshots do (`json:"-"`).
     static let notInJSON = FieldTraits(rawValue: 4)
-    /// The field follows from the place of the record. It is not read from JSON.
+    /// The field is derived from where the record is stored, and is not read from JSON.
     static let derived = FieldTraits(rawValue: 8)
     static let onlyStored = FieldTraits(rawValue: 16)
-    /// JSON has the duration as a number of nanoseconds.
+    /// JSON encodes the duration as a number of nanoseconds.
     static let nanoseconds = FieldTraits(rawValue: 32)
     /// Clients may also use the name in snake case.
     static let snakeCase = FieldTraits(rawValue: 64)
@@ -92,17 +93,17 @@ protocol GoValue: BinaryCodable, JSONWritable {
     /// The hash of a nil pointer to the type.
     static var nilHash: StructureHash { get }
 
-    /// True if `omitempty` leaves out the value. Go never leaves out a struct.
+    /// True if `omitempty` omits the value. Go never omits a struct.
     var isOmitted: Bool { get }
     /// Nil for a nil pointer.
     var filterValue: FilterValue? { get }
 
     func structureHash(_ release: ConsulRelease) -> StructureHash
 
-    /// Writes the value of a field, without a copy if it is a large struct. Doesn't change it.
+    /// Writes a field's value without copying it, which matters for large structs. Doesn't modify the value.
     mutating func writeInPlace(to json: inout JSONWriter)
 
-    /// Sets the fields that a release doesn't know to zero, however deep they are. Returns true if any had a value.
+    /// Recursively zeroes the fields that a release doesn't have. Returns true if any of them was set.
     @discardableResult
     mutating func cut(to release: ConsulRelease) -> Bool
 

@@ -13,7 +13,7 @@ extension GoValue {
         false
     }
 
-    /// Returns the value as a release reads it.
+    /// Returns the value without the fields that the release doesn't have.
     func known(to release: ConsulRelease) -> Self {
         var value = self
         value.cut(to: release)
@@ -171,7 +171,7 @@ extension GoValue where Self: FixedWidthInteger & UnsignedInteger {
 extension UInt: GoValue {}
 extension UInt64: GoValue {}
 
-/// A text in JSON (`10s`), unless the field has the trait `.nanoseconds`.
+/// A string in JSON (`10s`), unless the field has the trait `.nanoseconds`.
 extension Duration: GoValue {
     static var zeroValue: Duration { .zero }
     static var goType: GoType { .duration }
@@ -193,7 +193,7 @@ extension Duration: GoValue {
     }
 }
 
-/// RFC 3339 in JSON. The first instant stands for Go's zero time, which is earlier.
+/// RFC 3339 in JSON. The minimum instant represents Go's zero time, which is out of range.
 extension Instant: GoValue {
     static var zeroValue: Instant { Instant(nanoseconds: .min) }
     static var goType: GoType { .time }

@@ -4,7 +4,7 @@
 package enum HCL {
     /// Decodes a document like Consul's loader, which calls `hcl.Decode` with a `map[string]interface{}`. Every block
     /// becomes a list of objects, one for each occurrence. Its labels become keys of nested objects. A reader that
-    /// expects a single object takes it out of the list.
+    /// expects a single object unwraps the list.
     package static func decode(_ text: String) throws(FormatError) -> JSONValue {
         let items = try HCLParser.parse(Array(text.utf8))
         var decoder = HCLDecoder(budget: 1024 + text.utf8.count)
@@ -199,7 +199,8 @@ struct HCLMap: Sendable {
     private struct Entry {
         let key: [UInt8]
         var value: HCLValue
-        /// Elements that later values add to a list. They are kept apart from the list, so that adding copies nothing.
+        /// Elements that later values append to a list. They are stored separately, so that appending doesn't copy the
+        /// list.
         var added: [HCLValue] = []
     }
 

@@ -79,7 +79,8 @@ struct HCLJSONParser {
     /// The current token as a literal. Null is an empty string.
     private var literal: HCLToken { token.kind == .null ? HCLToken(kind: .string, isJSON: true) : token }
 
-    /// Reads the elements of a list. Like the original, it drops Booleans, and a nested list ends the outer one, too.
+    /// Reads the elements of a list. Like hashicorp/hcl, it drops Booleans, and the end of a nested list also ends the
+    /// outer one.
     private mutating func list() throws(FormatError) -> [HCLNode] {
         var elements: [HCLNode] = []
         while true {

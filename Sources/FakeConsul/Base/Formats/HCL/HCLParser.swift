@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
-/// Parses HCL like hashicorp/hcl v1.0.0, and is as lenient.
+/// Parses HCL like hashicorp/hcl v1.0.0, and is equally lenient.
 struct HCLParser {
-    /// The maximum nesting of blocks and lists. The original has no limit.
+    /// The maximum nesting of blocks and lists. hashicorp/hcl has no limit.
     static let maximumDepth = 128
 
     private var scanner: HCLScanner
@@ -17,7 +17,7 @@ struct HCLParser {
         self.isStrict = isStrict
     }
 
-    /// Parses HCL. If the text begins with a brace, parses JSON.
+    /// Parses HCL, or JSON if the input starts with a brace.
     ///
     /// - Parameter isStrict: true to throw if HCL sets an argument twice, and for all errors within blocks, like
     ///   v1.0.1-vault-7.
@@ -95,7 +95,7 @@ struct HCLParser {
         }
     }
 
-    /// - Parameter arguments: the names that the block has set before.
+    /// - Parameter arguments: the names of the arguments that the block has already set.
     private mutating func item(_ arguments: inout Set<String>) throws(FormatError) -> HCLItem {
         let (keys, error) = try keys()
         if let error {
@@ -254,7 +254,7 @@ indirect enum HCLNode: Sendable {
     case literal(HCLToken)
     case list([HCLNode], at: TextPosition)
     case object([HCLItem], at: TextPosition)
-    /// Items without braces around them, and one of them. Only the decoder makes these.
+    /// A list of items without enclosing braces, and a single item. Only the decoder creates these.
     case items([HCLItem])
     case item(HCLItem)
 }
@@ -279,7 +279,7 @@ extension HCLItem.Key {
         position = token.isJSON ? TextPosition() : token.position
     }
 
-    /// The bytes of the name in one case, to compare keys.
+    /// The case-folded bytes of the name, for comparing keys.
     var folded: [UInt8] { Self.folded(name) }
 
     static func folded(_ name: String) -> [UInt8] {

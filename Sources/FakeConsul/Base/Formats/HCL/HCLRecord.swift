@@ -39,7 +39,7 @@ struct HCLRecord {
         return key.name
     }
 
-    /// Returns the text of a field, or nil if it is missing. If there are several, the last one counts.
+    /// Returns a field's string value, or nil if it is missing. If the field is repeated, the last value wins.
     func string(_ field: String) throws(FormatError) -> String? {
         var text: String?
         for source in sources(of: field) {

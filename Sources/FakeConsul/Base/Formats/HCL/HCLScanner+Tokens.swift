@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// Tokens by their first character. hashicorp/hcl reads a text as JSON if it begins with a brace.
+/// Scans tokens by their first character. hashicorp/hcl treats input that starts with a brace as JSON.
 extension HCLScanner {
     mutating func scanToken(_ first: UInt32) -> HCLToken.Kind {
         if Self.isLetter(first) {
@@ -62,7 +62,7 @@ extension HCLScanner {
         }
     }
 
-    /// Reads the rest of a word, which can contain hyphens and, in HCL, points.
+    /// Reads the rest of a word, which can contain hyphens and, in HCL, dots.
     private mutating func scanName() -> ArraySlice<UInt8> {
         let start = position.offset - lastWidth
         var character = next()

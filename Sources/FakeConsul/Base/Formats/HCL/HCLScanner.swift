@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
-/// Splits a text into tokens. As in hashicorp/hcl, attempts to read past the end count in positions.
+/// Splits the input into tokens. As in hashicorp/hcl, reading past the end still advances the column.
 struct HCLScanner {
-    /// The end of the text. A null character has the same value.
+    /// The end of the input. A null character has the same value.
     static let end: UInt32 = 0
 
     let text: [UInt8]
@@ -258,7 +258,7 @@ extension HCLScanner {
         return anchor
     }
 
-    /// Returns true if the line consists of the word, with optional space before it and carriage returns after it.
+    /// Returns true if the line consists of the word, with optional leading whitespace and trailing carriage returns.
     private static func isAnchor(_ line: ArraySlice<UInt8>, _ word: ArraySlice<UInt8>) -> Bool {
         let rest = line.drop { (9...13).contains($0) || $0 == 0x20 }
         return rest.starts(with: word) && rest.dropFirst(word.count).allSatisfy { $0 == 0x0d }

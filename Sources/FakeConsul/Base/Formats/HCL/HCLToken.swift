@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MIT
 
-/// Errors with the texts of hashicorp/hcl v1.0.0, as Consul reports them.
+/// Errors with the messages of hashicorp/hcl v1.0.0, as Consul reports them.
 extension FormatError {
     init(at position: TextPosition, _ reason: String) {
         self.init("At \(position): \(reason)")
     }
 
-    /// The text ended where more could have followed. In most cases, this just ends the document, without an error.
+    /// The parser reached the end of the input. In most cases this just ends the document and is not reported.
     static let endOfText = FormatError("EOF token found")
 }
 
@@ -37,14 +37,14 @@ struct HCLToken: Sendable {
     var kind: Kind
     var position = TextPosition()
     var text: [UInt8] = []
-    /// True if the token has JSON's escapes.
+    /// True if the token uses JSON's escape sequences.
     var isJSON = false
 
     var spelling: String { GoText.string(text) }
 
     var description: String { "\(position) \(kind.rawValue) \(spelling)" }
 
-    /// Returns the text that a string, heredoc or identifier stands for.
+    /// Returns the string value of a quoted string, heredoc or identifier.
     func value() throws(FormatError) -> String {
         switch kind {
         case .string where text.isEmpty:
@@ -118,7 +118,7 @@ struct HCLToken: Sendable {
         return offset
     }
 
-    /// Returns a heredoc's lines. After `<<-`, they lose the indentation of the closing anchor, if all have it.
+    /// Returns a heredoc's body. With `<<-`, the closing anchor's indentation is stripped if every line starts with it.
     private static func heredocBody(_ text: [UInt8]) -> [UInt8] {
         let newline = UInt8(ascii: "\n")
         guard let first = text.firstIndex(of: newline), text.count > 2 else { return [] }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
-/// A file in HCL, JSON or YAML that knows the position of each value, so errors can name line and column.
+/// An HCL, JSON or YAML document with the source position of each value, so errors can report line and column.
 ///
-/// A block of HCL becomes an object, and its label the member `name`.
+/// An HCL block becomes an object, and its label becomes the member `name`.
 package struct LocatedDocument: Sendable {
     package let value: JSONValue
     /// The positions of values by their paths: `step[2].at`.
@@ -13,7 +13,7 @@ package struct LocatedDocument: Sendable {
         self.places = places
     }
 
-    /// An error and its place in the text.
+    /// An error with its source position.
     package struct Failure: Error, Equatable, CustomStringConvertible {
         package let line, column: Int
         package let reason: String
@@ -27,9 +27,9 @@ package struct LocatedDocument: Sendable {
         self.init(value: try parser.document(), places: parser.places)
     }
 
-    /// Reads a YAML document that is the text of one of this document's values, as in a Kubernetes ConfigMap.
+    /// Parses a YAML document that is embedded in one of this document's strings, as in a Kubernetes ConfigMap.
     ///
-    /// If the text is a literal block (`|`), the result has the positions in the outer file. Otherwise every position
+    /// If the string is a literal block (`|`), the result has the positions in the outer file. Otherwise every position
     /// is that of the value's key.
     ///
     /// - Parameter lines: the lines of the outer file.
@@ -55,7 +55,7 @@ package struct LocatedDocument: Sendable {
         }
     }
 
-    /// Returns the indentation with which the lines contain the text's first non-empty line, or nil if they don't.
+    /// Returns the indentation of the block's first non-empty line in `lines`, or nil if `lines` doesn't start with it.
     private static func indentation(
         ofBlock text: String,
         in lines: ArraySlice<ArraySlice<UInt8>>
@@ -66,7 +66,7 @@ package struct LocatedDocument: Sendable {
         return outer.dropFirst(indentation).starts(with: inner) ? indentation : nil
     }
 
-    /// Finds the place that an error is about.
+    /// Adds the source position of the invalid field to an error.
     package func locate(_ error: SettingError) -> Failure {
         var path = error.field[...]
         while places[String(path)] == nil, let end = path.lastIndex(where: { $0 == "." || $0 == "[" }) {

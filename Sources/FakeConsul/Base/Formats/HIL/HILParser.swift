@@ -33,12 +33,12 @@ struct HILTemplate: Sendable {
 
     /// All names in the order in which HIL checks them (`hil check_identifier.go`).
     fileprivate let names: [Name]
-    /// The first operand or argument of a wrong type (`hil check_types.go`). Wrong names come first.
+    /// The first type error in an operand or argument (`hil check_types.go`). Unknown names are reported before it.
     fileprivate let mismatch: FormatError?
     fileprivate let root: Part
 }
 
-/// The variables and functions that a template can use. Functions take a number and return text.
+/// The variables and functions that a template can use. Functions take an integer and return a string.
 struct HILScope {
     var variables: [String: String] = [:]
     var functions: [String: (Int64) -> String] = [:]
@@ -70,7 +70,7 @@ struct HILScope {
 
 /// Parses templates (`hil parser/parser.go`).
 ///
-/// Unlike HIL, it rejects templates that nest deeper than ``deepest`` or have more than ``maxOperators`` operators.
+/// Unlike HIL, it rejects templates that nest deeper than ``maxDepth`` or have more than ``maxOperators`` operators.
 struct HILParser {
     static let deepest = 100
     static let maxOperators = 400
@@ -104,7 +104,7 @@ struct HILParser {
         return token
     }
 
-    /// Reads the mark if it comes next.
+    /// Consumes the next token if it is this punctuation. Returns true if it was.
     private mutating func take(_ mark: String) -> Bool {
         guard peeked.isMark(mark) else { return false }
         next += 1
@@ -159,7 +159,7 @@ struct HILParser {
         }
     }
 
-    /// Returns the text that a token stands for: `$$` is one `$`, and text in quotes has escapes.
+    /// Returns a token's string value: `$$` becomes `$`, and escapes in quoted strings are resolved.
     private static func unescaped(_ token: HILToken) throws(FormatError) -> String {
         let raw = Array(token.text.utf8)
         var bytes: [UInt8] = []
@@ -295,7 +295,7 @@ struct HILParser {
 
     // MARK: Types
 
-    /// Notes the first operand of a wrong type. The template has no value then.
+    /// Records the first type error. Evaluating the template then throws it.
     private mutating func note(_ message: String, at position: TextPosition) {
         let error = FormatError("at column \(position.column), line \(position.line): \(message)")
         mismatch = mismatch ?? error

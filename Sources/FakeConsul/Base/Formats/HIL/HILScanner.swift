@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-/// Splits a template into tokens (`hil scanner/scanner.go`). It alternates between text and expressions: `${` begins an
-/// expression, `}` ends it, and quotes enclose text within it.
+/// Splits a template into tokens (`hil scanner/scanner.go`). It alternates between literal text and expressions: `${`
+/// opens an expression, `}` closes it, and quotes enclose a string within it.
 struct HILScanner {
     private let text: [UInt8]
     private var offset = 0
@@ -14,7 +14,7 @@ struct HILScanner {
         self.text = Array(text.utf8)
     }
 
-    /// Returns all tokens of the text. The last one is the end.
+    /// Returns all tokens of the template. The last one is `.endOfText`.
     static func scan(_ text: String) -> [HILToken] {
         var scanner = HILScanner(text)
         scanner.scan()
@@ -27,7 +27,7 @@ struct HILScanner {
         }
     }
 
-    /// Reads text up to its end.
+    /// Scans literal text up to the next expression, closing quote or end of input.
     ///
     /// - Returns: true if an expression follows.
     private mutating func scanText() -> Bool {
@@ -148,7 +148,8 @@ struct HILScanner {
         return kind
     }
 
-    /// Reads digits with at most one point. After the last digit, a point only counts at the end of the text.
+    /// Scans digits with at most one decimal point. A trailing point is only part of the number at the end of the
+    /// input.
     private mutating func scanNumber() -> HILToken.Kind {
         let whole = text[offset...].prefix(while: \.isASCIIDigit)
         let rest = text[whole.endIndex...]
@@ -182,7 +183,7 @@ struct HILScanner {
             }
 
             if offset > start, text[offset - 1] == UInt8(ascii: "*"), text[offset] != UInt8(ascii: ".") {
-                // A star must stand between points.
+                // A star is only allowed between dots.
                 offset -= text[offset - 2] == UInt8(ascii: ".") ? 2 : 1
                 break
             }
@@ -235,7 +236,7 @@ struct HILScanner {
 /// A token of a template: text, `${`, or a part of an expression (`hil scanner/token.go`).
 struct HILToken: Sendable {
     enum Kind: Sendable {
-        /// Text outside `${ }`, and text in quotes inside it. Both are as written.
+        /// Text outside `${ }`, and a quoted string inside it. Both still contain their escapes.
         case literal, string
         case integer, float, bool, identifier
         /// `${` and `}`.

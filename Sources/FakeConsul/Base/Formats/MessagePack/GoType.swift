@@ -2,11 +2,11 @@
 
 /// The type of a Go value, which Go's codec needs to write and read it.
 ///
-/// The models write and read JSON in Consul's format. A `GoType` adds what JSON doesn't show: which texts are
-/// durations, times or bytes, and which members exist. With that, it translates between JSON and MessagePack.
+/// The models read and write JSON in Consul's format. A `GoType` adds the information that JSON lacks: which strings
+/// are durations, times or bytes, and which members exist. That is enough to convert between JSON and MessagePack.
 indirect enum GoType: Sendable {
     case text, bool, int, uint, double
-    /// A text or a number of nanoseconds in JSON.
+    /// A string or a number of nanoseconds in JSON.
     case duration
     /// RFC 3339 in JSON, and the bytes of Go's `Time.MarshalBinary` in MessagePack.
     case time
@@ -32,7 +32,7 @@ struct GoRecord: Sendable {
     struct Field: Sendable {
         let name: String
         let type: GoType
-        /// The change of Consul that brought the field; nil if all releases have it.
+        /// The Consul change that introduced the field; nil if all releases have it.
         var since: Change?
     }
 
@@ -274,7 +274,7 @@ enum GoTime {
 
     static let zero = bytes(seconds: 0, nanoseconds: 0)
 
-    /// Encodes a time in RFC 3339. Returns nil if the text is invalid.
+    /// Encodes an RFC 3339 time. Returns nil if the string is invalid.
     static func bytes(rfc3339 text: String) -> [UInt8]? {
         if text == Timestamp.zero {
             return zero
@@ -293,7 +293,7 @@ enum GoTime {
     }
 
     private static func bytes(seconds: Int64, nanoseconds: UInt32) -> [UInt8] {
-        // The offset -1 stands for UTC.
+        // An offset of -1 means UTC.
         [1] + seconds.bigEndianBytes + nanoseconds.bigEndianBytes + [0xff, 0xff]
     }
 

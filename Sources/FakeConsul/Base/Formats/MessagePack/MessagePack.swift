@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// A MessagePack document as Consul's codec has it: texts and bytes are the same, and nearly all keys are texts.
+/// A MessagePack document as Consul's codec uses it: strings and bytes share one type, and nearly all keys are strings.
 package enum MessagePack: Sendable {
     package struct MapEntry: Equatable, Sendable {
         let name: String
@@ -15,13 +15,13 @@ package enum MessagePack: Sendable {
     case null
     case bool(Bool)
     case int(Int64)
-    /// Non-negative numbers are always written like this. After reading, they may also be `int`.
+    /// Non-negative numbers are always written as `uint`, but may also be read as `int`.
     case uint(UInt64)
     case double(Double)
     case bytes([UInt8])
     case array([MessagePack])
     case map([MapEntry])
-    /// A map whose keys are not texts.
+    /// A map whose keys are not strings.
     case keyed([KeyedEntry])
 
     static func text(_ text: String) -> MessagePack {
@@ -58,8 +58,8 @@ extension MessagePack: Equatable {
         }
     }
 
-    /// The value as JSON, if its Go type is not known. Then texts, times and other bytes look the same, so bytes that
-    /// can't be a text become base64.
+    /// The value as JSON, for when its Go type is unknown. Strings, times and other bytes are then indistinguishable,
+    /// so bytes that are neither a time nor valid UTF-8 become base64.
     package var json: JSONValue {
         switch self {
         case .null:
@@ -89,13 +89,13 @@ extension MessagePack: Equatable {
     }
 }
 
-/// Reads MessagePack values. Invalid input makes it throw, but never trap or allocate much memory.
+/// Reads MessagePack values. On invalid input it throws, and never traps or allocates excessively.
 package struct MessagePackReader {
     private let input: [UInt8]
     /// The number of bytes read.
     package private(set) var position = 0
 
-    /// The maximum nesting: enough for the deepest JSON document that is kept, within the records of a snapshot.
+    /// The maximum nesting: enough for the deepest JSON document that the parser keeps, inside a snapshot record.
     static let maxDepth = JSONParser.keptDepth + 16
 
     package init(_ input: [UInt8]) {
@@ -211,7 +211,7 @@ package struct MessagePackReader {
     }
 }
 
-/// Writes MessagePack like `go-msgpack` without `WriteExt`: without the types for bytes and short texts.
+/// Writes MessagePack like `go-msgpack` without `WriteExt`, so it never uses the `bin` and `str 8` formats.
 struct MessagePackWriter {
     private(set) var bytes: [UInt8] = []
 

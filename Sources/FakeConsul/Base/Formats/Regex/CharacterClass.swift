@@ -101,7 +101,7 @@ extension CharacterClass.Item {
     }
 }
 
-// MARK: Classes with names
+// MARK: Named classes
 
 extension CharacterClass {
     /// Returns the members of `\d`, `\s` or `\w`, which are ASCII only.
@@ -247,7 +247,7 @@ enum CaseFolding {
         return scalars.count == 1 ? scalars.first : nil
     }
 
-    /// Groups of more than two scalars, and pairs whose mappings don't lead back.
+    /// Case-folding groups of more than two scalars, and pairs whose mappings don't round-trip.
     private static let groups: [[UInt32]] = [
         [0x4b, 0x6b, 0x212a],
         [0x53, 0x73, 0x17f],

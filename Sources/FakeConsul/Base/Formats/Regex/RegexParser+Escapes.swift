@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// Syntax that begins with a backslash.
+/// Backslash escapes.
 extension RegexParser {
     mutating func parseBackslash() throws(FormatError) {
         let assertions: [UInt8: RegexProgram.Assertion] = [
@@ -41,7 +41,7 @@ extension RegexParser {
         }
     }
 
-    /// Reads a class that has a letter or a Unicode name (`\d`, `\pL`, `\P{Lu}`). Returns nil if there is none.
+    /// Reads a Perl or Unicode class (`\d`, `\pL`, `\P{Lu}`). Returns nil if there is none.
     mutating func parseClassEscape() throws(FormatError) -> CharacterClass.Item? {
         guard peek() == UInt8(ascii: "\\"), let letter = peek(1) else { return nil }
 
@@ -84,7 +84,7 @@ extension RegexParser {
         return .init(.categories(categories), isNegated: isNegated, foldsCase: flags.foldsCase)
     }
 
-    /// Reads an escape that stands for one scalar.
+    /// Reads an escape for a single scalar.
     mutating func parseEscape() throws(FormatError) -> UInt32 {
         let start = offset
         offset += 1

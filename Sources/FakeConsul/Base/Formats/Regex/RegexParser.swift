@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// Builds a pattern's program without recursion. The steps and errors are those of Go's package regexp/syntax.
+/// Compiles a pattern without recursion. The steps and errors match Go's `regexp/syntax` package.
 struct RegexParser {
     static let maximumHeight = 1000
     static let maximumRepeat = 1000
@@ -110,7 +110,7 @@ struct RegexParser {
 
     var tooLarge: FormatError { FormatError("expression too large", in: text(0)) }
 
-    /// Returns the pattern's text from `start` to `end`, or to the end of the pattern.
+    /// Returns the substring of the pattern from `start` to `end`, or to the end of the pattern.
     func text(_ start: Int, to end: Int? = nil) -> String {
         String(decoding: pattern[start..<(end ?? pattern.count)], as: UTF8.self)
     }
@@ -311,7 +311,7 @@ extension RegexParser {
         return (least, most, place + 1)
     }
 
-    /// Reads a number without leading zeros. Numbers that are too large become the largest one.
+    /// Reads a number without leading zeros. Numbers that are too large saturate to `Int.max`.
     private func number(at place: inout Int) -> Int? {
         let digits = pattern[place...].prefix { (0x30...0x39).contains($0) }
         guard let first = digits.first, first != 0x30 || digits.count == 1 else { return nil }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
-/// A compiled regular expression. Its instructions point to the ones that follow them.
+/// A compiled regular expression. Each instruction points to its successors.
 struct RegexProgram: Sendable {
-    /// The maximum number of instructions. Go allows a hundred times as many, and takes seconds for them.
+    /// The maximum number of instructions. Go allows a hundred times as many, but takes seconds on such programs.
     static let maximumSize = 1 << 15
 
     var instructions: [Instruction] = []
@@ -20,7 +20,7 @@ struct RegexProgram: Sendable {
 
     enum Operation: Sendable {
         case scalar(UInt32)
-        /// The scalar in any case.
+        /// The scalar, ignoring case.
         case folded(UInt32)
         /// A member of the class with this number.
         case member(Int32)
@@ -29,7 +29,7 @@ struct RegexProgram: Sendable {
         case split
         case nothing
         case check(Assertion)
-        /// Saves the offset as the bound with this number: twice the group's number, plus one for its end.
+        /// Saves the offset in this capture slot: twice the group's number, plus one for the group's end.
         case save(Int32)
         case match
     }
@@ -73,13 +73,13 @@ extension RegexProgram.Assertion {
 struct RegexFragment {
     /// The index of the first of its instructions, which continue to the program's end.
     let first: Int32
-    /// The instruction where it begins to match.
+    /// The instruction where matching starts.
     var entry: Int32
-    /// Its open ends: twice the index of their instruction, plus one for the other branch of a split.
+    /// The unpatched exits: twice the index of their instruction, plus one for the second branch of a split.
     var exits: [Int32]
-    /// True if it can match without input.
+    /// True if it can match the empty string.
     var isNullable: Bool
-    /// The depth of its nesting.
+    /// The nesting depth.
     var height = 1
     /// The number of times that counted repetitions repeat its innermost part.
     var copies = 1
@@ -183,12 +183,12 @@ struct RegexBuilder {
 
     mutating func zeroOrMore(_ part: RegexFragment, isGreedy: Bool) -> RegexFragment {
         var whole = oneOrMore(part, isGreedy: isGreedy)
-        // A part that can match nothing must be tried once before the loop ends, or the wrong match is preferred.
+        // A nullable part must be tried once before the loop exits, or the wrong match is preferred.
         if part.isNullable {
             whole = optional(whole, isGreedy: isGreedy)
             whole.height = part.height + 1
         } else {
-            // The loop begins with its split.
+            // The loop starts at its split.
             whole.entry = whole.exits[0] / 2
             whole.isNullable = true
         }
@@ -284,7 +284,8 @@ struct RegexBuilder {
         }
     }
 
-    /// Points the preferred branch of the split to the entry if it is greedy, else the other. Returns the free exit.
+    /// Points one branch of the split at the entry: the preferred one if greedy, otherwise the second. Returns the
+    /// unpatched exit.
     private mutating func point(_ split: Int32, to entry: Int32, isGreedy: Bool) -> Int32 {
         patch([isGreedy ? split * 2 : split * 2 + 1], to: entry)
         return isGreedy ? split * 2 + 1 : split * 2

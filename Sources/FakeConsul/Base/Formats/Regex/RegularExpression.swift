@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 extension FormatError {
-    /// The error of Go's package regexp for an invalid part of a pattern.
+    /// Creates the error that Go's `regexp` package reports for an invalid part of a pattern.
     init(_ reason: String, in expression: String) {
         self.init("error parsing regexp: \(reason): `\(expression)`")
     }
@@ -19,7 +19,7 @@ package struct RegularExpression: Sendable {
         program = try parser.parse()
     }
 
-    /// Returns true if the pattern matches anywhere in the text (`MatchString`).
+    /// Returns true if the pattern matches anywhere in the string (`MatchString`).
     package func isMatch(_ text: String) -> Bool {
         isMatch(Array(text.utf8))
     }
@@ -30,7 +30,7 @@ package struct RegularExpression: Sendable {
         return search.run() != nil
     }
 
-    /// Returns the leftmost match and the texts of its groups (`FindStringSubmatch`), or nil. Unused groups are empty.
+    /// Returns the leftmost match and its capture groups (`FindStringSubmatch`), or nil. Unmatched groups are empty.
     func firstMatch(in text: String) -> [String]? {
         let bytes = Array(text.utf8)
         var search = RegexSearch(program, on: bytes, findsGroups: true)
@@ -44,7 +44,7 @@ package struct RegularExpression: Sendable {
     }
 }
 
-/// Follows all branches of a program at once (Pike's machine), so the time is linear in the text's length.
+/// Follows all branches of a program in lockstep (a Pike VM), so the run time is linear in the length of the input.
 private struct RegexSearch {
     /// A branch that waits for the next scalar.
     private struct Thread {
@@ -74,8 +74,8 @@ private struct RegexSearch {
         reached = Array(repeating: -1, count: program.instructions.count)
     }
 
-    /// Returns the bounds of the leftmost match. If several begin there, the pattern decides, as in Perl and Go.
-    /// Without groups, any match will do, and it has no bounds.
+    /// Returns the bounds of the leftmost match. If several start there, the pattern's priorities decide, as in Perl
+    /// and Go. If `findsGroups` is false, it stops at the first match and returns no bounds.
     mutating func run() -> [Int]? {
         let unset = findsGroups ? Array(repeating: -1, count: 2 * program.groupCount + 2) : []
         var current: [Thread] = []
@@ -121,7 +121,7 @@ private struct RegexSearch {
         }
     }
 
-    /// Follows all instructions that take no input, and collects those that wait for a scalar.
+    /// Follows all instructions that consume no input, and collects those that wait for a scalar.
     private mutating func reach(_ start: Int32, at offset: Int, waiting: inout [Thread]) {
         pending.append(.follow(start))
         while let step = pending.popLast() {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
-/// Values that begin on the line of their key: all kinds of texts, numbers, and lists and mappings in brackets.
+/// Values that start on the same line as their key: strings in all styles, numbers, and flow collections.
 extension YAMLParser {
-    /// - Parameter parent: the column of the block. Lines further right continue the value.
+    /// - Parameter parent: the column of the enclosing block. Lines that are indented further continue the value.
     mutating func scalar(in parent: Int, at path: String) throws(Failure) -> JSONValue {
         let value: JSONValue
         switch cursor.byte {
@@ -31,7 +31,7 @@ extension YAMLParser {
         }
     }
 
-    // MARK: Texts without quotes
+    // MARK: Plain scalars
 
     private mutating func plain(in parent: Int) throws(Failure) -> String {
         try checkStart()
@@ -55,7 +55,7 @@ extension YAMLParser {
         return String(decoding: text, as: UTF8.self)
     }
 
-    /// - Parameter mistake: what a colon with a space means here.
+    /// - Parameter colonError: the error to report if the line contains a colon followed by a space.
     private mutating func plainLine(
         mistake: String = "a text with a colon and a space needs quotes"
     ) throws(Failure) -> [UInt8] {
@@ -66,7 +66,7 @@ extension YAMLParser {
         return text
     }
 
-    /// Reads a text up to a colon with a space, a comment, one of these marks or the end of the line.
+    /// Reads a plain scalar up to `: `, a comment, one of the `delimiters` or the end of the line.
     mutating func unquoted(before marks: String = "", upTo limit: Int = .max) -> [UInt8] {
         var text: [UInt8] = []
         while let byte = cursor.byte, byte != .newline, !marks.utf8.contains(byte), text.count <= limit {
@@ -85,7 +85,8 @@ extension YAMLParser {
         return text
     }
 
-    /// Skips the line breaks between two lines of a text. Returns their meaning: a space for one, line feeds for more.
+    /// Skips the line breaks between two lines of a string. Returns their folded form: a space for a single break, and
+    /// line feeds for more.
     private mutating func skipBreaks() -> [UInt8] {
         var breaks = 0
         while let byte = cursor.byte, byte == .newline || byte.isBlank {
@@ -114,7 +115,7 @@ extension YAMLParser {
         }
     }
 
-    // MARK: Blocks of text
+    // MARK: Block scalars
 
     /// Reads the lines after `|` or `>`.
     private mutating func literal(in parent: Int) throws(Failure) -> String {
@@ -206,9 +207,9 @@ extension YAMLParser {
         return text
     }
 
-    // MARK: Quotes
+    // MARK: Quoted scalars
 
-    /// Reads a text in quotes. Line breaks in it become spaces.
+    /// Reads a quoted string. Line breaks in it become spaces.
     mutating func quoted() throws(Failure) -> String {
         let start = cursor.position
         let quote = cursor.byte
@@ -287,7 +288,7 @@ extension YAMLParser {
         text += Array(String(Character(scalar)).utf8)
     }
 
-    // MARK: Brackets
+    // MARK: Flow collections
 
     private mutating func flow(at path: String) throws(Failure) -> JSONValue {
         note(path)

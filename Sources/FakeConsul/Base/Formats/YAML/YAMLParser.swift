@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: MIT
 
 extension LocatedDocument {
-    /// Reads the part of YAML that Prometheus' rule files and unit tests use: one document with mappings, lists and all
-    /// kinds of texts. Anchors, tags and complex keys are rejected.
+    /// Parses the subset of YAML that Prometheus rule files and unit tests use: one document with mappings, lists and
+    /// strings in all styles. Anchors, tags and complex keys are rejected.
     package init(parsingYAML text: [UInt8]) throws(Failure) {
         var parser = YAMLParser(text)
         let value = try parser.document()
         self.init(value: value, places: parser.places)
     }
 
-    /// Reads a YAML file with any number of documents. Empty ones are left out.
+    /// Parses a YAML file with any number of documents. Empty documents are omitted.
     package static func documents(parsingYAML text: [UInt8]) throws(Failure) -> [LocatedDocument] {
         var parser = YAMLParser(text)
         var documents: [LocatedDocument] = []
@@ -24,7 +24,7 @@ extension LocatedDocument {
     }
 }
 
-/// Reads blocks: mappings and lists, which are nested by indentation.
+/// Parses block mappings and lists, which are nested by indentation.
 struct YAMLParser {
     typealias Failure = LocatedDocument.Failure
 
@@ -35,7 +35,7 @@ struct YAMLParser {
     private static let maxNesting = 32
     /// The longest key on one line (YAML 1.2 §7.4.2).
     static let longestKey = 1_024
-    /// Longer paths get no position, so that a hostile file can't fill the memory.
+    /// Positions aren't recorded for longer paths, so that a malicious file can't exhaust memory.
     private static let longestPath = 256
 
     init(_ text: [UInt8]) {
@@ -49,7 +49,7 @@ struct YAMLParser {
         return value
     }
 
-    /// Reads up to the marker of the next document, or the end of the file. `places` then describes this document.
+    /// Reads up to the next document marker or the end of the file. `positions` then describes this document.
     mutating func nextDocument() throws(Failure) -> JSONValue {
         places = [:]
         try skipSpace()
@@ -93,7 +93,7 @@ struct YAMLParser {
         }
     }
 
-    /// Skips blanks, empty lines and comments.
+    /// Skips whitespace, empty lines and comments.
     mutating func skipSpace() throws(Failure) {
         var isIndentation = cursor.column == 1
         while let byte = cursor.byte {
@@ -116,7 +116,7 @@ struct YAMLParser {
 
     // MARK: Blocks
 
-    /// Reads the value at the cursor if it stands further right than `parent`. Otherwise the value is null.
+    /// Reads the value at the cursor if it is indented further than `parent`. Otherwise the value is null.
     private mutating func block(in parent: Int, at path: String) throws(Failure) -> JSONValue {
         guard !cursor.isAtEnd, !cursor.isAtMarker, cursor.column > parent else { return .null }
 
@@ -187,7 +187,7 @@ struct YAMLParser {
         return .object(members)
     }
 
-    /// Checks that no line stands further right than the block that it continues.
+    /// Checks that the next line isn't indented further than the block that it continues.
     private func checkIndentation(_ column: Int) throws(Failure) {
         guard !cursor.isAtEnd, cursor.column > column else { return }
         throw failure("this line is indented too far, or the one above too little")
@@ -201,7 +201,7 @@ struct YAMLParser {
         }
 
         try skipSpace()
-        // A list may begin below the first letter of its key.
+        // A list may have the same indentation as its key.
         if cursor.column == column, cursor.isAtDash, !cursor.isAtMarker {
             try enter()
             defer { leave() }
@@ -211,7 +211,7 @@ struct YAMLParser {
         return try block(in: column, at: path)
     }
 
-    /// Reads a key and its colon. Without a colon on this line it returns nil, and the cursor stays.
+    /// Reads a key and its colon. If this line has no colon, returns nil and leaves the cursor unchanged.
     private mutating func key() throws(Failure) -> String? {
         let start = cursor
         let key: String
@@ -245,15 +245,15 @@ struct YAMLParser {
     static let noAnchors = "anchors and aliases are not supported: write the value out"
 }
 
-/// A position in a YAML text.
+/// A read position in YAML input.
 struct YAMLCursor {
     private let text: [UInt8]
     private var offset = 0
     private(set) var line = 1
-    /// The column, in characters from 1.
+    /// The 1-based column, in characters.
     private(set) var column = 1
 
-    /// Starts at the beginning of a text. Line ends become line feeds, and a byte order mark is skipped.
+    /// Creates a cursor at the start of the input. CRLF becomes LF, and a byte order mark is skipped.
     init(_ text: [UInt8]) {
         var text = text.starts(with: [0xef, 0xbb, 0xbf]) ? Array(text.dropFirst(3)) : text
         if text.contains(.return) {
@@ -313,10 +313,10 @@ struct YAMLCursor {
         return self[count] == nil || self[count] == .newline
     }
 
-    /// True if the line's value is over: only a comment can follow.
+    /// True if nothing but a comment remains on this line.
     var isAtLineEnd: Bool { byte == nil || byte == .newline || byte == UInt8(ascii: "#") }
 
-    /// True at `- `, which begins an element of a list.
+    /// True at `- `, which starts a list element.
     var isAtDash: Bool { byte == UInt8(ascii: "-") && isSeparator(1) }
 
     /// True at a line with `---` or `...`, which separate documents.
@@ -331,7 +331,7 @@ struct YAMLCursor {
         return self[1] == byte && self[2] == byte && isSeparator(3)
     }
 
-    /// Returns true if a blank, the end of the line or the end of the text is at this distance.
+    /// Returns true if there is whitespace, a line break or the end of the input at this distance.
     func isSeparator(_ distance: Int) -> Bool {
         self[distance].map { $0.isBlank || $0 == .newline } ?? true
     }

@@ -66,8 +66,8 @@ extension Cluster {
     /// The error estimate of a node that has measured a stable network for a while.
     private static let settledError = 0.01
 
-    /// Returns the servers of each datacenter with their coordinates, as a server knows them from the pool of all
-    /// servers (`consul agent/router GetDatacenterMaps`).
+    /// Returns the servers of each datacenter with their coordinates, as a server knows them from the WAN pool (`consul
+    /// agent/router GetDatacenterMaps`).
     func datacenterMaps(knownTo agent: Agent) -> [DatacenterMap] {
         var maps: [String: [NodeCoordinate]] = [:]
         for server in serverAgents {
@@ -107,8 +107,8 @@ extension Duration {
     fileprivate var seconds: Double { Double(nanoseconds) / 1e9 }
 }
 
-/// Updates the coordinates in the catalog. The leader writes what `CoordinateUpdates` sends to the log in batches
-/// (`consul agent/consul/coordinate_endpoint.go`).
+/// Updates the coordinates in the catalog. The leader collects the updates from `CoordinateUpdates` and writes them to
+/// the log in batches (`consul agent/consul/coordinate_endpoint.go`).
 extension Cluster {
     /// The maximum number of coordinates in a log entry, and of log entries in a batch.
     private static let batchSize = 128

@@ -2,8 +2,9 @@
 
 /// Health checks on simulated instances, which need no sockets.
 extension Cluster {
-    /// Returns the result of a check on an instance, and the time that it takes. Nil if the check is about something
-    /// else. If the instance passes on connections, the check goes to its program, and is no call.
+    /// Returns the result of a check on an instance and how long it takes, or nil if the check has another target. If
+    /// the instance forwards connections to a real program, the check is redirected to that program and is not counted
+    /// as a call.
     func checked(
         _ request: inout ProbeRequest,
         by agent: Agent

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: MIT
 
-/// An event for an agent's local part, such as the result of a write.
+/// An event for an agent's `LocalAgent`, such as the result of a write.
 enum LocalEvent: Sendable {
     case fact(LocalAgent.Fact)
     case wrote(LocalWrite, LocalWrite.Outcome)
     case userEvent(UserEvent)
 }
 
-/// Carries out the effects of agents' local parts.
+/// Performs the effects of each agent's `LocalAgent`, which holds its services and checks.
 extension Cluster {
-    /// Changes an agent's local part, then carries out the resulting effects.
+    /// Modifies an agent's local state, then performs the resulting effects.
     @discardableResult
     func withLocal<Result, Failure>(
         of agent: Agent,
@@ -23,10 +23,11 @@ extension Cluster {
         return try body(&agent.local)
     }
 
-    /// Makes a client agent sync with the catalog soon. Without a leader that would fail, and the next leader causes a
-    /// sync anyway.
+    /// Makes a client agent sync with the catalog soon. Does nothing without a leader, because the sync would fail and
+    /// the next leader triggers one anyway.
     ///
-    /// Most restarted agents see a server before their first sync, so it isn't delayed: 18 of 23 real ones.
+    /// Most restarted agents see a server before their first sync, so that sync isn't delayed (18 of 23 real agents in
+    /// measurements).
     func serverCameUp(at agent: Agent, isFirst: Bool) {
         guard serverAgents.contains(where: { $0.isLeader && $0.identity.datacenter == agent.identity.datacenter })
         else {
@@ -53,7 +54,7 @@ extension Cluster {
         }
     }
 
-    /// Schedules an event for an agent's local part, by default right after the current event.
+    /// Schedules an event for an agent's `LocalAgent`, by default right after the current event.
     @discardableResult
     func schedule(_ event: LocalEvent, to agent: Agent, at time: Instant? = nil) -> EventID {
         machines.later((time ?? now) - now, at: agent) { [unowned self] in handle(event, at: agent) }
@@ -117,7 +118,7 @@ extension Cluster {
         }
     }
 
-    /// Returns the outcome of a write, as the local part needs it.
+    /// Converts the result of a write to the outcome that `LocalAgent` expects.
     private func outcome(
         _ result: Result<CommandResult, ConsulError>,
         of write: LocalWrite,
@@ -183,10 +184,10 @@ extension LocalWrite.Target {
 
 /// Agents' own reads of the catalog.
 extension Cluster {
-    /// The maximum staleness that a full sync asks for. Servers answer even if their state is older.
+    /// The maximum staleness that a full sync requests. Servers respond even if their state is older.
     private static let fullSyncMaxStale = Duration.seconds(2)
 
-    /// Reads the agent's own node from the catalog, and passes it to the local part.
+    /// Reads the agent's own node from the catalog, and passes it to the `LocalAgent`.
     func readCatalog(from agent: Agent, as token: String) {
         let name = agent.local.node.name
         read(
@@ -276,7 +277,7 @@ extension Cluster {
         return found.map { CentralConfig(config: $0.config, index: $0.index) }
     }
 
-    /// Reads a service's central configuration with a blocking query, and passes the result to the agent's local part.
+    /// Reads a service's central configuration with a blocking query, and passes the result to the `LocalAgent`.
     func readServiceConfig(
         _ run: CheckRun,
         _ question: ServiceConfig.Question,
@@ -375,8 +376,8 @@ extension Cluster {
 extension Cluster {
     private static let resetFile = "acl-bootstrap-reset"
 
-    /// Returns the index in an agent's file, or nil if there is no valid file. If the index is the wanted one, this
-    /// removes the file, so that it works only once.
+    /// Returns the index in an agent's file, or nil if there is no valid file. If the index matches, the file is
+    /// removed, so that it works only once.
     func takeBootstrapReset(of agent: Agent, matching wanted: UInt64) -> UInt64? {
         let file = readDataFile?(agent.number, Self.resetFile) ?? agent.disk.file(Self.resetFile)
         guard let file else { return nil }

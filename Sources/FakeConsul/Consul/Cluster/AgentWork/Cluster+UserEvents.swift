@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// User events: gossip carries them to every agent of a datacenter.
+/// User events, which gossip delivers to every agent in a datacenter.
 extension Cluster {
     /// Fires an event from a server, which stamps it with the Lamport time of its datacenter's gossip.
     ///
@@ -60,7 +60,8 @@ extension Cluster {
             agent.missedEvents.append(event)
             guard agent.missedEvents.count == 1 else { continue }
 
-            // A frozen agent finds the event in its socket, or else its regular exchange is overdue.
+            // A frozen agent gets the event when it resumes, either from its socket or from its overdue push/pull
+            // exchange.
             let isFrozen = links[agent.machine] == .frozen
             exchangeEvents(
                 at: agent,

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// Servers that lag: they apply committed entries late.
+/// Lagging servers, which apply committed entries late.
 extension Cluster {
     /// Holds back committed entries on a follower that lags.
     ///
@@ -24,7 +24,8 @@ extension Cluster {
         return true
     }
 
-    /// Applies entries that were held back for long enough. If the server no longer lags, or leads, applies all.
+    /// Applies entries that have been held back for long enough. If the server no longer lags or has become the leader,
+    /// applies all of them.
     func releaseBacklog(of agent: Agent) {
         guard let server = agent.server,
             !server.backlog.isEmpty,

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
-/// Carries out the effects of Raft nodes: timers, messages, and entries to apply or store.
+/// Performs the effects of Raft nodes: timers, messages, and entries to apply or persist.
 extension Cluster {
-    /// Passes a fact to an agent's Raft node, then carries out the resulting effects.
+    /// Passes an input to an agent's Raft node, then performs the resulting effects.
     func tell(_ agent: Agent, _ fact: (inout RaftNode<Command>) -> Void) {
         guard let server = agent.server else { return }
         server.raft.now = now
@@ -10,7 +10,8 @@ extension Cluster {
         carryOutEffects(of: agent, server)
     }
 
-    /// Puts a command in the leader's log. `proceed` gets its result when the leader has applied it, or an error.
+    /// Appends a command to the leader's log. Calls `completion` with the result once the leader has applied it, or
+    /// with an error.
     func propose(
         _ command: Command,
         on leader: Agent,
@@ -37,7 +38,7 @@ extension Cluster {
         }
     }
 
-    /// Calls `proceed` when the leader has applied a new entry.
+    /// Calls `completion` when the leader has applied a new entry.
     func awaitCommit(
         of index: LogIndex,
         by leader: Agent,
@@ -52,7 +53,7 @@ extension Cluster {
         }
     }
 
-    /// Confirms with a quorum that a server is still the leader, then calls `proceed`.
+    /// Confirms with a quorum that a server is still the leader, then calls `completion`.
     func verifyLeader(_ leader: Agent, then proceed: @escaping Completion<Void>) {
         guard let server = leader.server else { return proceed(.failure(.noKnownServers)) }
 
@@ -70,8 +71,8 @@ extension Cluster {
         }
     }
 
-    /// Transfers leadership. Calls `proceed` with nil once the target has been told to take over or leadership is gone,
-    /// and otherwise with an error.
+    /// Transfers leadership. Calls `completion` with nil once the target has been instructed to take over or leadership
+    /// is lost, and otherwise with an error.
     func transferLeadership(
         from leader: Agent,
         to target: ServerID?,
@@ -96,14 +97,15 @@ extension Cluster {
         var effects = server.raft.effects.takeAll()
         carryOut(effects, of: agent, server)
 
-        // The node gets the array's memory back.
+        // Return the array's storage to the node, to avoid an allocation.
         effects.removeAll(keepingCapacity: true)
         if effects.capacity > server.raft.effects.capacity, server.raft.effects.isEmpty {
             server.raft.effects = effects
         }
     }
 
-    /// Carries out effects, then calls the callbacks. They come last, because they may pass the next fact to the node.
+    /// Performs effects, then calls the callbacks. The callbacks run last, because they may pass the next input to the
+    /// node.
     func carryOut(_ effects: [RaftEffect<Command>], of agent: Agent, _ server: Server) {
         var tell: [() -> Void] = []
         effects: for (index, effect) in effects.enumerated() {
@@ -238,7 +240,7 @@ extension Cluster {
     }
 
     /// Applies an entry to a server's state. Equal logs give equal states, so the first server of a Raft group computes
-    /// the new state, and the others take it over.
+    /// the new state, and the others reuse it.
     private func apply(
         _ command: Command,
         of entry: LogEntry<Command>,
@@ -260,7 +262,8 @@ extension Cluster {
             return store.adopt(known, index: index, at: time)
         }
 
-        // A kept state makes the next write copy what it changes. In a burst, only the last ones would be of use.
+        // Caching a state forces the next write to copy whatever it changes. In a burst, only the last few states would
+        // be reused.
         let isInBurst = server.raft.log.lastIndex - index >= AppliedSteps.capacity
         if isInBurst {
             return store.apply(command, index: index, at: time)
@@ -287,7 +290,7 @@ extension Cluster {
         }
     }
 
-    /// Takes a snapshot when the server next looks at its log (`raft_snapshot_interval`).
+    /// Schedules a snapshot for the server's next check of its log (`raft_snapshot_interval`).
     private func planSnapshot(_ agent: Agent, _ server: Server) {
         let interval = server.raft.timings.snapshotInterval
         if interval == .zero || server.raft.needsSnapshot {
@@ -305,7 +308,7 @@ extension Cluster {
         }
     }
 
-    /// Takes a snapshot, and shortens the log. Returns false if there is nothing new.
+    /// Takes a snapshot and compacts the log. Returns false if there are no new entries.
     @discardableResult
     func compact(_ agent: Agent, _ server: Server) -> Bool {
         guard (try? server.raft.compact(upTo: server.lastApplied)) != nil else { return false }
@@ -322,7 +325,7 @@ extension Cluster {
 }
 
 extension Command {
-    /// The text before Raft's error if the command was not committed (`consul agent/consul/*_endpoint.go`).
+    /// The prefix of Raft's error message if the command was not committed (`consul agent/consul/*_endpoint.go`).
     var failurePrefix: String {
         switch self {
         case .kv, .transaction, .autopilot, .preparedQuery:
@@ -338,12 +341,12 @@ extension Command {
     }
 }
 
-/// Changes of the Raft group, one after the other.
+/// Membership changes of the Raft group, which are made one at a time.
 extension Cluster {
     /// The delay before a retry while another change of the group is in progress.
     private static let pause = Duration.milliseconds(20)
 
-    /// Removes a server. Calls `proceed` when the change is committed, or with an error.
+    /// Removes a server. Calls `completion` when the change is committed, or with an error.
     func removeFromGroup(
         _ id: ServerID,
         by leader: Agent,
@@ -394,7 +397,7 @@ extension Cluster {
         server.leadership?.forEachDuty { $0.groupChanged() }
     }
 
-    // MARK: Storing, in effects that come before the answers that depend on them
+    // MARK: Persistence. These effects precede the responses that depend on them
 
     /// Returns the format of a server's log; nil on client agents, and with `-dev`, where the log is not on a disk.
     func logFormat(of agent: Agent) -> LogFormat? {
@@ -449,7 +452,7 @@ extension Cluster {
         forgetBodies()
     }
 
-    /// Empties the caches of written answers, because an index may now stand for another state.
+    /// Clears the caches of rendered response bodies, because an index may now refer to a different state.
     func forgetBodies() {
         for agent in agents {
             agent.bodies = BodyCache()

@@ -103,14 +103,15 @@ extension Cluster {
             }
         case .follower:
             agent.metrics.count(.raftStateFollower, at: now)
-            // A leader that a later term deposed has no vote for itself in that term. Otherwise, its lease timed out.
+            // A leader that was deposed by a later term has not voted for itself in that term. If it has, its lease
+            // timed out.
             if earlier == .leader && server.raft.votedFor == server.id {
                 agent.metrics.count(.raftLeaseTimeout, at: now)
             }
         }
     }
 
-    /// Counts what a write-ahead log stores beside entries: the term, and the term and candidate of a vote.
+    /// Counts the write-ahead log's writes other than entries: the current term, and the term and candidate of a vote.
     func countStorage(of effect: RaftEffect<Command>, on agent: Agent) {
         guard case .persistVote(_, let votedFor) = effect, logFormat(of: agent) == .wal else { return }
         agent.metrics.count(.walStatistics, ["stable_sets"], by: votedFor == nil ? 1 : 3, at: now)

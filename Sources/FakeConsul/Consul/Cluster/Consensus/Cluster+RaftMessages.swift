@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
-/// Messages between Raft nodes. On healthy links, nodes rest instead of exchanging heartbeats.
+/// Messages between Raft nodes. On healthy links, nodes become quiescent instead of exchanging heartbeats.
 extension Cluster {
-    /// Sends a message. The sender finds out that a connection was refused, but not that a message was lost.
+    /// Sends a message. The sender is notified of a refused connection, but not of a lost message.
     func send(_ message: RaftMessage<Command>, to id: ServerID, from agent: Agent, _ server: Server) {
         guard let number = agentsByServerID[id] else { return }
 
@@ -29,7 +29,8 @@ extension Cluster {
                 tell(agent) { $0.sendFailed(message, to: id, reason: words) }
             }
         case .delivered(let delay):
-            // The state goes along with the message. An optional one would make every message as large as a state.
+            // The snapshot's state travels with the message. It is in an array, because an optional would make every
+            // message as large as a state.
             let snapshot: [StateSnapshot] =
                 if case .installSnapshot = message, let state = server.snapshotState {
                     [state]
@@ -73,8 +74,8 @@ extension Cluster {
 
     // MARK: Frozen receivers
 
-    /// The time that a resumed server needs to accept the connection of a leader that it does not know yet. For this
-    /// long, real servers answered stale reads with their old data.
+    /// The time that a resumed server needs to accept a connection from a leader that it does not know yet. In
+    /// measurements, real servers served their old data to stale reads for this long.
     private static let acceptDelay: Range<Duration> = .milliseconds(60)..<(.milliseconds(100))
 
     /// Sends a message to a frozen server. Its kernel receives the message, and the server reads it when it resumes.
@@ -120,10 +121,10 @@ extension Cluster {
         }
     }
 
-    /// Lets a message wait while the receiver writes to a slow disk. Heartbeats don't wait, unless they bring a new
-    /// term, which is written, too.
+    /// Queues a message while the receiver writes to a slow disk. Heartbeats are not queued, unless they carry a new
+    /// term, which must also be written.
     ///
-    /// - Returns: false if the receiver can take it now.
+    /// - Returns: false if the receiver can handle the message now.
     private func postpone(
         _ message: RaftMessage<Command>,
         at agent: Agent,
@@ -151,11 +152,11 @@ extension Cluster {
         return true
     }
 
-    // MARK: Rest
+    // MARK: Quiescence
 
-    /// Lets a leader and a follower rest if their links are so good that heartbeats would change nothing.
+    /// Makes a leader and a follower quiescent if their links are so good that heartbeats would change nothing.
     ///
-    /// - Returns: True if they rest now.
+    /// - Returns: True if they are now quiescent.
     func rest(_ leader: Agent, with follower: ServerID) -> Bool {
         guard let server = leader.server,
             let target = agentsByServerID[follower].map({ agents[$0] }),
@@ -184,7 +185,7 @@ extension Cluster {
         }
     }
 
-    /// Wakes a node because the node it rested with has stopped resting.
+    /// Wakes a node because its peer is no longer quiescent.
     func endRest(with other: ServerID, of server: Server) {
         guard let number = agentsByServerID[other],
             agents[number].server?.id == other,
@@ -197,7 +198,7 @@ extension Cluster {
         tell(agents[number]) { $0.wake(with: id) }
     }
 
-    /// Wakes all pairs of nodes that may no longer rest.
+    /// Wakes all pairs of nodes that can no longer stay quiescent.
     func reviewRest() {
         for leader in serverAgents {
             guard let server = leader.server, server.raft.isLeader else { continue }

@@ -2,14 +2,13 @@
 
 /// Slow disks.
 ///
-/// The main thread of hashicorp/raft waits for each write to the log's file. Meanwhile it appends and commits nothing,
-/// casts no vote and confirms no leadership. Heartbeats have threads of their own. So a leader with a slow disk goes on
-/// to lead, but elections take longer.
+/// The main thread of hashicorp/raft blocks on each write to the log file. During that time it appends and commits
+/// nothing, casts no votes and confirms no leadership. Heartbeats run on separate threads, so a leader with a slow disk
+/// stays the leader, but elections take longer.
 extension Cluster {
-    /// The time after which Consul gives up an entry that waits for the disk (`consul agent/consul/rpc.go`
-    /// enqueueLimit).
+    /// The timeout for an entry that is queued for the disk (`consul agent/consul/rpc.go` enqueueLimit).
     private static let patience = Duration.seconds(30)
-    /// The maximum number of messages from other servers that wait.
+    /// The maximum number of queued messages from other servers.
     static let mostDelayedMessages = 1_000
 
     /// Returns how long a write takes because the disk is slow; zero for effects that write nothing.
@@ -29,7 +28,7 @@ extension Cluster {
         }
     }
 
-    /// Lets the effects after a write wait until the write is complete.
+    /// Defers the effects that follow a write until the write completes.
     ///
     /// - Returns: false if the disk is not slow.
     func waitForDisk(
@@ -72,7 +71,7 @@ extension Cluster {
         return true
     }
 
-    /// Ends the current write, and does the work that has waited for it until the next write begins.
+    /// Completes the current write, and runs queued work until the next write starts.
     func finishWrite(of agent: Agent) {
         guard links[agent.machine] == .running,
             let server = agent.server,
@@ -98,7 +97,7 @@ extension Cluster {
         }
     }
 
-    /// Does work of Raft's main thread: now, or once the disk has caught up.
+    /// Runs work on Raft's main thread: immediately, or once the disk has caught up.
     func onMainThread(of server: Server, _ work: @escaping () -> Void) {
         if server.disk.isWriting {
             server.disk.tasks.append(work)
@@ -107,7 +106,7 @@ extension Cluster {
         }
     }
 
-    /// Lets an entry wait for the disk.
+    /// Queues a proposal until the disk is free.
     func postpone(
         _ command: Command,
         on leader: Agent,
@@ -126,7 +125,7 @@ extension Cluster {
         }
     }
 
-    /// Writes the entries that have waited, many at once.
+    /// Writes the queued proposals in a batch.
     private func proposeDelayed(on leader: Agent, _ server: Server) {
         let batch = Array(server.disk.proposals.prefix(Int(server.raft.timings.maxAppendEntries)))
         server.disk.proposals.removeFirst(batch.count)
@@ -150,7 +149,7 @@ extension Cluster {
         }
     }
 
-    /// Counts a slow write to the log's file. The usual ones are a `PeriodicWork`.
+    /// Records the metrics of a slow write to the log file. Normal writes are counted as `PeriodicWork`.
     private func count(_ effect: RaftEffect<Command>, writtenIn time: Duration, by agent: Agent) {
         guard case .persistEntries(let range) = effect, logFormat(of: agent) == .boltDB else { return }
 
@@ -165,7 +164,7 @@ extension Cluster {
 }
 
 extension RaftEffect {
-    /// Returns the effect after a delay; nil if the node has changed its mind since.
+    /// Returns the effect adjusted for a delay; nil if the node has since superseded it.
     fileprivate func after(_ delay: Duration, on node: RaftNode<Command>) -> RaftEffect? {
         switch self {
         case .setTimer(let timer, let deadline):

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// Starts and ends leaderships, and passes on what their duties must know.
+/// Starts and ends a server's leadership, and forwards events to its leader routines.
 extension Cluster {
     func changedRole(of agent: Agent, _ server: Server, to role: RaftRole) {
         if server.leadership != nil {
@@ -35,7 +35,7 @@ extension Cluster {
     /// Announces a new leader to the agents of its datacenter. Each of them soon starts a full sync.
     private func announceLeader(_ leader: Agent) {
         gossip.eventClocks[leader.identity.datacenter, default: 1] += 1
-        // A server that has just started can lead before it has joined its own gossip pool.
+        // A server that has just started can become the leader before it has joined its own gossip pool.
         let reached = [leader] + gossipReach(of: leader).filter { $0 !== leader }
         keepForUnreached(from: leader, reached: reached) { [unowned self, unowned leader] agent in
             countEvent("consul:new-leader", at: agent)
@@ -70,7 +70,7 @@ extension Cluster {
         withLocal(of: agent) { $0.serverCameUp(at: now) }
     }
 
-    /// Starts the leader's duties, once all entries of earlier terms are applied.
+    /// Starts the leader routines, once all entries of earlier terms are applied.
     private func established(_ agent: Agent, _ server: Server) {
         guard let leadership = server.leadership else { return }
 
@@ -84,7 +84,7 @@ extension Cluster {
         )
     }
 
-    /// Restarts the leader's duties after a snapshot has replaced its state.
+    /// Restarts the leader routines after a snapshot has replaced the leader's state.
     func reassert(_ agent: Agent, _ server: Server) {
         guard let since = server.leadership?.since else { return }
         endLeadership(of: server)
@@ -120,7 +120,8 @@ extension Cluster {
         server.leadership = nil
     }
 
-    /// Passes an applied command to the leader's duties and, in the primary datacenter, to the other leaders.
+    /// Passes an applied command to the leader routines and, in the primary datacenter, to the leaders of the other
+    /// datacenters.
     func applied(_ command: Command, _ result: CommandResult, on agent: Agent, _ server: Server) {
         if case .session(.delete(let id)) = command {
             heartbeats.ended(id)
@@ -159,7 +160,7 @@ extension RaftReactions {
 }
 
 extension Command {
-    /// True for changes in the primary datacenter that the others copy at once.
+    /// True for changes in the primary datacenter that the other datacenters replicate immediately.
     fileprivate var concernsOtherDatacenters: Bool {
         switch self {
         case .acl, .federation: true
@@ -168,7 +169,7 @@ extension Command {
     }
 }
 
-/// The access of a leader's duties to the cluster.
+/// Gives leader routines access to the cluster.
 extension Leadership: Leader {
     var now: Instant { cluster.now }
     var clock: Instant { cluster.clock(of: agent) }

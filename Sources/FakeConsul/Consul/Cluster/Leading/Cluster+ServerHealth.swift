@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// The health of the servers, as autopilot judges it.
+/// The health of the servers, as autopilot reports it.
 extension Cluster {
     /// Returns the state of a server's autopilot as of its last health check.
     func autopilotState(of server: Server) -> AutopilotState {
@@ -54,11 +54,11 @@ extension Cluster {
         )
     }
 
-    /// Returns the servers that are members in gossip.
+    /// Returns the servers that are members of the gossip pool.
     func knownServers(of agent: Agent, _ server: Server) -> [AutopilotMonitor.Known] {
         serverAgents.compactMap { peer in
             guard peer.identity.datacenter == agent.identity.datacenter else { return nil }
-            // A server knows itself before gossip has begun.
+            // A server knows itself even before gossip has started.
             let status = peer === agent ? .alive : memberStatus(of: peer, seenBy: agent)
             guard status != .none else { return nil }
 
@@ -73,9 +73,9 @@ extension Cluster {
         }
     }
 
-    /// Returns a server's statistics about its Raft node, or nil if the server does not answer.
+    /// Returns a server's Raft statistics, or nil if the server does not respond.
     ///
-    /// - Parameter beat: the time at which the health check was due. The log may have grown since.
+    /// - Parameter tick: the time at which the health check was due. The log may have grown since.
     private func askStatistics(
         of id: ServerID,
         from agent: Agent,

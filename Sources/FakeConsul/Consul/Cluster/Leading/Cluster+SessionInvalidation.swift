@@ -2,11 +2,11 @@
 
 /// Destroys sessions whose TTL has expired (`consul agent/consul/session_ttl.go invalidateSession`).
 ///
-/// A server that fails to commit this keeps trying, whether it is still the leader or not. If it leads again at one of
-/// its attempts, the session ends, even if its client has renewed it in the meantime.
+/// A server that fails to commit the deletion keeps retrying, even if it is no longer the leader. If it is the leader
+/// again during one of these attempts, the session is destroyed, even if its client has renewed it in the meantime.
 extension Cluster {
     private static let maxInvalidationAttempts = 6
-    /// The pause after the first attempt. It doubles each time.
+    /// The delay after the first attempt. It doubles with each attempt.
     private static let firstInvalidationPause = Duration.seconds(10)
 
     func invalidate(session id: String, on agent: Agent, _ server: Server) {

@@ -17,8 +17,8 @@ extension Cluster {
         return (archive.bytes(modified: now.nanoseconds / 1_000_000_000), index)
     }
 
-    /// Replaces the whole cluster's state with an archive's. Calls `proceed` once a quorum has it. A damaged archive is
-    /// rejected and changes nothing.
+    /// Replaces the whole cluster's state with an archive's. Calls `completion` once a quorum has it. A corrupt archive
+    /// is rejected and changes nothing.
     func restore(_ file: [UInt8], on leader: Agent, then proceed: @escaping (ConsulError?) -> Void) {
         guard let server = leader.server else { return proceed(.noKnownServers) }
 
@@ -47,7 +47,7 @@ extension Cluster {
         }
     }
 
-    /// Restores a snapshot with the present data, but lower indexes. Calls `proceed` like `restore`.
+    /// Restores a snapshot with the current data but lower indexes. Calls `completion` in the same way as `restore`.
     func restoreLowerIndexes(on leader: Agent, then proceed: @escaping (ConsulError?) -> Void) {
         guard let server = leader.server else { return proceed(.noKnownServers) }
 

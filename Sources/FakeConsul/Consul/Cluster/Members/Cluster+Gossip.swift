@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// Passes facts about processes and links to the gossip pools, and the resulting news to the agents.
+/// Passes changes of processes and links to the gossip pools, and delivers the resulting member events to the agents.
 extension Cluster {
     /// Updates the pools after a change of links or processes, or of only one agent's process.
     func reviewGossip(at changed: Agent?) {
@@ -40,7 +40,7 @@ extension Cluster {
         deliverGossip()
     }
 
-    /// Passes a fact to a pool, and the resulting news to the agents.
+    /// Passes an input to a pool, and delivers the resulting member events to the agents.
     func gossip(of agent: Agent, wan: Bool = false, _ fact: (inout GossipPool, Instant) -> Void) {
         if wan {
             gossip.inWAN { fact(&$0, now) }
@@ -50,9 +50,9 @@ extension Cluster {
         deliverGossip()
     }
 
-    // MARK: Facts
+    // MARK: Inputs
 
-    /// Tells the pools if an agent's process has changed.
+    /// Notifies the pools if an agent's process has changed.
     ///
     /// - Returns: true if the process has just started.
     private func followProcess(of agent: Agent) -> Bool {
@@ -103,10 +103,10 @@ extension Cluster {
         return true
     }
 
-    /// The largest number of agents that all log and count the news of their gossip pool.
+    /// The largest cluster in which every agent logs and counts the member events of its gossip pool.
     private static let mostFollowed = 100
 
-    /// Returns true if there are too many agents to simulate each one's view of each other one.
+    /// Returns true if there are too many agents to simulate every agent's view of every other agent.
     private func isCrowded(_ datacenter: String) -> Bool {
         if requests.meetsProcesses {
             return false
@@ -115,7 +115,8 @@ extension Cluster {
             || !agents.lazy.filter { $0.identity.datacenter == datacenter }.dropFirst(128).isEmpty
     }
 
-    /// Makes a client agent of a large cluster log and count the news of its gossip pool, because somebody reads that.
+    /// Makes a client agent in a large cluster log and count the member events of its gossip pool, because its log or
+    /// metrics are being read.
     func follow(_ agent: Agent) {
         guard !agent.isFollowed else { return }
         agent.isFollowed = true
@@ -129,7 +130,7 @@ extension Cluster {
         let machines = agents.map(\.machine)
         var silence = GossipPool.Silence(zones: links.zones(of: machines))
 
-        // The first two machines of each zone stand for the others.
+        // The first two machines of each zone represent the whole zone.
         var samples: [[MachineID]] = []
         for (machine, zone) in zip(machines, silence.zones) {
             if zone == samples.count {
@@ -171,7 +172,7 @@ extension Cluster {
         }
 
         if let contact = serverAgents.first(where: isReachable) ?? (wan ? nil : agents.first(where: isReachable)) {
-            // A process of its own has needed some time to start.
+            // An agent in its own process has already spent real time starting up.
             let restartDelay = requests.meetsProcesses ? GossipDelay.rejoin : .restart
             let delay = agent.incarnation > 1 ? restartDelay : .join
             let begin = { [now] (pool: inout GossipPool) in
@@ -209,9 +210,9 @@ extension Cluster {
         }
     }
 
-    /// Tells the pools which members each agent ignores, because their addresses are not in its allowed networks
-    /// (`serf_lan_allowed_cidrs`, `serf_wan_allowed_cidrs`), or because another agent holds their name. They still see
-    /// the agent, and can call it.
+    /// Updates the members that each agent ignores, either because their addresses are not in its allowed networks
+    /// (`serf_lan_allowed_cidrs`, `serf_wan_allowed_cidrs`), or because another agent holds their name. Ignored members
+    /// still see the agent, and can call it.
     func noteStrangers(after started: [Agent]) {
         let duplicates = requests.meetsProcesses ? agents.filter { $0.identity.nameClaim != .holds } : []
         let areKnown =
@@ -273,9 +274,9 @@ extension Cluster {
         log(.warn, AgentLog.Line(part, words), of: observer)
     }
 
-    // MARK: News
+    // MARK: Member events
 
-    /// Delivers news to the agents, and schedules the pools' next event.
+    /// Delivers member events to the agents, and schedules the pools' next event.
     private func deliverGossip() {
         for datacenter in gossip.datacenters {
             for news in gossip.takeLANNews(of: datacenter) {
@@ -284,7 +285,8 @@ extension Cluster {
                     continue
                 }
 
-                // News about a client agent has no effect if nobody follows the observer, as is usual in a large pool.
+                // An event about a client agent has no effect if the observer is not tracked, which is the usual case
+                // in a large pool.
                 if !agents[news.observer].isFollowed,
                     !agents[news.subject].identity.isServer,
                     !requests.meetsProcesses
@@ -339,7 +341,7 @@ extension Cluster {
 }
 
 extension Links {
-    /// Returns true if gossip gets through in both directions. It tolerates much loss and delay, because several
+    /// Returns true if gossip gets through in both directions. Gossip tolerates high loss and latency, because several
     /// members send each message more than once.
     func carriesGossip(between a: MachineID, and b: MachineID) -> Bool {
         [(a, b), (b, a)].allSatisfy { source, target in

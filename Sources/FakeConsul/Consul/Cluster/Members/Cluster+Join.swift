@@ -7,7 +7,7 @@ extension Cluster {
     /// The interval at which a waiting join checks whether it can continue.
     private static let joinPollInterval = Duration.milliseconds(100)
 
-    /// Joins an agent to the agent that listens at an address. Calls `proceed` with the error, or with nil.
+    /// Joins an agent to the agent that listens at an address. Calls `completion` with the error, or with nil.
     func join(
         _ agent: Agent,
         at address: String,
@@ -17,7 +17,7 @@ extension Cluster {
         contact(agent, at: address, wan: wan) { proceed($0.map { .internal(GoMultiError.text([$0])) }) }
     }
 
-    /// Does the same, but calls `proceed` with the bare reason for a failure.
+    /// Like `join`, but calls `completion` with only the reason for a failure.
     func contact(
         _ agent: Agent,
         at address: String,
@@ -25,7 +25,7 @@ extension Cluster {
         then proceed: @escaping (String?) -> Void
     ) {
         let port = wan ? agent.identity.serfWANPort : agent.identity.serfLANPort
-        // The machine may know names that the simulation does not.
+        // The host may be able to resolve names that the simulation doesn't know.
         let isForeign = requests.meetsProcesses && !address.isEmpty
         let foreign = isForeign ? address.contains(":") ? address : address.withPort(port) : nil
         let resolved: String?
@@ -45,7 +45,7 @@ extension Cluster {
             proceed("Failed to join \(target): \(reason)")
         }
 
-        // A new process may listen where one has ended.
+        // A new process may be listening on the address of a process that has exited.
         if requests.meetsProcesses, contact.map(hasProcessEnded) ?? true {
             let number = requests.awaitReport(at: agent.number) { reason in
                 guard let reason else { return proceed(nil) }
@@ -102,7 +102,7 @@ extension Cluster {
             return proceed(nil)
         }
 
-        // The request is answered once both know each other.
+        // The request completes once both agents know each other.
         resumeRequest(after: due - now + .milliseconds(1), at: agent) { [unowned self] in
             if gossip.takeLostJoin(of: agent, wan: wan) {
                 retry()
@@ -112,8 +112,8 @@ extension Cluster {
         }
     }
 
-    /// Lets a join wait until one of its frozen or unreachable contacts responds. Calls `proceed` with false if none
-    /// does by the deadline.
+    /// Waits until one of the frozen or unreachable contacts of a join responds. Calls `completion` with false if none
+    /// responds by the deadline.
     func awaitResponse(
         from contacts: [Agent],
         at agent: Agent,
@@ -132,7 +132,8 @@ extension Cluster {
         }
     }
 
-    /// Returns the running agents to which an agent belongs: those of its datacenter, or the servers of others.
+    /// Returns the running peers of an agent: the other agents of its datacenter or, for the WAN pool, the servers of
+    /// federated datacenters.
     func otherMembers(of agent: Agent, wan: Bool) -> [Agent] {
         let datacenter = agent.identity.datacenter
         return agents.filter { other in
@@ -145,12 +146,13 @@ extension Cluster {
         }
     }
 
-    /// Returns true if an agent is dead, and no fault is the reason. In a shared world, its real process has ended.
+    /// Returns true if an agent is dead for a reason other than a fault. In multi-process mode, this means that its
+    /// real process has exited.
     func hasProcessEnded(_ agent: Agent) -> Bool {
         links[agent.machine] == .dead && !agent.faults.isDown
     }
 
-    /// Returns the agent that listens there for gossip, or a dead one that did.
+    /// Returns the agent that listens for gossip on this address, or a dead agent that used to.
     private func listener(at target: String, wan: Bool) -> Agent? {
         let owners = agents.filter { other in
             let identity = other.identity
@@ -164,7 +166,7 @@ extension Cluster {
         return owners.first { links[$0.machine] != .dead } ?? owners.last
     }
 
-    /// Resolves an address to `ip:port`. Returns nil for unknown names: it only knows `localhost` and the agents.
+    /// Resolves an address to `ip:port`. Only `localhost` and the agents' names are known; other names return nil.
     private func resolve(_ address: String, port: Int) throws(FormatError) -> String? {
         if address.utf8.first == UInt8(ascii: "[") {
             return address
@@ -250,8 +252,8 @@ extension Cluster {
 
     // Joins the agents at the configured addresses: `retry_join` and `retry_join_wan` (`consul agent/retry_join.go`).
     //
-    // The agents of a simulated cluster find each other without it. An agent with a process of its own tries the
-    // addresses again and again. If `retry_max` is set and reached, its process ends.
+    // The agents of a simulated cluster find each other without it. An agent that runs in its own process keeps
+    // retrying the addresses. If `retry_max` is set and reached, its process exits.
 
     private struct RetryJoin {
         let isWAN: Bool

@@ -48,7 +48,7 @@ extension Cluster {
         askKeyring(operation, by: agent, .lan) { proceed([$0]) }
     }
 
-    /// Runs an operation on every member of a pool. If some members do not answer, it ends with a timeout.
+    /// Runs an operation on every member of a pool. If some members do not respond, it completes after a timeout.
     private func askKeyring(
         _ operation: KeyringOperation,
         by agent: Agent,
@@ -93,8 +93,8 @@ extension Cluster {
         return status == .alive || status == .leaving
     }
 
-    /// Returns how long serf waits for answers: the gossip interval, times 16, times the number of digits of the member
-    /// count (`DefaultQueryTimeout`).
+    /// Returns how long serf waits for responses: the gossip interval, times 16, times the number of digits of the
+    /// member count (`DefaultQueryTimeout`).
     private static func patience(_ file: KeyringFile, members: Int) -> Duration {
         let digits = String(members).utf8.count
         return (file == .lan ? .milliseconds(200) : .milliseconds(500)) * 16 * max(1, digits)

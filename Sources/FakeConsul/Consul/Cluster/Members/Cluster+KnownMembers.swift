@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-/// The members that an agent knew last. Serf stores them in the data directory (`serf snapshot.go`), so that a new
-/// process finds its cluster again, even if nobody tells it an address.
+/// The members that an agent last knew. Serf stores them in the data directory (`serf snapshot.go`), so that a new
+/// process can rejoin its cluster even without a join address.
 ///
 /// The file has a line for each event: `alive: NAME ADDRESS`, `not-alive: NAME`, and `leave` if the agent itself left.
 struct KnownMembers {
@@ -25,17 +25,17 @@ struct KnownMembers {
     var file: [UInt8] { addresses.pairs.flatMap { Array("alive: \($0.key) \($0.value)\n".utf8) } }
 }
 
-/// Agents with a process of their own store the members that they see. The agents of a single process find each other
-/// without that.
+/// Agents that run in their own process persist the members that they see. Agents within a single process find each
+/// other without this.
 extension Cluster {
-    /// The size in bytes at which a file is reduced to the members that are alive.
+    /// The size in bytes at which the file is compacted to only the members that are alive.
     private static let largestFile = 1 << 16
 
     private func fileName(wan: Bool) -> String {
         wan ? "remote.snapshot" : "local.snapshot"
     }
 
-    /// Stores that an agent sees a member with another status.
+    /// Persists a member's new status, as an agent sees it.
     func keepMember(_ subject: Agent, seenBy observer: Agent, as status: Member.Status, wan: Bool) {
         guard requests.meetsProcesses else { return }
 
@@ -57,7 +57,7 @@ extension Cluster {
         gossip(of: agent, wan: wan) { $0.leaves(agent.number, at: $1) }
     }
 
-    /// Stores that an agent leaves all pools, so that its next process stays away from the others.
+    /// Persists that an agent leaves all pools, so that its next process does not rejoin them.
     func keepLeave(of agent: Agent) {
         keep("leave", of: agent, wan: false)
         if agent.identity.isServer {
@@ -79,7 +79,7 @@ extension Cluster {
         effects.append(.file(agent: agent.number, change))
     }
 
-    /// Makes a new process look for the members that its agent knew (`serf.go handleRejoin`).
+    /// Makes a new process try to rejoin the members that its agent knew (`serf.go handleRejoin`).
     func rejoinKnownMembers(_ agent: Agent) {
         guard requests.meetsProcesses else { return }
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
-/// The agents' reactions to news about members.
+/// Handles member events from the gossip pools.
 extension Cluster {
-    /// Reacts to a member's new status at an observer: logs it and, on the leader, updates the catalog and the Raft
+    /// Handles a member's new status at an observer: logs it and, on the leader, updates the catalog and the Raft
     /// group.
     func react(of observer: Agent, to subject: Agent, being status: Member.Status) {
         if observer.isFollowed {
@@ -22,8 +22,8 @@ extension Cluster {
         server.leadership?.forEachDuty { $0.memberChanged(subject.identity, to: status) }
     }
 
-    /// Reacts to the new tags of a member that stayed alive. The leader treats that like a join, so it replaces a
-    /// server that has a new ID at once.
+    /// Handles the new tags of a member that stayed alive. The leader treats this like a join, so it immediately
+    /// replaces a server that has a new ID.
     func react(of observer: Agent, toUpdateOf subject: Agent, wan: Bool) {
         let name = wan ? subject.wanMember.name : subject.identity.nodeName
         let network = wan ? "wan" : "lan"
@@ -49,7 +49,7 @@ extension Cluster {
         return seen >= expected
     }
 
-    /// Logs a member's new status as serf does, and what a server's status means for the agent.
+    /// Logs a member's new status as serf does. For a server, also logs that the agent adds or removes it.
     func noteMember(
         _ subject: Agent,
         seenBy observer: Agent,
@@ -91,7 +91,7 @@ extension Cluster {
     /// Updates an agent's list of servers after its view of a member of its pool has changed.
     func updateServers(of observer: Agent, after subject: Agent, became status: Member.Status) {
         note(.saw(agent: observer.number, member: subject.number, status))
-        // A leaving server still answers, so it stays in the list.
+        // A leaving server still responds, so it stays in the list.
         guard subject.identity.isServer, subject !== observer, status != .leaving else { return }
 
         if subject.identity.datacenter == observer.identity.datacenter {
@@ -160,10 +160,10 @@ extension Cluster {
         }
     }
 
-    /// A member that comes back within this time flaps (serf's `FlapTimeout`).
+    /// A member that comes back within this time counts as flapping (serf's `FlapTimeout`).
     private static let flapTimeout = Duration.seconds(60)
 
-    /// Counts a new status of a member, as another member of the gossip pool sees it.
+    /// Updates an observer's metrics for a member's new status.
     func countMember(
         _ subject: Agent,
         seenBy observer: Agent,

@@ -13,7 +13,8 @@ extension Cluster {
         }
     }
 
-    /// Restarts the timers of a cluster that has settled in the past, so that it behaves like one that has just formed.
+    /// Restarts the timers of a cluster that converged in the simulated past, so that it behaves like one that has just
+    /// formed.
     func restartRebalancing() {
         // A real cluster needs about this long to elect a leader and become healthy.
         let age = Duration.seconds(10)
@@ -28,7 +29,7 @@ extension Cluster {
         }
     }
 
-    /// Schedules the checks of an agent that continues from a checkpoint.
+    /// Schedules the checks of an agent that resumes from a checkpoint.
     func resumeRebalancing(at agent: Agent) {
         for datacenter in agent.remoteServers.keys.sorted() {
             let time = agent.remoteServers[datacenter]?.rebalanceAt ?? now

@@ -1,36 +1,37 @@
 // SPDX-License-Identifier: MIT
 
-/// The simulated cluster: its agents, its time, and everything in transit between them.
+/// The simulated cluster: its agents, its virtual time, and all messages in transit between the agents.
 ///
-/// Facts go in, such as a request or the result of a probe. Effects come out. This is a class because its parts refer
-/// to it. Only one thread may use it.
+/// The cluster takes inputs, such as a request or the result of a probe, and produces effects for the shell to perform.
+/// It is a class because its components refer back to it. It is not thread-safe.
 final class Cluster {
-    /// The time, the network between the agents, and what is scheduled to happen.
+    /// The virtual time, the network between the agents, and the scheduled events.
     let machines: Machines
     /// The links between machines, and the state of each machine's process. Changed by `Control`, `Instances` and
     /// `Processes`, which then call `topologyChanged` for agents.
     let links: Links
-    /// Work for the shell, in order. The shell takes it after each fact. Changed by all.
+    /// The effects for the shell to perform, in order. The shell takes them after each input. Changed by all folders.
     var effects: [Effect] = []
-    /// Changed by all: each use has its own stream.
+    /// The random number streams, one for each purpose. Changed by all folders.
     var random: RandomStreams
 
     // MARK: Agents
 
     private(set) var agents: [Agent] = []
     private(set) var serverAgents: [Agent] = []
-    /// Agent numbers by the catalog's key of their node name. Several datacenters can have the same name.
+    /// Agent numbers by the catalog key of their node name. The same name can occur in several datacenters.
     private(set) var agentsByNode: [KVKey: [Int]] = [:]
     /// Agent numbers by Raft server ID. Changed by `Processes`.
     var agentsByServerID: [ServerID: Int] = [:]
-    /// The states after the latest entries, for the servers that apply them later. Changed by `Consensus`.
+    /// The states after the most recent log entries, cached for servers that apply those entries later. Changed by
+    /// `Consensus`.
     var applied = AppliedSteps()
-    /// The gossip pools, which decide how agents see each other. Changed by `Members` and `Shared`, and for the
-    /// clocks of events and the coordinates by `AgentWork` and `Leading`.
+    /// The gossip pools, which determine how agents see each other. Changed by `Members` and `MultiProcess`.
+    /// `AgentWork` and `Leading` update the Lamport clocks of events and the coordinates.
     var gossip: GossipPools
-    /// The simulated programs behind services. Changed by `Instances`.
+    /// The simulated service instances. Changed by `Instances`.
     var instances = Instances()
-    /// The health checks' probes that the shell is running. Changed by `AgentWork` and `Processes`.
+    /// The health check probes that the shell is running. Changed by `AgentWork` and `Processes`.
     var probes = Probes()
     /// The number of the last command that `consul exec` has started. Changed by `Processes`.
     var lastCommand: UInt64 = 0
@@ -39,34 +40,34 @@ final class Cluster {
 
     let rpc: RPCNetwork
     let journal: Journal
-    /// The requests that have no answer yet. Changed by `Requests`, and by `AgentWork`, `DNS`, `Endpoints`,
-    /// `Instances`, `Members`, `Peering`, `Processes`, `Shared` and `World`, which let requests wait for something
-    /// else.
+    /// The requests that have no response yet. Changed by `Requests`, and by `AgentWork`, `DNS`, `Endpoints`,
+    /// `Instances`, `Members`, `MultiProcess`, `Peering`, `Processes` and `World`, which make requests wait for other
+    /// events.
     var requests = RequestBook()
-    /// The blocking queries. Changed by `Requests`. `AgentWork`, `Certificates`, `Consensus` and `Processes` note what
-    /// has changed.
+    /// The parked blocking queries. Changed by `Requests`. `AgentWork`, `Certificates`, `Consensus` and `Processes`
+    /// record which data has changed.
     let parked = ParkedQueries()
 
     // MARK: Faults
 
-    /// Changed by `Control`.
+    /// The active faults. Changed by `Control`.
     var faults = FaultTable()
-    /// Changed by `Control`. `Requests` and `Leading` note who renews a session.
+    /// The clients' heartbeats. Changed by `Control`. `Requests` and `Leading` record which agent renews each session.
     var heartbeats = HeartbeatBook()
 
-    // MARK: Set at the start
+    // MARK: Set at startup
 
     let reactions: RaftReactions
     let mesh: ServiceMesh
-    /// A token with all permissions, for the simulation's own requests to agents. Clients cannot know it.
+    /// A token with all permissions, for the simulation's own requests to agents. It is never revealed to clients.
     let simulationToken: String
     /// Reads a file in an agent's data directory. Nil if the simulation has no data directories. Changed by `Recording`
     /// and `Server`.
     var readDataFile: ((_ agent: Int, _ name: String) -> [UInt8]?)?
-    /// The metrics that agents show to Prometheus; nil for all. Changed by `World`.
+    /// The metrics that agents expose to Prometheus; nil for all. Changed by `World`.
     var shownMetrics: [Metric]?
-    /// True if agents show the metrics of a log on a disk even with `-dev`, as alerts are for production. Changed by
-    /// `World`.
+    /// True if agents expose the metrics of an on-disk Raft log even with `-dev`, because alerts are written for
+    /// production. Changed by `World`.
     var showsDisks = false
     /// Called with every observation, for example to check invariants. Changed by `World`.
     var observer: ((Observation) -> Void)?
@@ -96,7 +97,7 @@ final class Cluster {
 
     var now: Instant { machines.now }
 
-    /// Returns true if an agent runs, and an exchange with another one gets through.
+    /// Returns true if `target` is running and messages pass between the two agents in both directions.
     func isHeard(_ target: Agent, by agent: Agent) -> Bool {
         links[target.machine] == .running && links.passesBothWays(between: agent.machine, and: target.machine)
     }
@@ -105,8 +106,8 @@ final class Cluster {
         machines.later(delay, at: agent, work)
     }
 
-    /// Like `later`, for a short delay that is part of a request in a healthy cluster. A paused clock passes it, as it
-    /// passes the time of a message.
+    /// Like `runAfter`, but for a short delay that is a normal part of a request in a healthy cluster. A paused clock
+    /// advances through this delay, as it does through network latency.
     func resumeRequest(after delay: Duration, at agent: Agent, _ work: @escaping () -> Void) {
         let incarnation = agent.incarnation
         machines.send(to: agent.machine, after: delay) {
@@ -145,29 +146,31 @@ final class Cluster {
     }
 }
 
-/// The reactions to news from Raft nodes. `Consensus` calls these closures, because the parts that react build on it.
+/// Callbacks for events from Raft nodes. `Consensus` calls them through closures, because the code that handles the
+/// events depends on `Consensus`.
 ///
-/// `RaftReactions.all`, in `Leading/Cluster+Leadership`, names the functions.
+/// `RaftCallbacks.all` in `Leading/Cluster+Leadership` lists the implementations.
 struct RaftReactions {
     let changedRole: (Cluster) -> (Agent, Server, RaftRole) -> Void
     let applied: (Cluster) -> (Command, CommandResult, Agent, Server) -> Void
-    /// A snapshot is about to replace a server's state. The result is called afterwards.
+    /// Called before a snapshot replaces a server's state. The returned closure is called afterwards.
     let replacesState: (Cluster) -> (Agent) -> () -> Void
 }
 
-/// The service mesh of a cluster, as the rest of Consul sees it. `Mesh/ServiceMesh+Parts.swift` fills it in.
+/// The hooks through which the rest of Consul calls the service mesh. `Mesh/ServiceMesh+Parts.swift` implements them.
 struct ServiceMesh {
-    /// The duties of a new leader: those that begin before it brings the members into the catalog, and the others.
+    /// The mesh's leader routines: `first` start before member reconciliation, and `last` start after it.
     let duties: (Leadership) -> (first: [any LeaderDuty], last: [any LeaderDuty])
     /// Starts the mesh's background work in a new process of an agent.
     let startAgent: (Agent, Cluster) -> Void
-    /// The leaf certificates that an agent holds or has asked for.
+    /// The leaf certificates that an agent holds or has requested.
     let leaves: (Agent) -> [LeafStatus]
     /// The peerings with the state of their streams. Only a leader knows them.
     let peerings: (Agent) -> [PeeringView]
 }
 
-/// The randomness of a cluster. Each use has its own stream, so that a new use does not change the others.
+/// The random number streams of a cluster. Each purpose has its own stream, so that adding one does not affect the
+/// others.
 struct RandomStreams {
     let seed: UInt64
     private let root: SeededRandom
@@ -182,7 +185,7 @@ struct RandomStreams {
     lazy var gossip = root.fork("messages")
     /// The IDs of user events.
     lazy var events = root.fork("events")
-    /// The agents that faults hit.
+    /// The selection of the agents that a fault affects.
     lazy var faults = root.fork("faults")
     lazy var coordinates = root.fork("coordinates")
     lazy var preparedQueries = root.fork("prepared queries")
@@ -194,7 +197,7 @@ struct RandomStreams {
         root = SeededRandom(seed: seed)
     }
 
-    /// Returns a new stream. Its name determines the numbers.
+    /// Returns a new stream, which is determined by the seed and the name.
     func fork(_ name: String) -> SeededRandom {
         root.fork(name)
     }

@@ -1,22 +1,23 @@
 // SPDX-License-Identifier: MIT
 
-/// Something that the core asks the shell to do.
+/// An action that the core needs the shell to perform.
 indirect enum Effect {
-    /// Send this answer. Every accepted request gets exactly one, unless it was cancelled when its client hung up.
+    /// Send this response. Every accepted request gets exactly one, unless it was cancelled when its client hung up.
     case respond(RequestID, Response)
-    /// Store this change of an agent's server, before sending any answer that follows among the effects.
+    /// Persist this change to a server's data before sending any response that comes later in the list of effects.
     case keep(agent: Int, DurableChange)
-    /// Send the head of this answer. Its body follows in pieces, until `end` if the head gives a length, and otherwise
-    /// until the client hangs up.
+    /// Send the head of this response. The body follows in chunks: until `end` if the head has a content length, and
+    /// otherwise until the client hangs up.
     case begin(RequestID, Response)
-    /// Send a piece of the body, after `begin`.
+    /// Send a chunk of the body, after `begin`.
     case send(RequestID, [UInt8])
     case end(RequestID)
-    /// Make the client's request fail in this way. If the client gets a part of an answer, it is cut from the response.
+    /// Make the client's request fail in this way. If the client is to get a partial response, it is taken from this
+    /// one.
     case hangUp(RequestID, HangUp, Response)
     /// Run a health check's probe. The result goes to `Cluster.probed`. A check has at most one probe at a time.
     case probe(ProbeID, ProbeRequest)
-    /// Stop this probe if it is running. Nobody needs its result any more.
+    /// Cancel this probe if it is running, because its result is no longer needed.
     case cancelProbe(ProbeID)
     /// Run, continue or kill a command of `consul exec`. The shell reports back to `Cluster.commandReported`.
     case command(CommandID, CommandOrder)
@@ -24,39 +25,39 @@ indirect enum Effect {
     case file(agent: Int, LocalFile)
     /// Read the agent's configuration files again. The outcome goes to `World.reported`.
     case reload(UInt64, agent: Int)
-    /// The request gets no answer, because the agent's process has ended.
+    /// Drop the request without a response, because the agent's process has exited.
     case drop(RequestID)
-    /// The agent's process has ended: refuse connections to it and reset those that are open.
+    /// The agent's process has exited: refuse new connections to it and reset open ones.
     case refuseConnections(agent: Int)
-    /// A new process of the agent runs: listen at its addresses again.
+    /// A new process of the agent has started: listen on its addresses again.
     case acceptConnections(agent: Int)
-    /// A wire rule closes the agent's port: refuse connections to it and reset those that are open.
+    /// A wire rule has closed the agent's port: refuse new connections to it and reset open ones.
     case closePort(agent: Int)
     /// No wire rule closes the agent's port any more: accept connections again.
     case openPort(agent: Int)
     case wipe(agent: Int)
-    /// The process, the faults or the network of a service instance have changed: hold up or release its connections.
-    /// Nil: the network of all.
+    /// The process, faults or network of a service instance have changed: stall or release its connections. Nil means
+    /// that the network has changed for all instances.
     case adjustConnections(instance: Int?)
-    /// Carry out the order after all other effects, then send the answer that the closure makes of the outcome.
+    /// Execute the command after all other effects, then send the response that the closure builds from its result.
     case control(RequestID, ControlOrder, (Result<ClockState, FaultRefusal>) -> Response)
-    /// The agent has left its cluster, or could not join one: end its process with this exit status.
+    /// The agent has left its cluster, or could not join one: exit its process with this status.
     case stop(agent: Int, status: Int32 = 0)
-    /// Send this answer to a DNS query. If the answer is nil, drop the query.
+    /// Send this response to a DNS query. If it is nil, drop the query.
     case answerDNS(RequestID, [UInt8]?)
-    /// Ask a DNS resolver outside the simulation.
+    /// Query a DNS resolver outside the simulation.
     case askResolver(ResolverCall)
     /// Join the process that listens at this address. The outcome goes to `World.reported`.
     case meet(UInt64, agent: Int, address: String, MeetingPurpose)
-    /// Pass this request on to a server outside the simulation. The answer goes to `Cluster.relayed`.
+    /// Relay this request to a server outside the simulation. The response goes to `Cluster.relayed`.
     case relay(RequestID, RelayRequest)
     /// Fetch a document for this agent. The result goes to `Cluster.fetched`.
     case fetch(agent: Int, FetchRequest)
 }
 
-/// Why an agent wants to meet one of another process.
+/// The reason why an agent connects to an agent in another process.
 enum MeetingPurpose: String {
-    /// To be members of one datacenter.
+    /// To join the same datacenter.
     case lan
     /// To federate their datacenters.
     case wan
@@ -64,41 +65,41 @@ enum MeetingPurpose: String {
     case peering
 }
 
-/// An operation on the clock or the whole world, which only the shell can carry out.
+/// An operation on the clock or on the whole world, which only the shell can perform.
 enum ControlOrder: Sendable {
     case readClock
     case pause
     case resume(rate: Double)
     case advance(by: Duration, Heartbeats)
     case advanceToNextEvent(Heartbeats)
-    /// Answered when this much virtual time has passed.
+    /// Responds when this much virtual time has passed.
     case sleep(Duration)
     /// Restarts the simulation, but keeps the time.
     case reset
-    /// Answered with the metrics of a simulated consul_exporter.
+    /// Responds with the metrics of a simulated consul_exporter.
     case export(ExporterTarget)
-    /// Answered with what is new in the cluster, again and again.
+    /// Streams updates about the cluster.
     case watch
-    /// Answered with the history of another run, which is played for this.
+    /// Plays a separate run and responds with its history.
     case play(Film)
-    /// Answered with the addresses of these agents, which begin to listen.
+    /// Starts listeners for these agents and responds with their addresses.
     case listen([Int])
-    /// Answered with an agent's answer to a request.
+    /// Forwards a request to an agent and responds with the agent's response.
     case forward(Request, agent: Int)
 }
 
-/// A run that somebody wants to see without disturbing the cluster.
+/// A run to play back separately, without affecting the live cluster.
 enum Film: Sendable {
     case list
     case scenario(name: String, seed: UInt64)
     case recording([UInt8])
 }
 
-/// The agent that a simulated consul_exporter asks, and what it asks for.
+/// The agent that a simulated consul_exporter queries, and the options of the query.
 struct ExporterTarget: Sendable {
     var agent = 0
     var token = ""
-    /// The keys with this prefix are exported if they hold numbers. Empty for none.
+    /// Keys with this prefix are exported if their values are numbers. If empty, no keys are exported.
     var prefix = ""
 }
 

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MIT
 
-/// Clients' heartbeats during a jump of the clock: renewals of sessions and updates of TTL checks.
+/// The policy for clients' heartbeats (session renewals and TTL check updates) while the clock is advanced.
 ///
-/// Clients live in real time, so they have no chance to send any. With `keep` or `all`, the simulation renews for them.
+/// Clients run in real time, so they cannot send heartbeats during the skipped time. With `keep` or `all`, the
+/// simulation sends them on the clients' behalf.
 public struct Heartbeats: Hashable, Sendable {
     enum Clients: String, CaseIterable, Sendable {
         case lapse, keep, all
@@ -12,21 +13,21 @@ public struct Heartbeats: Hashable, Sendable {
     /// IDs or names of sessions and IDs of checks that are not renewed.
     let dead: Set<String>
 
-    /// No heartbeat arrives: locks are lost, checks become critical.
+    /// No heartbeats are sent, so locks are lost and checks become critical.
     public static let lapse = Heartbeats(clients: .lapse, dead: [])
     /// Sessions and checks that their clients have renewed before are renewed in time.
     public static let keep = keep(except: [])
     /// Every session and TTL check is renewed in time, even if its client has not renewed it yet.
     public static let all = all(except: [])
 
-    /// Like `keep`, but some clients are dead.
+    /// Like `keep`, but treats some clients as dead.
     ///
     /// - Parameter dead: the IDs or names of their sessions, and the IDs of their checks, such as `service:web`.
     public static func keep(except dead: Set<String>) -> Heartbeats {
         Heartbeats(clients: .keep, dead: dead)
     }
 
-    /// Like `all`, but some clients are dead.
+    /// Like `all`, but treats some clients as dead.
     ///
     /// - Parameter dead: the IDs or names of their sessions, and the IDs of their checks, such as `service:web`.
     public static func all(except dead: Set<String>) -> Heartbeats {
@@ -35,7 +36,7 @@ public struct Heartbeats: Hashable, Sendable {
 }
 
 extension Heartbeats {
-    /// Reads the text form that HTTP and the command line use.
+    /// Parses the string representation that the HTTP API and the command line use.
     package init(_ text: String?, dead: [String]) throws(FaultRefusal) {
         guard let clients = Clients(rawValue: text ?? "lapse") else {
             throw FaultRefusal("heartbeats: must be lapse, keep or all, not \(GoQuote.quote(text ?? ""))")
@@ -49,7 +50,7 @@ extension Heartbeats {
 
     /// Returns the body of the request that advances the clock.
     ///
-    /// - Parameter duration: nil for the next event.
+    /// - Parameter duration: nil to advance to the next event.
     package func json(advancingBy duration: Duration?) -> [UInt8] {
         var json = JSONWriter()
         json.object { json in
@@ -67,7 +68,7 @@ extension Heartbeats {
     }
 }
 
-/// A client whose heartbeats the simulation sends during a jump of the clock.
+/// A client whose heartbeats the simulation sends while the clock is advanced.
 struct HeartbeatClient {
     enum Target {
         case session(String)
@@ -81,10 +82,10 @@ struct HeartbeatClient {
     var next: EventID?
 }
 
-/// The clients that renew sessions and checks while the clock jumps.
+/// The clients that renew sessions and checks while the clock is advanced.
 struct HeartbeatBook {
     var clients: [HeartbeatClient] = []
-    /// The dead clients so far. Their sessions may be gone by now.
+    /// The clients that have been declared dead so far. Their sessions may no longer exist.
     var dead: Set<String> = []
     /// The agent through which a client last renewed each session, by session ID.
     private var renewals: [String: Int] = [:]

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MIT
 
-/// A simulated program that belongs to a service, such as `web-2`.
+/// A simulated instance of a service, such as `web-2`.
 ///
-/// For faults, requests and the network, it is a further machine: its number is in the same space as those of agents.
+/// For faults, requests and the network, an instance is just another machine, so instances and agents share one number
+/// space.
 final class Instance {
     /// The number of the first instance, above those of all agents.
     static let first = 1 << 20
@@ -13,25 +14,25 @@ final class Instance {
     /// The number of the agent that has the instance's registration.
     let agent: Int
     var tags: [String]?
-    /// Where the present process listens. A deployment changes it.
+    /// The address on which the current process listens. A deployment changes it.
     var address: IPAddress
     var port: Int
     var faults = AgentFaults()
-    /// False while the instance is scaled away.
+    /// False while the instance is removed by scaling down.
     var exists = true
-    /// False once the instance has been told to deregister, even if its agent doesn't answer yet.
+    /// False once the instance has started to deregister, even if its agent hasn't responded yet.
     var isRegistered = false
-    /// The instance that a deployment waits for, and its trouble; nil if none waits.
+    /// The instance that a deployment is waiting for, and the reason; nil if no deployment is waiting.
     var obstacle: String?
-    /// The moment at which the starting process answers; nil if none is starting.
+    /// The event at which the starting process becomes ready; nil if no process is starting.
     var start: EventID?
-    /// The shortest TTL of its checks, and when the process reports to them next.
+    /// The shortest TTL of the instance's checks, and the event for the next TTL update.
     var ttl: Duration?
     var nextReport: EventID?
-    /// Since when the present process has answered, or the last one has not, and how often it was called since then.
+    /// The time at which the instance last came up or went down, and the calls that it has received since then.
     var since: Instant
     var calls = CallCount()
-    /// The calls to addresses that the instance has left.
+    /// The calls to the instance's former addresses.
     var strays = CallCount()
 
     var machine: MachineID { MachineID(number) }
@@ -53,7 +54,7 @@ final class Instance {
         since = now
     }
 
-    /// The answer to every request: the configured one, or which instance it was.
+    /// The response to every request: the configured body, or JSON that identifies the instance.
     var answer: Response {
         var response = Response(status: HTTPStatus(settings.status), body: Array(settings.body.utf8))
         if settings.body.isEmpty {
@@ -67,7 +68,7 @@ final class Instance {
     }
 }
 
-/// How often something was called, and when for the last time.
+/// A number of calls, and the time of the last one.
 struct CallCount {
     private(set) var count = 0
     private(set) var last: Instant?
@@ -81,11 +82,12 @@ struct CallCount {
 /// All instances, and the addresses that they can have.
 struct Instances {
     private(set) var all: [Instance] = []
-    /// By address, as `ip:port`. Former addresses stay until another instance gets them.
+    /// The instances by address, as `ip:port`. Former addresses are kept until another instance reuses them.
     private var byLocation: [String: Instance] = [:]
-    /// The ports of services whose instances have an address each.
+    /// The ports of services whose instances each have their own address.
     private(set) var ports: Set<Int> = []
-    /// The number of addresses that have been given away: for each service that has set its own, and for all others.
+    /// The number of addresses allocated so far: one counter for each service with a configured address, and one for
+    /// all others.
     private var lastPlaces: [String: Int] = [:]
     var places = InstancePlaces()
     /// The agents that are about to sync, because instances have registered or deregistered.
@@ -95,7 +97,7 @@ struct Instances {
     /// True if callers may know former addresses.
     var haveMoved: Bool { byLocation.count > all.count }
 
-    /// The instance with this number; nil for an agent's.
+    /// The instance with this number; nil if the number belongs to an agent.
     subscript(number: Int) -> Instance? {
         number < Instance.first || number - Instance.first >= all.count ? nil : all[number - Instance.first]
     }
@@ -156,25 +158,25 @@ struct Instances {
     }
 }
 
-/// The addresses that belong to one simulation.
+/// The range of addresses reserved for one simulation.
 struct InstancePlaces: Equatable, Sendable {
-    /// The first address of a block of `size`, or the one that all instances share, as a number.
+    /// The first address of a block of `size` addresses, or the address that all instances share, as an integer.
     var block: UInt64 = 0x7f40_0000
     /// The first port, if they share an address. Otherwise zero.
     var port = 0
 
     static let size = 1 << 13
 
-    /// False if no simulation can have these addresses. A damaged recording can name such ones.
+    /// False if no simulation can have these addresses, which can happen in a corrupt recording.
     var isValid: Bool { block <= UInt64(UInt32.max) - UInt64(Self.size) && (0...65_535).contains(port) }
 
-    /// - Parameter attempt: the number of addresses that were found taken right before.
+    /// - Parameter attempt: the number of consecutive addresses that were already taken.
     fileprivate func place(
         _ number: Int,
         attempt: Int,
         for settings: InstanceSettings
     ) -> (IPAddress, Int) {
-        // Once all ports of the range are taken, those above follow.
+        // Once all ports in the range are taken, continue with the ports above it.
         let shared = { (address: IPAddress, first: Int, range: Int) in
             (address, (first - 1 + (attempt < range ? number % range : attempt)) % 65_535 + 1)
         }
@@ -182,12 +184,12 @@ struct InstancePlaces: Equatable, Sendable {
             return shared(address, settings.port, settings.spread)
         }
 
-        // The last of these ports is the next simulation's lock.
+        // The last of these ports is used as the next simulation's lock.
         if port > 0 {
             return shared(IPAddress(v4: UInt32(block)), port, InstanceSettings.mostInstances - 1)
         }
 
-        // Without those that end in .0 or .255.
+        // Skip addresses that end in .0 or .255.
         let place = number % (Self.size / 256 * 254)
         return (IPAddress(v4: UInt32(block) + UInt32((place / 254) << 8 + place % 254 + 1)), settings.port)
     }

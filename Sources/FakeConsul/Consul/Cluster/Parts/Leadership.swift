@@ -25,7 +25,7 @@ final class Leadership {
         self.duties = duties(self)
     }
 
-    /// Starts the duties. The leader has applied all entries of earlier terms.
+    /// Starts the leader routines. At this point, the leader has applied all entries of earlier terms.
     func begin() {
         isEstablished = true
         forEachDuty { $0.begin() }
@@ -46,8 +46,8 @@ final class Leadership {
         }
     }
 
-    /// Runs the body if the duties have begun. The leadership may end meanwhile, for example because a full disk makes
-    /// the server step down.
+    /// Runs `body` if the routines have started. The leadership may end while it runs, for example because a full disk
+    /// makes the server step down.
     private func whileLeading(_ body: () -> Void) {
         if isEstablished, !isOver {
             withExtendedLifetime(self, body)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// An event that invariants are about. Each is a line of the trace.
+/// An event that invariant checks can observe. Each observation is one line of the trace.
 enum Observation: TraceEvent {
     case became(agent: Int, RaftRole, term: Term)
     /// A server follows another leader, or none.
@@ -10,7 +10,7 @@ enum Observation: TraceEvent {
     /// An agent saw a member of its gossip pool change its status.
     case saw(agent: Int, member: Int, Member.Status)
     case process(agent: Int, MachineCondition)
-    /// An agent received a request, or answered one.
+    /// An agent received a request, or responded to one.
     case asked(agent: Int)
     case answered(agent: Int, status: Int)
     indirect case fault(ActiveFault, isOver: Bool)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// The part of an agent that only servers have: a place in the Raft group, and a state store.
+/// The server-only part of an agent: its Raft node and its state store.
 ///
 /// This is a class because entries, timers and calls refer to it. Only the cluster's thread may use it.
 final class Server {
@@ -11,15 +11,17 @@ final class Server {
     let isDurable: Bool
     /// The state of a snapshot that is being installed.
     var incoming: StateSnapshot?
-    /// The state at the log's last snapshot. Followers that lag too far get it, and so does the next process.
+    /// The state at the log's last snapshot. It is sent to followers that lag too far behind, and restored after a
+    /// restart.
     var snapshotState: StateSnapshot?
-    /// The time of the snapshot that was planned last; nil before the first one.
+    /// The time of the most recently scheduled snapshot; nil before the first one.
     var snapshotAt: Instant?
     /// The index of the last applied entry, whatever its kind.
     var lastApplied: LogIndex = 0
     /// Committed entries that the server has not applied yet, because it lags.
     var backlog = Backlog()
-    /// The time until which a restarted server has heard from the leader, but has not applied its log again.
+    /// The time at which a restarted server finishes replaying its log. Until then, it counts as having heard from the
+    /// leader.
     var replayEnd = Instant(nanoseconds: .min)
     var disk = DiskQueue()
     /// The messages from other servers that arrived while the process was frozen.
@@ -50,12 +52,12 @@ final class Server {
     /// The number of servers in the Raft group, itself included, and the time of the last change. Only a leader updates
     /// it.
     var raftPeers: (count: Int, since: Instant)?
-    /// The index of the last log entry when the process began.
+    /// The index of the last log entry when the process started.
     var firstEntry: LogIndex
-    /// The number of entries that the process read from its log when it began: the last one, then all that the snapshot
-    /// lacks, to look for members, and those once more, to apply them.
+    /// The number of log reads at startup: the last entry, then all entries after the snapshot to find configuration
+    /// changes, then the same entries again to apply them.
     private let entriesReadAtStart: Int
-    /// Nil on all servers that do not lead.
+    /// Nil unless this server is the leader.
     var leadership: Leadership?
     var random: SeededRandom
 
@@ -69,7 +71,7 @@ final class Server {
         entriesReadAtStart = raft.log.isEmpty ? 0 : 1 + 2 * Int(raft.log.lastIndex - raft.log.snapshotIndex)
     }
 
-    /// Not `raft.isLeader`, which would copy the whole node.
+    /// True if this server is the leader. It avoids `raft.isLeader`, which would copy the whole node.
     var isLeader: Bool { raft.role == .leader }
     var knowsLeader: Bool { raft.leader != nil }
 
@@ -91,17 +93,17 @@ final class Server {
     }
 
     /// Returns the time since this server last heard from a leader. It is zero before any contact, and on the leader
-    /// itself, whose node need not be copied for that.
+    /// itself, where the early return avoids copying the node.
     func lastContact(at now: Instant) -> Duration {
         isLeader ? .zero : raft.silence(at: now) ?? .zero
     }
 }
 
-/// The states after the latest entries, from the servers that applied them first.
+/// A cache of the states after the most recent log entries, filled by the servers that applied them first.
 struct AppliedSteps {
     typealias Entry = (server: ServerID, index: LogIndex, term: Term, step: StateStore.Step)
 
-    /// The number of entries by which a follower can be late and still take over the leader's state.
+    /// The number of entries by which a follower can lag and still reuse the leader's state.
     static let capacity = 16
     private var entries: [Entry] = []
 
@@ -121,7 +123,7 @@ struct AppliedSteps {
 
 /// Committed entries that a lagging server has not applied yet.
 struct Backlog {
-    /// The commits: the last index of each, and its time. Both ascend.
+    /// The last index and the time of each commit, in ascending order.
     private var marks: [(index: LogIndex, since: Instant)] = []
 
     var isEmpty: Bool { marks.isEmpty }
@@ -142,7 +144,7 @@ struct Backlog {
     }
 }
 
-/// The work that Raft's main thread leaves undone while it writes to a slow disk.
+/// The work that queues up for Raft's main thread while it writes to a slow disk.
 struct DiskQueue {
     /// A new entry that waits to be written.
     struct Proposal {
@@ -151,9 +153,9 @@ struct DiskQueue {
         let proceed: Completion<CommandResult>
     }
 
-    /// The end of the current write; nil if there is none.
+    /// The event that completes the current write; nil if no write is in progress.
     var write: EventID?
-    /// The work that needs the current write.
+    /// The work to run once the current write completes.
     var rest: () -> Void = {}
     /// Messages, timers and calls, oldest first.
     var tasks: ArraySlice<() -> Void> = []
@@ -163,7 +165,7 @@ struct DiskQueue {
     var isWriting: Bool { write != nil }
 }
 
-/// The numbers of objects in a datacenter (`consul agent/consul/usagemetrics`).
+/// The object counts of a datacenter (`consul agent/consul/usagemetrics`).
 struct Usage {
     let services: ServiceUsage
     let keys: Int
@@ -185,7 +187,7 @@ extension Cluster {
                 $0.identity.datacenter == datacenter && memberStatus(of: $0, seenBy: agent) == .alive
             }
 
-            // The closure below must not keep the agents, which keep the server.
+            // The closure below must not capture the agents, because they retain the server.
             let servers = alive.count { $0.identity.isServer }
             let clients = alive.count - servers
             let catalog = server.store.catalog

@@ -2,12 +2,12 @@
 
 /// The Raft messages that wait in the sockets of a frozen server, in the order of their arrival.
 ///
-/// Their number stays small however long the server is frozen. A real sender waits for each reply, and gives up its
+/// The queue stays small no matter how long the server is frozen. A real sender waits for each reply and closes its
 /// connection after ten seconds, so only its latest requests can have an effect.
 struct UnreadMessages {
     typealias Entry = (message: RaftMessage<Command>, source: ServerID)
 
-    /// The number of unanswered messages with entries that a leader sends in a term (hashicorp/raft's
+    /// The maximum number of unacknowledged messages with entries that a leader sends in a term (hashicorp/raft's
     /// `DefaultMaxRPCsInFlight`).
     private static let maxAppendsInFlight = 2
 
@@ -42,7 +42,7 @@ struct UnreadMessages {
             }
         case .heartbeat, .voteRequest, .timeoutNow:
             entries.removeAll(where: isSameKind)
-        // The frozen server sends no more requests, so these are limited.
+        // The frozen server sends no more requests, so the number of replies is bounded.
         case .reply:
             break
         }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// The access of an agent's background work to the cluster.
+/// Gives an agent's background tasks access to the cluster.
 final class AgentAccess: RunningAgent {
     private static let maxCommands = 64
 
@@ -85,7 +85,7 @@ final class AgentAccess: RunningAgent {
 }
 
 extension Cluster {
-    /// Passes on the shell's report about a command. Only the agent that runs the command knows its ID.
+    /// Forwards the shell's report about a command. Only the agent that runs the command knows its ID.
     func commandReported(_ id: CommandID, _ news: CommandNews) {
         for agent in agents {
             agent.remoteExec?.reported(id, news)

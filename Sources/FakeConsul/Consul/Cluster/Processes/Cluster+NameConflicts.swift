@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// Agents of several processes that have the same node name at different addresses.
+/// Node name conflicts: agents in different processes that have the same node name but different addresses.
 ///
 /// The members keep the address that they know, and ignore the other agent. That agent still sees them, and can call
 /// the servers (memberlist's `aliveNode`).
@@ -52,7 +52,7 @@ extension Cluster {
         }
     }
 
-    /// Lets an ignored agent announce itself with each exchange of member lists, until the members accept it.
+    /// Makes an ignored agent announce itself on each push/pull exchange, until the members accept it.
     func claimName(for agent: Agent, after delay: Duration = .seconds(1)) {
         guard agent.identity.nameClaim == .waits else { return }
 
@@ -90,7 +90,7 @@ extension Cluster {
 
         if let server = agent.server {
             agentsByServerID[server.id] = agent.number
-            // The leader may know this ID with the longer log of the former holder.
+            // The leader may still associate this ID with the former holder's longer log.
             for leader in serverAgents where leader.isLeader && links[leader.machine] != .dead {
                 tell(leader) { $0.restartReplication(to: server.id) }
             }

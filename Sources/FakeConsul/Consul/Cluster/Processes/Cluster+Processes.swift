@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MIT
 
-/// Starting, freezing and ending the processes of agents.
+/// Starts, freezes and stops the processes of agents.
 extension Cluster {
-    /// Ends an agent's process at once, like `kill -9`. Its clients' connections are reset, and new ones are refused.
+    /// Kills an agent's process immediately, like `kill -9`. Its clients' connections are reset, and new ones are
+    /// refused.
     func crash(_ agent: Agent) {
         guard links[agent.machine] != .dead else { return }
 
@@ -35,13 +36,13 @@ extension Cluster {
     /// The time after a signal at which Consul exits even though its leave is not complete.
     static let gracefulTimeout = Duration.seconds(15)
 
-    /// Shuts an agent down without a leave. Waiting requests get their responses, then the process exits. `proceed` is
-    /// called just before that.
+    /// Shuts an agent down without a leave. Waiting requests get their responses, then the process exits. `completion`
+    /// is called just before that.
     func terminate(_ agent: Agent, then proceed: @escaping () -> Void = {}) {
         guard links[agent.machine] == .running else { return crash(agent) }
 
         shutDown(agent)
-        // Responses to other agents need some time to leave.
+        // Responses to other agents need some time to be sent.
         later(agents.count == 1 ? .zero : .milliseconds(2), at: agent) { [unowned self] in
             // Some requests may have arrived meanwhile. A leader's uncommitted writes fail when its Raft node stops.
             endRequests(of: agent)
@@ -53,13 +54,13 @@ extension Cluster {
         }
     }
 
-    /// Makes an agent respond to its waiting requests, and forward no more. Its process must end next.
+    /// Makes an agent respond to its waiting requests and stop forwarding. Its process must exit next.
     func shutDown(_ agent: Agent) {
         agent.isTerminating = true
         endRequests(of: agent)
     }
 
-    /// Starts a new process for an agent whose old one has ended.
+    /// Starts a new process for an agent whose previous process has exited.
     ///
     /// - Parameters:
     ///   - wipingData: True to start with an empty data directory. A server then gets a new node ID, so that its peers
@@ -103,8 +104,8 @@ extension Cluster {
         topologyChanged(at: agent)
     }
 
-    /// Stops an agent's process, like SIGSTOP. Its kernel accepts connections, but nothing is answered and no timer
-    /// fires.
+    /// Suspends an agent's process, like SIGSTOP. Its kernel still accepts connections, but no request is handled and
+    /// no timer fires.
     func freeze(_ agent: Agent) {
         guard links[agent.machine] == .running else { return }
         links[agent.machine] = .frozen
@@ -156,7 +157,7 @@ extension Cluster {
         machines.drop(agent.machine)
     }
 
-    /// Drops the blocking queries that the process answered, and those of its clients.
+    /// Drops the blocking queries that the process was serving, and those of its own clients.
     private func dropParked(of agent: Agent) {
         for query in agent.identity.isServer ? parked.all : parked.received(by: agent.number) {
             let isServed = query.question.server == agent.number || query.question.agent == agent.number
@@ -174,7 +175,8 @@ extension Cluster {
         }
     }
 
-    /// Call this directly after every change of `links`. If only one agent's process has changed, name that agent.
+    /// Must be called immediately after every change to `links`. If only one agent's process has changed, pass that
+    /// agent.
     func topologyChanged(at agent: Agent? = nil) {
         reviewRest()
         rpc.linksChanged(at: agent)
@@ -197,7 +199,7 @@ extension Cluster {
     /// The maximum time that a server waits to be removed from its Raft group.
     private static let removalGrace = Duration.seconds(5)
 
-    /// Makes an agent leave gracefully. `proceed` is called when it has left, shortly before its process ends.
+    /// Makes an agent leave gracefully. `completion` is called when it has left, shortly before its process exits.
     func leave(_ agent: Agent, then proceed: @escaping () -> Void = {}) {
         log(.info, AgentLog.Line("agent.\(agent.kind)", "\(agent.kind) starting leave"), of: agent)
         agent.hasBegunLeave = true

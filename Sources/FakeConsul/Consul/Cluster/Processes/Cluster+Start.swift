@@ -7,7 +7,7 @@ extension Cluster {
         let number = agents.count
         var random = self.random.fork("agent \(number)")
 
-        // Otherwise the server would draw the same IDs as before its restart.
+        // Otherwise the server would generate the same IDs as before its restart.
         if let log = plan.durable?.raft.log, !log.isEmpty {
             random = random.fork("after \(log.lastIndex)")
         }
@@ -47,7 +47,7 @@ extension Cluster {
         guard let server = agent.server else { return }
 
         agent.metrics.joined("wan", at: now)
-        // A cloned server has the ID of the original, too.
+        // A cloned server has the same ID as the original.
         if agent.identity.nameClaim == .holds || agentsByServerID[server.id] == nil {
             agentsByServerID[server.id] = agent.number
         }
@@ -81,7 +81,7 @@ extension Cluster {
         server.usage.restart(at: now)
         server.leaderGauge = LeaderGauge(startedAt: now)
 
-        // With `-dev`, the first election is over before anybody reads metrics.
+        // With `-dev`, the first election finishes before any metrics are read.
         let election = logFormat(of: agent) == nil ? nil : server.raft.deadlines[.heartbeatTimeout]
         server.expiryGauge = ExpiryGauge(startedAt: now, election: election.map { $0 - now } ?? .zero)
 
@@ -121,10 +121,10 @@ extension Cluster {
         agent.metrics.count(.walStatistics, ["stable_sets"], at: now)
     }
 
-    /// The time for which a restarted server answers stale reads from its last snapshot (measured with 1.22.0).
+    /// The time for which a restarted server serves stale reads from its last snapshot (measured with 1.22.0).
     private static let replay: Range<Duration> = .milliseconds(100)..<(.milliseconds(400))
 
-    /// Logs where the agent listens, as far as the configuration says it.
+    /// Logs the agent's listen addresses, as far as the configuration determines them.
     private func logListeners(of agent: Agent) {
         let addresses = agent.configuration.addresses
         // The system chooses the port later if it is 0.
@@ -168,7 +168,8 @@ extension Cluster {
             local.registerDefinitions(of: plan.configuration, at: now)
             local.load(plan.registrations, at: now)
 
-            // A resumed agent gets its memory first, and the central configuration of its proxies.
+            // A resumed agent first needs its in-memory state and the central configuration of its proxies to be
+            // restored.
             if plan.isResumed {
                 local.restartSync(after: .milliseconds(20), at: now)
             } else {
@@ -238,8 +239,8 @@ extension Cluster {
 }
 
 extension LocalAgent {
-    /// Replaces all services and checks with those from the configuration and the data directory. A lone `-dev`
-    /// agent loses the registrations from the API. A check that still exists keeps its state.
+    /// Replaces all services and checks with those from the configuration and the data directory. A single `-dev` agent
+    /// loses the registrations made through the API. A check that still exists keeps its state.
     mutating func reload(
         _ configuration: AgentConfiguration,
         _ files: LocalFiles,

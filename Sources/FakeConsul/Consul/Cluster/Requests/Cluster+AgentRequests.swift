@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
-/// The requests that agents make themselves.
+/// Agents' internal requests, which have no client.
 extension Cluster {
-    /// Returns a caller for a request of the agent itself, without a client.
+    /// Returns a caller for an agent's internal request.
     func itself(_ agent: Agent, purpose: String) -> Caller {
         .itself(agent, id: requests.takeInternalID(), purpose: purpose, at: now)
     }
@@ -20,9 +20,9 @@ extension Cluster {
         )
     }
 
-    /// Sends a read for the agent itself. By default any server may answer it.
+    /// Sends an agent's internal read. By default, any server may handle it.
     ///
-    /// - Parameter run: returns what the agent wants to know, and its index.
+    /// - Parameter run: returns the result of the read and its index.
     func read<Value>(
         from agent: Agent,
         of datacenter: String? = nil,
@@ -69,7 +69,7 @@ extension Cluster {
         }
     }
 
-    /// Sends a write of the agent itself.
+    /// Sends an agent's internal write.
     func write(
         _ command: Command,
         from agent: Agent,
@@ -89,7 +89,7 @@ extension Cluster {
         }
     }
 
-    /// Has a leader carry out a write for the agent itself.
+    /// Sends an agent's internal write, which the leader prepares with `prepare`.
     func write(
         from agent: Agent,
         to datacenter: String? = nil,

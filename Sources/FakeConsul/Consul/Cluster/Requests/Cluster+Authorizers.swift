@@ -48,7 +48,7 @@ extension Cluster {
         return authorizer
     }
 
-    /// Returns a token's permissions for a request that the agent answers itself.
+    /// Returns a token's permissions for a request that the agent handles itself.
     func authorizer(for token: String, at agent: Agent) throws(ConsulError) -> Authorizer {
         if let server = agent.server {
             return try authorizer(for: token, on: agent, server.store)
@@ -126,7 +126,7 @@ extension ConsulError {
 }
 
 extension ReadView {
-    /// Returns the permissions of the request's token, according to the current state of the server that answers.
+    /// Returns the permissions of the request's token, according to the current state of the responding server.
     ///
     /// - Throws: `ACL not found` if the server does not know the token.
     mutating func authorizer() throws(ConsulError) -> Authorizer {
@@ -138,8 +138,8 @@ extension ReadView {
         return found
     }
 
-    /// Returns the permissions that the request's token had when the query began. Most of Consul's handlers resolve the
-    /// token once, and then block. Only those that filter lists resolve it again at each run.
+    /// Returns the permissions that the request's token had when the query started. Most of Consul's handlers resolve
+    /// the token once, and then block. Only handlers that filter lists resolve it again on each run.
     mutating func initialAuthorizer() throws(ConsulError) -> Authorizer {
         if let first = permissions.first {
             return first
@@ -164,7 +164,7 @@ extension ReadView {
         return shown(Visible(all, store.release, filtered: filter) { authorizer.visible($0) })
     }
 
-    /// Returns the elements of a list that the token was allowed to see when the query began.
+    /// Returns the elements of a list that the token was allowed to see when the query started.
     mutating func visibleFromStart<Element: Guarded>(
         _ all: [Element],
         filtered filter: ([Element]) -> [Element] = { $0 }
@@ -177,13 +177,13 @@ extension ReadView {
         Visible(elements: visible.elements, hidesSome: visible.hidesSome && mentionsHidden && !isStreamed)
     }
 
-    /// True if the answer may mention hidden elements.
+    /// True if the response may reveal that ACLs have filtered its results.
     var mentionsHidden: Bool { store.mentionsHidden(to: token) }
 }
 
 extension StateStore {
-    /// Returns true if answers may mention hidden elements: only if the request has a token
-    /// (`consul agent/consul/rpc.go maskResultsFilteredByACLs`).
+    /// Returns true if responses may reveal that ACLs have filtered their results, which requires the request to have a
+    /// token (`consul agent/consul/rpc.go maskResultsFilteredByACLs`).
     func mentionsHidden(to token: String) -> Bool {
         !token.isEmpty && !(token == ACLToken.anonymousSecret && release.has(.anonymousUntold))
     }
@@ -200,8 +200,8 @@ extension AgentView {
         try authorizer(for: token)
     }
 
-    /// Returns the elements of a list that the token may see. The answer mentions hidden elements only if the request
-    /// has a token.
+    /// Returns the elements of a list that the token may see. The response only reveals that results were filtered if
+    /// the request has a token.
     func visible<Element: Guarded>(
         _ all: [Element],
         to authorizer: Authorizer,
@@ -216,8 +216,8 @@ extension AgentView {
     }
 }
 
-/// Resolves tokens at agents that must ask servers: client agents, and servers in datacenters without replicated tokens
-/// (`consul agent/consul/acl.go`). In the simulation, these requests take no time.
+/// Resolves tokens at agents that must query servers: client agents, and servers in datacenters without token
+/// replication (`consul agent/consul/acl.go`). In the simulation, these requests take no time.
 extension Cluster {
     /// Returns a token's permissions at a client agent, from the servers of its datacenter or from the agent's cache.
     func cachedAuthorizer(for secret: String, at agent: Agent) throws(ConsulError) -> Authorizer {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
-/// Starts the operations of requests, and finishes the requests.
+/// The lifecycle of a request: starting its operation, finishing it, and responding to the client.
 extension Cluster {
-    /// Starts an operation. The response comes as an effect, now or later.
+    /// Starts an operation. The response is emitted as an effect, immediately or later.
     func submit(_ operation: Operation, from caller: Caller) {
         do throws(ConsulError) {
             switch operation {
@@ -48,8 +48,8 @@ extension Cluster {
         }
     }
 
-    /// Returns true if Consul's handler does not notice that its client has gone. Only the agent's caches, streams and
-    /// gRPC calls watch the context of a request. RPCs and waits for the agent's own state don't.
+    /// Returns true if Consul's handler does not notice that its client has disconnected. Only the agent's caches,
+    /// streams and gRPC calls observe the request's context. RPCs and waits for the agent's local state don't.
     private func ignoresHangUp(_ operation: Operation, of caller: Caller) -> Bool {
         switch operation {
         case .read(let read):
@@ -63,7 +63,7 @@ extension Cluster {
         }
     }
 
-    /// Returns true if a waiting request continues after its client has gone, until it has a response.
+    /// Returns true if a waiting request keeps running after its client has disconnected, until it has a response.
     func outlivesClient(_ id: RequestID) -> Bool {
         requests.ignoresHangUp(of: id) && (requests.isAwaiting(id) || parked.query(of: id) != nil)
     }
@@ -104,8 +104,8 @@ extension Cluster {
         dispatch(.read(read), at: caller.agent, for: replyTarget)
     }
 
-    /// Returns the error of a server that lacks a gRPC method. An agent's gRPC connection leads to any server, even
-    /// that of the leader, so here it leads to the oldest.
+    /// Returns the error of a server that lacks a gRPC method. An agent's gRPC connection can go to any server, even if
+    /// the agent is the leader, so the simulation assumes the server with the oldest release.
     private func refusal(ofMethod change: Change, in datacenter: String) -> ConsulError? {
         let servers = serverAgents.filter {
             $0.identity.datacenter == datacenter && links[$0.machine] != .dead
@@ -147,7 +147,7 @@ extension Cluster {
         return !wasWaiting
     }
 
-    /// Removes a caller from its parked query. Returns false if it waits in none.
+    /// Removes a caller from its parked query. Returns false if the caller has no parked query.
     @discardableResult
     func leaveParked(_ id: RequestID) -> Bool {
         guard let query = parked.query(of: id) else { return false }
@@ -174,8 +174,8 @@ extension Cluster {
         return awaited
     }
 
-    /// Gives the client or agent that asked the outcome of its request. A failed read may be retried, or replaced by a
-    /// stale one.
+    /// Delivers the outcome of a request to the client or agent that sent it. A failed read may instead be retried, or
+    /// fall back to a stale read.
     func finish(_ outcome: RequestOutcome, for replyTarget: ReplyTarget) {
         if let completion = replyTarget.completion {
             return completion(outcome)
@@ -236,7 +236,8 @@ extension Cluster {
         )
     }
 
-    /// Sends what a handler has answered. Go doesn't interrupt a handler that takes too long, but its answer is lost.
+    /// Sends a handler's response. Go doesn't interrupt a handler that exceeds the write timeout, but its response is
+    /// lost.
     private func respond(with response: Response, to caller: Caller) {
         if let limit = caller.agent.requests.writeTimeout, now - caller.startedAt >= limit {
             return hangUp(caller)
@@ -270,7 +271,7 @@ extension Cluster {
         effects.append(.hangUp(caller.id, .emptyReply, Response()))
     }
 
-    /// Tells the shell that a client's request gets no response, because the agent's process has ended.
+    /// Notifies the shell that a client's request gets no response, because the agent's process has exited.
     func drop(_ id: RequestID) {
         requests.resume(id)
         if requests.close(id) {
@@ -324,8 +325,8 @@ extension Cluster {
         }
     }
 
-    /// Answers a request that was passed on. The answer is nil if the server could not be reached. If the client no
-    /// longer waits, nothing happens.
+    /// Completes a relayed request. The response is nil if the server was unreachable. Does nothing if the client is no
+    /// longer waiting.
     func relayed(_ id: RequestID, _ answer: Response?) {
         guard let replyTarget = requests.relayed(id) else { return }
         guard let answer else { return finish(Reply(.badGateway), for: replyTarget) }
@@ -334,7 +335,7 @@ extension Cluster {
         finish(reply, for: replyTarget)
     }
 
-    /// Handles a client's request to a gray agent.
+    /// Handles a client's request to an agent with a gray failure.
     ///
     /// - Parameter proceed: handles the request, once the agent has stalled it for long enough.
     func received(_ id: RequestID, at agent: Agent, _ gray: Fault.Gray, proceed: @escaping () -> Void) {
@@ -360,7 +361,7 @@ extension Cluster {
     }
 }
 
-/// Reads of the agent that received the request.
+/// Reads of the local state of the agent that received the request.
 extension Cluster {
     func view(of caller: Caller, as token: String) -> AgentView {
         AgentView(agent: caller.agent, cluster: self, token: token, now: now)
@@ -389,8 +390,8 @@ extension Cluster {
         join(query, replyTarget: ReplyTarget(caller: caller), wait: maxWait)
     }
 
-    // Work on agents' services and checks. Consul locks these while it writes them to the catalog, so all requests for
-    // them wait then. In an outage, that takes seconds.
+    // Runs work on an agent's services and checks. Consul locks them while it syncs them to the catalog, so all
+    // requests for them have to wait. During an outage, that takes seconds.
 
     func start(
         _ work: @escaping LocalWork,
@@ -425,7 +426,7 @@ extension Cluster {
         journal.parked(caller.id, now: caller.startedAt)
     }
 
-    /// Continues the requests whose wait is over.
+    /// Resumes the requests whose wait has ended.
     func continueLocalWork() {
         while let wait = requests.localWaits.takeNext() {
             _ = requests.arrived(wait.caller.id)

@@ -2,7 +2,7 @@
 
 /// Writes that need a document from outside the simulation.
 extension Cluster {
-    /// Has the shell fetch a document, and then starts the write again with the result.
+    /// Fetches a document through the shell, and then restarts the write with the result.
     func fetch(
         _ request: FetchRequest,
         for write: Write,
@@ -14,7 +14,7 @@ extension Cluster {
         let proceed = { [unowned self] (result: FetchResult) in
             var write = write
             write.fetched[request] = result
-            // A frozen server continues when it wakes up.
+            // A frozen server continues when it resumes.
             later(.zero, at: leader) { [unowned self] in
                 run(.write(write), at: leader, server, for: replyTarget)
             }
@@ -35,7 +35,7 @@ extension Cluster {
         }
     }
 
-    /// Continues the writes that wait for a document. Ignores a result that nobody waits for.
+    /// Resumes the writes that wait for a document. The result is ignored if no write is waiting.
     func fetched(_ request: FetchRequest, at agent: Int, _ result: FetchResult) {
         for proceed in requests.fetches.end(request, at: agent) {
             proceed(result)

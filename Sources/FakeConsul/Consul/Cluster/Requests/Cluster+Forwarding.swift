@@ -38,7 +38,7 @@ extension Cluster {
             return true
         }
 
-        // A server that has not heard from a leader since its start does not know how old its state is.
+        // A server that has not heard from a leader since it started does not know how stale its state is.
         return read.allowsStale && (server.raft.silence(at: now) != nil || now < server.replayEnd)
     }
 
@@ -56,7 +56,7 @@ extension Cluster {
 
     // MARK: Forwarding
 
-    /// Makes one attempt to forward a request, or answers it here if that has become possible.
+    /// Makes one attempt to forward a request, or handles it locally if that has become possible.
     func forwardRequest(_ request: ForwardedRequest) {
         guard request.isCurrent else { return }
 
@@ -123,8 +123,8 @@ extension Cluster {
         _ request: ForwardedRequest,
         otherwise: @escaping (ConsulError) -> Void
     ) {
-        // Consul answers from its cache at once. If the server can answer, its data is the same, so it is asked
-        // instead.
+        // Consul responds from its cache immediately. If the server is able to respond, it has the same data, so we
+        // call the server instead.
         let canTell = isHeard(target, by: request.agent) && target.server?.knowsLeader == true
         if !canTell, let known = cachedReply(to: request) {
             return finish(.success(known), for: request.replyTarget)
@@ -152,11 +152,11 @@ extension Cluster {
         }
     }
 
-    /// Has another agent handle an operation, and brings back the outcome. All that one agent asks of another passes
-    /// here. An agent of an older release drops what it doesn't know, on the way there and back. What servers tell each
-    /// other about the log passes `send` in `Consensus`.
+    /// Sends an operation to another agent and reports the outcome. All RPCs between agents go through this function,
+    /// while Raft messages go through `send` in `Consensus`. An agent of an older release drops the fields that it
+    /// doesn't know, in both directions.
     ///
-    /// - Parameter metric: counts the call at the target.
+    /// - Parameter metric: the metric that counts the call at the target.
     func call(
         _ target: Agent,
         from source: Agent,
@@ -222,9 +222,8 @@ extension Cluster {
         finish(.failure(error), for: request.replyTarget)
     }
 
-    /// Schedules a retry if Consul would make one. The pauses grow like Consul's: after attempt n, the pause is a
-    /// random time between the previous pause and hold timeout/16 × 2^(n-1) (`lib.RandomStaggerWithRange`,
-    /// `getWaitTime`).
+    /// Schedules a retry if Consul would retry. The backoff matches Consul's: after attempt n, the delay is a random
+    /// time between the previous delay and hold timeout/16 × 2^(n-1) (`lib.RandomStaggerWithRange`, `getWaitTime`).
     private func hold(_ request: ForwardedRequest, after error: ConsulError) -> Bool {
         let holdTimeout = request.agent.configuration.performance.rpcHoldTimeout
         guard now - request.startedAt <= holdTimeout + request.blockingTime,
@@ -250,7 +249,7 @@ extension Cluster {
     }
 
     /// Returns true for the rate limit error that an agent retries. A client agent tries the next server after a 429,
-    /// and a follower tries the leader again after a 503. Each passes on the other error.
+    /// and a follower tries the leader again after a 503. Each returns the other error to its caller.
     private func isRetriedRateLimit(_ request: ForwardedRequest, _ error: ConsulError) -> Bool {
         let retried: ConsulError = request.agent.server == nil ? .tooManyRequests : .tooManyForTheLeader
         return error.status == retried.status && error.message.hasSuffix(retried.message)
@@ -261,9 +260,9 @@ extension Cluster {
         machines.schedule(at: now + pause) { [unowned self] in retry(request) }
     }
 
-    /// Retries a failed read as an agent's gRPC client does after any error: five attempts in all, with random pauses
-    /// of up to 1, 2, 4 and 5 seconds (`consul agent/grpc-internal/client.go`). Without a leader, the server holds each
-    /// attempt as well, so it takes a minute until the client gets the error.
+    /// Retries a failed read, as an agent's gRPC client does after any error: five attempts in total, with random
+    /// delays of up to 1, 2, 4 and 5 seconds (`consul agent/grpc-internal/client.go`). Without a leader, the server
+    /// also holds each attempt, so it takes a minute until the client gets the error.
     func retryOverGRPC(_ replyTarget: ReplyTarget) -> Bool {
         guard let (read, tries) = replyTarget.grpcRead, tries < 5 else { return false }
 
@@ -312,7 +311,7 @@ extension Cluster {
         }
     }
 
-    /// Returns the agent itself if it is a server, otherwise the server that it would ask.
+    /// Returns the agent itself if it is a server, and otherwise the server that it would call.
     func nearestServer(of agent: Agent) throws(ConsulError) -> Agent {
         if agent.server != nil {
             return agent
@@ -342,7 +341,7 @@ extension Cluster {
             }
     }
 
-    /// Returns the server that a client agent asks next, or nil if it knows none.
+    /// Returns the server that a client agent calls next, or nil if it knows no servers.
     func serverToAsk(of agent: Agent) -> Agent? {
         if agent.servers.rebalanceAt ?? now <= now {
             rebalance(&agent.servers, members: memberCount(seenBy: agent))
@@ -354,15 +353,15 @@ extension Cluster {
         servers.shuffle(using: &random.servers)
         servers.rebalanceAt = now + servers.rebalanceDelay(members: members, using: &random.servers)
 
-        // Servers that do not answer a ping move to the end.
+        // Servers that do not respond to a ping move to the end.
         for _ in servers.order.indices {
             guard let first = servers.first, links[agents[first].machine] != .running else { break }
             servers.failed(first)
         }
     }
 
-    /// Returns the error if a server rejects a call over the limit (`limits.request_limits`), else nil. A permissive
-    /// server only logs and counts such a call.
+    /// Returns an error if the call exceeds the server's rate limit (`limits.request_limits`), and nil otherwise. In
+    /// permissive mode, the server only logs and counts such a call.
     func refusal(of operation: Operation, at agent: Agent, for replyTarget: ReplyTarget) -> ConsulError? {
         guard agent.limits.mode != .disabled else { return nil }
 

@@ -78,14 +78,14 @@ extension Cluster {
         view.queries.contains { parked[$0] != nil }
     }
 
-    /// Ends the queries that wait for an agent's views, as if their wait were over.
+    /// Finishes the queries that wait for an agent's views, as if they had timed out.
     func abandonViewQueries(of agent: Agent) {
         for view in agent.views.all {
             finishQueries(of: view, .abandoned) { _ in true }
         }
     }
 
-    /// Ends the streaming of an agent that shuts down. Its subscribers and its own clients get errors.
+    /// Closes the streams of an agent that is shutting down. Its subscribers and its own clients get errors.
     func endStreaming(of agent: Agent) {
         for view in agent.views.all {
             finishQueries(of: view, .error, error: .subscriberShuttingDown) { _ in true }

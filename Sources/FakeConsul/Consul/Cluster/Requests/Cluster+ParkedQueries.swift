@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// Parks blocking queries and calls, until a change wakes them or their wait is over.
+/// Parks blocking queries until a change wakes them or their wait time expires.
 extension Cluster {
     func join(_ query: ParkedQuery, replyTarget: ReplyTarget, wait: Duration) {
         let id = query.id
@@ -16,8 +16,8 @@ extension Cluster {
         journal.parked(replyTarget.caller.id, now: now)
     }
 
-    /// Returns the time after which a blocking query ends. Up to 1/16 of random jitter keeps queries from ending all at
-    /// once (`consul agent/consul/rpc.go RPCQueryTimeout`).
+    /// Returns the time after which a blocking query times out. Random jitter of up to 1/16 keeps queries from all
+    /// timing out together (`consul agent/consul/rpc.go RPCQueryTimeout`).
     func waitTime(_ asked: Duration, at agent: Agent) -> Duration {
         let wait = agent.configuration.queries.waitTime(asked)
         return wait + .nanoseconds(Int64(random.waits.below(UInt64(max(1, wait.nanoseconds / 16)))))
@@ -88,8 +88,8 @@ extension Cluster {
         }
     }
 
-    /// Returns true if the reply must wake the callers. The findings `.notFound` and `.unchanged` correspond to the two
-    /// sentinel errors in `consul agent/blockingquery`. They also lower an index that was too high.
+    /// Returns true if the reply must wake the callers. `.notFound` and `.unchanged` correspond to the two sentinel
+    /// errors in `consul agent/blockingquery`. They also lower a requested index that was too high.
     private func isNews(_ reply: Reply, for query: ParkedQuery) -> Bool {
         switch reply.finding {
         case .notFound:
@@ -141,8 +141,8 @@ extension Cluster {
         }
     }
 
-    /// Answers a caller after its wait has timed out. What it reads has not changed since the last run. Consul does not
-    /// run the query again, so its index is that of the last run, too.
+    /// Responds to a caller whose wait has timed out. The data has not changed since the last run. Consul does not run
+    /// the query again, so the response also has the index of the last run.
     private func timeOut(_ id: ParkedQuery.ID, member: RequestID) {
         guard let query = parked[id],
             let replyTarget = query.members.first(where: { $0.replyTarget.caller.id == member })?.replyTarget
@@ -179,9 +179,9 @@ extension Cluster {
         }
     }
 
-    /// Ends blocking queries of a server with the replies that they already had, as Consul does when a snapshot
-    /// replaces the server's state (`consul agent/blockingquery`, AbandonCh). The client learns the new state with its
-    /// next query. Subscriptions continue with the new state.
+    /// Finishes a server's blocking queries with their previous results, as Consul does when a snapshot replaces the
+    /// server's state (`consul agent/blockingquery`, AbandonCh). Clients get the new state with their next query.
+    /// Subscriptions continue with the new state.
     ///
     /// - Returns: A closure that ends the queries. The state may change before it is called.
     func abandonQueries(on agent: Agent) -> () -> Void {
@@ -208,7 +208,7 @@ extension Cluster {
         return (reply, (read, agent, server))
     }
 
-    // MARK: Time. After each event, the queries wake whose data has changed
+    // MARK: Advancing time. After each event, queries whose data has changed wake up
 
     /// Advances the time, and runs every event that is due by then in order.
     func advance(to time: Instant) {
@@ -217,17 +217,17 @@ extension Cluster {
         }
     }
 
-    /// Runs the events that are due now, such as immediate consequences of the last fact.
+    /// Runs the events that are due now, such as the immediate consequences of the last input.
     func settle() {
         wakeTouched()
         advance(to: now)
     }
 
-    /// How far the cluster may be ahead of a running clock, so that clients need not wait for calls between agents.
-    /// It does not add up from request to request, or TTLs would end early under load.
+    /// How far the cluster may run ahead of a running clock, so that clients need not wait for calls between agents.
+    /// The lead does not accumulate across requests, because TTLs would otherwise expire early under load.
     static let longestLead = Duration.milliseconds(1)
 
-    /// Advances the time, to `end` at most, until clients' requests are answered or can make no progress.
+    /// Advances the time until all client requests have a response or cannot make progress, but not beyond `end`.
     ///
     /// - Parameter includingDelays: true to wait for retries and timeouts as well, such as those without a leader.
     func settleRequests(upTo end: Instant, includingDelays: Bool = false) {
@@ -246,8 +246,8 @@ extension Cluster {
         return isRequestMoving(includingDelays: includingDelays) ? next : nil
     }
 
-    /// Returns true if an agent can reach a leader, or a candidate whose votes are on their way. Then a retry is only
-    /// a short pause, and not a wait for a fault to end.
+    /// Returns true if an agent can reach a leader, or a candidate whose votes are in transit. In that case a retry
+    /// succeeds after a short delay, without waiting for a fault to end.
     private func findsLeader(_ agent: Agent) -> Bool {
         serverAgents.contains { server in
             guard server.identity.datacenter == agent.identity.datacenter,
@@ -259,8 +259,8 @@ extension Cluster {
         }
     }
 
-    /// Returns true if a client's request can make progress. A request cannot while it waits for a blocking query, a
-    /// cut link or a server outside the simulation.
+    /// Returns true if any client request can make progress. A request cannot make progress while it waits for a
+    /// blocking query, a cut link or a server outside the simulation.
     ///
     /// - Parameter includingDelays: true to count requests that wait for a retry or a network timeout, too.
     private func isRequestMoving(includingDelays: Bool) -> Bool {

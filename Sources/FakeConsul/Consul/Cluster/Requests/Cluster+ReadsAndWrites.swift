@@ -96,7 +96,7 @@ extension Cluster {
         join(query, replyTarget: replyTarget, wait: waitTime(read.options.maxWait, at: agent))
     }
 
-    /// Starts a read's asynchronous work, and answers when it is done.
+    /// Starts a read's asynchronous work, and responds when it is done.
     private func perform(
         _ work: Read.Work,
         _ view: ReadView,
@@ -155,7 +155,7 @@ extension Cluster {
 
         // With ACLs, the body also depends on the token, whose permissions can expire.
         let isRestricted = agent.requests.acl.isEnabled || read.options.token.first == Authorizer.blindMark
-        // Servers of other releases may have another answer at the same index.
+        // Servers of other releases may return a different response at the same index.
         let hasOwnRelease = server.store.release == replyTarget.caller.agent.identity.release
         if read.hasStableBody, !isRestricted, hasOwnRelease {
             reply.version = server.store.appliedIndex
@@ -184,13 +184,13 @@ extension Cluster {
         finish(.success(shared), for: replyTarget)
     }
 
-    /// Tells the journal how old the data is that a request reads. A lone server always has the newest.
+    /// Records in the journal how stale the data is that a request reads. A single server's data is never stale.
     func noteAge(of server: Server, at agent: Agent, for id: RequestID) {
         guard serverAgents.count > 1 else { return }
         journal.read(id, upTo: server.lastApplied, in: agent.identity.datacenter, now: now)
     }
 
-    /// Returns true if a stale answer is older than the client allows, so that the leader must answer
+    /// Returns true if a stale response is older than the client allows, so that the leader must handle the read
     /// (`MaxStaleDuration`).
     private func isTooOld(_ read: Read, _ server: Server) -> Bool {
         guard read.options.consistency == .stale,
@@ -222,8 +222,8 @@ extension Cluster {
         return facts
     }
 
-    /// Returns the agent's cached reply, for a request that no server can answer. Replies that age are only used until
-    /// they are too old.
+    /// Returns the agent's cached reply for a request that no server can handle. Replies that age in the cache are only
+    /// used until they expire.
     func cachedReply(to request: ForwardedRequest) -> SharedReply? {
         guard case .read(let read) = request.operation,
             read.usesCache,
@@ -240,7 +240,7 @@ extension Cluster {
         return SharedReply(known.reply, facts: facts)
     }
 
-    // MARK: Writes: the leader prepares them, logs them, and answers when the entry is applied
+    // MARK: Writes: the leader prepares them, appends them to the log, and responds once they are applied
 
     func startWrite(
         _ write: Write,

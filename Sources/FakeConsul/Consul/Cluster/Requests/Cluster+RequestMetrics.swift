@@ -9,7 +9,7 @@ extension Cluster {
         // For a write, 2.1 ms is the typical work of a real agent, including the log entry.
         agent.metrics.measure(caller.metric, since: caller.startedAt, work: isRead ? nil : 2.1, at: now)
         if let call = caller.catalogCall {
-            // Consul forgets to count refused lists of nodes.
+            // Consul does not count errors of requests that list nodes.
             let name = call == "catalog_connect_service_nodes" ? "catalog_service_nodes" : call
             if !isRefused {
                 agent.metrics.count(.clientAPISuccess, [name, agent.identity.nodeName], at: now)
@@ -96,7 +96,7 @@ extension Cluster {
         return line
     }
 
-    /// Returns true if anybody reads debug lines. Writing one often costs more than the request itself.
+    /// Returns true if debug lines are logged or streamed. Formatting one often costs more than the request itself.
     private func wantsDebugging(_ agent: Agent) -> Bool {
         if agent.requests.logsEachRequest {
             return true

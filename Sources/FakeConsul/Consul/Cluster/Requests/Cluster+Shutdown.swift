@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
-/// The responses of an agent that shuts down. Consul stops its server and closes its connections to other agents before
-/// it stops its HTTP server, so requests that wait for either still get a response (`consul agent/agent.go
-/// ShutdownAgent`).
+/// Handles pending requests when an agent shuts down. Consul stops its server and closes its connections to other
+/// agents before it stops its HTTP server, so requests that wait for either still get a response (`consul
+/// agent/agent.go ShutdownAgent`).
 extension Cluster {
     /// Finishes the requests that wait at an agent that shuts down. Queries that block on the agent's own state and
     /// streams of logs or metrics stay open until the process exits.

@@ -44,7 +44,7 @@ extension Cluster {
         }
     }
 
-    /// Returns the server for a new stream. A server begins with itself, until its first rebalance.
+    /// Returns the server for a new stream. A server uses itself until its first rebalance.
     private func streamingServer(of agent: Agent, in datacenter: String) -> Agent? {
         let known = knownServers(of: agent, in: datacenter)
         var servers = agent.streamConnections.servers[datacenter] ?? ServerList()
@@ -251,7 +251,7 @@ extension Cluster {
             query.runs += 1
             send(.success(Subscription.Update(reply: reply, origin: stream)), on: stream)
         } catch {
-            // Older servers don't check the token when it changes. They only ask the agent to subscribe again.
+            // Older servers don't check the token when it changes. They only make the agent resubscribe.
             let resets = query.runs > 1 && error.status == .forbidden && !server.store.release.has(.streamTokenErrors)
             send(.failure(resets ? .streamReset : error), on: stream)
         }
@@ -321,7 +321,8 @@ extension Cluster {
         }
     }
 
-    /// Sends a message of a stream. A paused clock advances for it if that is quick, or if a client waits for it.
+    /// Sends a message on a stream. A paused clock advances until it arrives if the delay is short, or if a client is
+    /// waiting for it.
     private func sendMessage(
         of stream: SubscriptionStream,
         to agent: Agent,
@@ -406,8 +407,8 @@ extension Cluster {
         stream.keepAlive = (event, deadline, now)
     }
 
-    /// Returns the time at which a silent server's connection is closed. All streams to a server share one connection.
-    /// Without streams it has no pings, so the first stream causes one at once.
+    /// Returns the time at which the connection to an unresponsive server is closed. All streams to a server share one
+    /// connection. It is not pinged while it has no streams, so the first stream triggers a ping immediately.
     private func keepAliveDeadline(of stream: SubscriptionStream, at agent: Agent) -> Instant {
         let connections = agent.streamConnections
         let sibling = connections.streams.first { $0.server === stream.server && $0.keepAlive != nil }

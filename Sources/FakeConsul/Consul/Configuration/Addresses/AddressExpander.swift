@@ -33,7 +33,7 @@ struct AddressExpander {
     let interfaces: NetworkInterfaces
     let report: ConfigurationReport
 
-    /// Returns the addresses in the text. If one is invalid, reports an error and returns none.
+    /// Returns the addresses in the string. If one is invalid, reports an error and returns an empty array.
     func targets(_ name: String, _ text: String?, port: Int = 0) -> [ConfiguredAddress] {
         guard let text, let expanded = expand(name, text) else { return [] }
 
@@ -56,7 +56,7 @@ struct AddressExpander {
         addresses(name, targets(name, text))
     }
 
-    /// Returns the only IP address in the text, or nil if it is empty or invalid.
+    /// Returns the only IP address in the string, or nil if the string is empty or invalid.
     func address(_ name: String, _ text: String?) -> IPAddress? {
         let targets = targets(name, text)
         if targets.count < 2 {
@@ -76,7 +76,7 @@ struct AddressExpander {
         return []
     }
 
-    /// Expands the templates in texts. One with several results becomes several texts.
+    /// Expands the templates in the strings. A template with several results expands to several strings.
     func texts(_ name: String, _ texts: [String]) -> [String] {
         texts.flatMap { text -> [String] in
             guard let expanded = expand(name, text) else { return [] }

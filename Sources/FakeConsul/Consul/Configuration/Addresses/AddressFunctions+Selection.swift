@@ -3,7 +3,7 @@
 extension AddressFunctions {
     typealias Condition = @Sendable (InterfaceAddress) -> Bool
 
-    /// - Parameter word: `include` for the addresses that match, `exclude` for the others.
+    /// - Parameter mode: `include` for the addresses that match, `exclude` for the others.
     func filtered(
         _ addresses: [InterfaceAddress],
         _ word: String,
@@ -143,7 +143,7 @@ extension AddressFunctions {
         ip.v4.map { $0 >> 16 == 0xa9fe } ?? (ip.high >> 54 == 0x3fa)
     }
 
-    // MARK: Order
+    // MARK: Sorting
 
     func sorted(
         _ addresses: [InterfaceAddress],
@@ -200,7 +200,7 @@ extension AddressFunctions {
         }
     }
 
-    /// Removes addresses with the same address or name as the one before.
+    /// Removes consecutive duplicates, by address or by name.
     func unique(
         _ addresses: [InterfaceAddress],
         by selector: String

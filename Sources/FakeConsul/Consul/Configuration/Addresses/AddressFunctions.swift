@@ -60,10 +60,10 @@ struct AddressFunctions {
         }
     }
 
-    /// Returns the addresses that other machines may be able to reach. Their interfaces are up, and the one of the
-    /// default route comes first.
+    /// Returns the addresses that other machines may be able to reach. Their interfaces are up, and the default route's
+    /// interface comes first.
     ///
-    /// - Parameter word: `include` for private addresses (RFC 6890), `exclude` for public ones.
+    /// - Parameter mode: `include` for private addresses (RFC 6890), `exclude` for public ones.
     private func outward(
         _ addresses: [InterfaceAddress],
         _ word: String

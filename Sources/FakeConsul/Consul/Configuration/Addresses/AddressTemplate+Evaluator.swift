@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MIT
 
 extension AddressTemplate {
-    /// Executes a parsed template. Unlike Go, it limits the number of steps and the size of texts.
+    /// Executes a parsed template. Unlike Go, it limits the number of steps and the size of strings.
     struct Evaluator {
         static let maxSteps = 10_000
-        /// The limit for the output and for each computed text, in bytes.
+        /// The size limit for the output and for each computed string, in bytes.
         static let maxTextSize = 1 << 16
 
         private let functions: AddressFunctions
@@ -13,7 +13,7 @@ extension AddressTemplate {
         private var output = ""
         private var steps = 0
 
-        /// How the execution continues after a list of nodes.
+        /// The control flow after a list of nodes.
         private enum Flow {
             case normal, `break`, `continue`
         }
@@ -214,7 +214,7 @@ extension AddressTemplate {
             var arguments: [Value] = []
             for operand in operands {
                 let value = try evaluate(operand, dot: dot)
-                // `and` and `or` don't evaluate the arguments after the one that decides.
+                // `and` and `or` short-circuit.
                 if name == "or" && value.isTrue || name == "and" && !value.isTrue {
                     return value
                 }

@@ -12,7 +12,7 @@ extension AddressTemplate {
         private static let maxDepth = 32
         private static let maxVariables = 1_000
 
-        /// What ends a list of nodes.
+        /// The token that ends a list of nodes.
         private enum Terminator {
             case endOfFile, end, `else`
         }
@@ -158,7 +158,7 @@ extension AddressTemplate {
 
         // MARK: Pipelines
 
-        /// - Parameter context: what the pipeline belongs to, for error messages.
+        /// - Parameter context: the construct that contains the pipeline, for error messages.
         private mutating func readPipeline(
             of context: String,
             depth: Int
@@ -179,7 +179,7 @@ extension AddressTemplate {
             }
         }
 
-        /// Reads `$a :=`, `$a =` or `$a, $b :=`, if the pipeline begins with one of them.
+        /// Reads `$a :=`, `$a =` or `$a, $b :=`, if the pipeline starts with one of them.
         private mutating func readDeclaration(of context: String) throws(FormatError) -> Pipeline {
             skipSpaces()
             guard starts(with: "$") else { return Pipeline() }
@@ -317,7 +317,7 @@ extension AddressTemplate {
             return "$" + readName()
         }
 
-        /// Skips the next word if it is this keyword, and returns whether it was.
+        /// Consumes the next word if it is this keyword, and returns whether it was.
         private mutating func take(keyword: String) -> Bool {
             let start = position
             if readName() == keyword {

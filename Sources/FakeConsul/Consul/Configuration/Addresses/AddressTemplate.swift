@@ -4,7 +4,7 @@
 /// `{{ GetAllInterfaces | include "type" "IPv4" | attr "address" }}`.
 ///
 /// It supports Go's pipelines, variables, `if`, `with` and `range`, but not `define`, `template` and `block`. All
-/// functions of go-sockaddr work, but `math` only for IPv4. `TemplateBuiltins` has Go's own functions.
+/// go-sockaddr functions work, but `math` only for IPv4. `TemplateBuiltins` implements Go's built-in functions.
 enum AddressTemplate {
     static func expand(_ text: String, with interfaces: NetworkInterfaces) throws(FormatError) -> String {
         guard text.utf8.contains(UInt8(ascii: "{")) else { return text }
@@ -41,7 +41,7 @@ enum AddressTemplate {
     }
 
     struct Pipeline {
-        /// The variables that get the result, with their `$`.
+        /// The variables that the result is assigned to, including their `$`.
         var variables: [String] = []
         /// True for `=`, false for `:=`.
         var isAssignment = false
@@ -51,7 +51,7 @@ enum AddressTemplate {
 
     indirect enum Operand {
         case literal(Value)
-        /// The current value. At first, it is the list of all interfaces.
+        /// The current value, initially the list of all interfaces.
         case dot
         case variable(String)
         case function(String)
@@ -70,7 +70,7 @@ enum AddressTemplate {
         case network(IPNetwork)
         case ip(IPAddress)
 
-        /// The value's truth in `if`, `with`, `and`, `or` and `not`.
+        /// True if the value is truthy in `if`, `with`, `and`, `or` and `not`.
         var isTrue: Bool {
             switch self {
             case .string(let text): !text.isEmpty
@@ -115,7 +115,7 @@ enum AddressTemplate {
         }
     }
 
-    /// Quotes a text in ASCII, like Go's `%+q`.
+    /// Quotes a string in ASCII, like Go's `%+q`.
     static func quoted(_ text: String) -> String {
         let escaped = text.unicodeScalars.map { scalar in
             if scalar.isASCII {

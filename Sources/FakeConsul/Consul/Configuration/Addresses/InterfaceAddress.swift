@@ -41,7 +41,7 @@ struct NetworkInterfaces: Sendable {
 }
 
 extension IPNetwork {
-    /// The text in go-sockaddr's format: a single address has no prefix length.
+    /// The network in go-sockaddr's format, which omits the prefix length of a single address.
     var text: String { prefixLength == (isV4 ? 32 : 128) ? address.description : description }
 }
 
@@ -109,7 +109,7 @@ extension InterfaceAddress {
         return set.isEmpty ? "0" : set.joined(separator: "|")
     }
 
-    /// Returns the result of `math`, for IPv4 only: a moved or masked address.
+    /// Returns the result of the `math` function, for IPv4 only: the address with an offset or a mask applied.
     func calculated(_ operation: String, _ value: String) throws(FormatError) -> InterfaceAddress {
         let quoted = GoQuote.quote(operation)
         guard let bits = address.v4 else { throw FormatError("unsupported type for operation \(quoted)") }
@@ -161,7 +161,7 @@ extension InterfaceAddress {
     }
 }
 
-/// Private address blocks according to Consul, and those of RFCs for address templates.
+/// The address blocks that Consul considers private, and the RFC blocks for address templates.
 enum KnownNetworks {
     static func isPrivate(_ address: IPAddress) -> Bool {
         networks(

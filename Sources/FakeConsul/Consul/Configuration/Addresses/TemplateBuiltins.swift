@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// The functions that every template of Go has, except `call` and those that escape text.
+/// The built-in functions of Go templates, except `call` and the escaping functions.
 enum TemplateBuiltins {
     typealias Value = AddressTemplate.Value
 
@@ -8,7 +8,7 @@ enum TemplateBuiltins {
         "and", "or", "not", "eq", "ne", "lt", "le", "gt", "ge", "len", "index", "slice", "print", "println", "printf",
     ]
 
-    /// Calls a function. For `and` and `or`, the caller has already found that no earlier argument decides.
+    /// Calls a function. For `and` and `or`, the caller has already handled short-circuiting.
     static func call(_ name: String, _ arguments: [Value]) throws(FormatError) -> Value {
         let count = arguments.count
         switch name {
@@ -166,8 +166,8 @@ enum TemplateBuiltins {
         }
     }
 
-    /// Supports `%v`, `%s`, `%d` and `%%`, without flags or widths. Where Go would print an error in the place of a
-    /// value, this throws.
+    /// Supports `%v`, `%s`, `%d` and `%%`, without flags or widths. Throws where Go would print an error in place of a
+    /// value.
     private static func formatted(_ arguments: [Value]) throws(FormatError) -> String {
         guard case .string(let format) = arguments[0] else {
             throw FormatError("wrong type for value; expected string")

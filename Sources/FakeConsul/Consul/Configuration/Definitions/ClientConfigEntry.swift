@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: MIT
 
-/// A configuration entry as Consul's own commands read and print it. The structs of Consul's Go client differ from
-/// those of its servers in some fields and in the order.
+/// A configuration entry as Consul's CLI reads and prints it. The structs of Consul's Go client differ from the
+/// server's in some fields and in field order.
 package struct ClientConfigEntry {
     package let kind, name: String
     /// All fields, in the client's order.
     package let json: JSONValue
 
-    /// The kinds that the client supports. `bound-api-gateway` is missing, because only Consul itself writes it, and
-    /// there are additional kinds of Consul Enterprise.
+    /// Returns the kinds that the client supports. They include Consul Enterprise's kinds, but not `bound-api-gateway`,
+    /// which only Consul itself writes.
     package static func kinds(_ release: ConsulRelease) -> [String] {
         ConfigKind.all(release).filter { $0 != .boundAPIGateway }.map(\.rawValue) + ConfigKind.ofEnterprise(release)
     }
 
-    /// Reads the entry in a file, which may be HCL or JSON.
+    /// Parses an entry from the contents of an HCL or JSON file.
     package init(parsing bytes: [UInt8], _ release: ConsulRelease) throws(FormatError) {
         let text = GoText.string(bytes)
         let isHCL = ConfigurationFormat(guessing: text) == .hcl

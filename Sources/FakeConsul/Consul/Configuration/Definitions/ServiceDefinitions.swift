@@ -166,7 +166,7 @@ extension JSONValue {
         }
     }
 
-    /// Renames keys to the fields of Go's structs, apart from their case. Those in free-form parts stay as they are.
+    /// Renames keys to the field names of the Go structs, up to case. Keys in free-form objects are left unchanged.
     private func withGoNames(isCheckOfService: Bool) -> JSONValue {
         switch self {
         case .array(let elements):
@@ -194,7 +194,7 @@ extension JSONValue {
 struct DefinitionReader {
     let report: ConfigurationReport
     let release: ConsulRelease
-    /// The errors that count only if the rest of the configuration is valid.
+    /// The errors that are reported only if the rest of the configuration is valid.
     private(set) var refusals: [String] = []
 
     /// Validates a service. Returns it in the form of a registration, with keys in snake case.

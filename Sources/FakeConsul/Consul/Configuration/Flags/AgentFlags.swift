@@ -8,7 +8,7 @@ package struct AgentFlags: Sendable {
     package private(set) var format: ConfigurationFormat?
     /// The values of `-hcl`, which are applied after the files.
     private(set) var fragments: [String] = []
-    /// Lists. The lists in files are appended to them.
+    /// The values of list flags. Lists from files are appended to them.
     private(set) var lists = ConfigurationTree()
     private(set) var values = ConfigurationTree()
     private(set) var warnings: [String] = []
@@ -16,7 +16,7 @@ package struct AgentFlags: Sendable {
 
     package init() {}
 
-    /// Returns the flags `-dev` and `-sim-...` for these settings of the stanza `simulation`.
+    /// Returns `-dev` and the `-sim-...` flags for these settings of the `simulation` stanza.
     static func development(simulation: [String: ConfigurationTree.Value] = [:]) -> AgentFlags {
         var flags = AgentFlags()
         flags.isDevMode = true
@@ -46,7 +46,7 @@ package struct AgentFlags: Sendable {
         }
     }
 
-    /// `-config-format` is checked with the files, as Consul does.
+    /// Validates `-config-format`. As in Consul, this happens when the files are loaded.
     package func checkFormat() throws(FormatError) {
         guard formatName.isEmpty || format != nil else {
             throw FormatError("config: -config-format must be either 'hcl' or 'json'")
@@ -115,7 +115,7 @@ extension AgentFlags {
         case list
         /// A list within a stanza, appended to the list from the files.
         case lateList
-        /// A `key:value` pair, which overrides the same key of the files.
+        /// A `key:value` pair, which overrides the same key in the files.
         case map
     }
 
@@ -125,7 +125,7 @@ extension AgentFlags {
         /// The path of the setting.
         let setting: [String]
 
-        /// - Parameter words: the target, and the setting's path unless the flag is named after it.
+        /// - Parameter spec: the target, followed by the setting's path unless the flag is named after it.
         fileprivate init(_ name: String, _ words: String) {
             let words = words.split(separator: " ").map(String.init)
             guard let target = Target(rawValue: words[0]) else {
@@ -141,6 +141,6 @@ extension AgentFlags {
         }
     }
 
-    /// The flags. Their descriptions are in `commands.txt`, as only the command line needs them.
+    /// All agent flags. Their descriptions are in `commands.txt`, because only the CLI needs them.
     static let table = BuiltInFile.lines(of: "agent-flags.txt").map { Entry($0.name, $0.text) }
 }

@@ -7,8 +7,8 @@ package struct FlagSet: Sendable {
         package let name: String
         let help: String
         let isSwitch: Bool
-        /// The name of the value. A name in backquotes in the help text overrides it, as in Go. Switches that
-        /// Consul parses itself have the name `bool`: they explain wrong values.
+        /// The name of the value. A name in backquotes in the help text overrides it, as in Go. Switches that Consul
+        /// parses itself have the name `bool`, and report a detailed error for an invalid value.
         let placeholder: String
         /// The default value in Go's format; empty to print none.
         let standard: String
@@ -41,7 +41,7 @@ package struct FlagSet: Sendable {
         }
     }
 
-    /// The error of a command line, with Go's own message.
+    /// A command-line error, with Go's message.
     package enum Refusal: Error, Equatable {
         case help
         case invalid(String)
@@ -55,7 +55,7 @@ package struct FlagSet: Sendable {
         self.flags = flags.sorted { $0.name.utf8.lexicographicallyPrecedes($1.name.utf8) }
     }
 
-    /// Calls `set` for every flag with its value, in order. `set` throws an error to refuse a value.
+    /// Calls `set` for every flag with its value, in order. `set` throws an error to reject a value.
     ///
     /// - Returns: the arguments after the flags.
     package func parse(
@@ -116,14 +116,15 @@ package struct FlagSet: Sendable {
         }
     }
 
-    /// Returns Go's text for an error: the message, then all flags. Returns an empty string if the user asked for help,
-    /// because the caller prints that.
+    /// Returns Go's output for an error: the message, then all flags. Returns an empty string for a help flag, because
+    /// the caller prints the help.
     package func explanation(of refusal: Refusal) -> String {
         guard case .invalid(let message) = refusal else { return "" }
         return message + "\nUsage:\n" + defaults
     }
 
-    /// Returns the end of the message about an unknown flag: `; did you mean -sim-servers?` Nil if none is similar.
+    /// Returns the suffix for an unknown-flag error, such as `; did you mean -sim-servers?`, or nil if no flag is
+    /// similar.
     package func hint(for refusal: Refusal) -> String? {
         guard case .invalid(let message) = refusal,
             message.hasPrefix(Self.unknownFlag)
@@ -194,7 +195,7 @@ package struct FlagSet: Sendable {
         return heading + entries.joined()
     }
 
-    /// Wraps a text into lines of similar length. Like Consul, it minimizes the sum of the squared gaps.
+    /// Wraps text into lines of similar length. Like Consul, it minimizes the sum of the squared gaps.
     private static func wrapped(_ text: String, width: Int) -> [String] {
         let words = text.split(whereSeparator: \.isWhitespace)
         // For a line that starts at each word: the minimum cost of this and the following lines, and the start of the

@@ -7,7 +7,8 @@ protocol ConfigurationPart: Sendable {
 
 /// A key of a stanza: its name, the type of its value, and the setting that it fills.
 ///
-/// Nothing else lists the key: the allowed names, the reading, and the settings without effect follow from this.
+/// This is the key's only declaration. The allowed names, the parsing and the list of ignored settings are all derived
+/// from it.
 struct ConfigurationKey<Part>: @unchecked Sendable {
     typealias Target<Value> = WritableKeyPath<Part, Value>
 
@@ -60,7 +61,7 @@ struct ConfigurationKey<Part>: @unchecked Sendable {
         }
     }
 
-    /// A port: 0 for any free one, -1 for none. In Consul, 0 means none, too.
+    /// Declares a port: 0 for any free port, -1 to disable it. In Consul, 0 also disables it.
     static func port(_ name: String, _ target: Target<Int>, _ unread: Unread? = nil) -> Self {
         Self(field: ConfigurationField(name: name, kind: .int, target: target, unread: unread)) { stanza, part in
             stanza.read(name, port: &part[keyPath: target])
@@ -70,7 +71,7 @@ struct ConfigurationKey<Part>: @unchecked Sendable {
         }
     }
 
-    /// A stanza whose keys are those of the setting. `prefix` replaces its path in messages.
+    /// Declares a nested stanza with the keys of the target's type. `prefix` replaces its path in messages.
     static func table<Value: ConfigurationPart>(
         _ name: String,
         _ target: Target<Value>,
@@ -87,7 +88,7 @@ struct ConfigurationKey<Part>: @unchecked Sendable {
         }
     }
 
-    /// A key with a type or rules of its own. The part may also read it elsewhere, after the others.
+    /// Declares a key with a custom type or custom rules. The part may also read it later, after the other keys.
     static func custom(
         _ name: String,
         _ kind: ConfigurationField.Kind,
@@ -119,7 +120,7 @@ struct ConfigurationKey<Part>: @unchecked Sendable {
         ) { stanza, _ in stanza.report.noteUnread(stanza.prefix + name, reason) }
     }
 
-    /// Limits the key to releases that have the change. Others refuse it like an unknown one.
+    /// Limits the key to releases that have the change. Other releases reject it as unknown.
     func since(_ change: Change) -> Self {
         var key = self
         key.field.since = change
@@ -155,15 +156,15 @@ extension StanzaReader {
     }
 }
 
-/// Why a key has no effect on a simulated agent.
+/// The reason why a key has no effect on a simulated agent.
 enum Unread: Sendable, Equatable {
-    /// Consul's Community Edition ignores the key, too, sets its value itself, or has it for its own tests.
+    /// Consul Community Edition also ignores the key, sets its value itself, or uses it only in its own tests.
     case asInConsul
-    /// The key is an old name of another one, to which `applyDeprecatedKeys` moves its value.
+    /// The key is a deprecated name. `applyDeprecatedKeys` moves its value to the new key.
     case renamed
-    /// Every simulated agent behaves as the key usually demands.
+    /// A simulated agent always behaves as the key's usual value specifies.
     case needless(String)
-    /// The simulation lacks what the key is about, so agents warn of it.
+    /// The feature that the key configures is not simulated, so agents log a warning.
     case missing(String)
 }
 
@@ -178,7 +179,7 @@ extension ConfigurationReport {
 /// Reads settings from a stanza. Settings that the stanza does not contain keep their values.
 struct StanzaReader {
     let tree: ConfigurationTree
-    /// The text before a key's name in messages, including the dot.
+    /// The prefix of key names in messages, including the trailing dot.
     let prefix: String
     let report: ConfigurationReport
 

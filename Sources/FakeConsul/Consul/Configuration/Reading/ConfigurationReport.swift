@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MIT
 
-/// Throws Consul's message about a setting if the condition is true.
+/// Throws a configuration error with the message if the condition is true.
 func refuse(if isWrong: Bool, _ message: @autoclosure () -> String) throws(FormatError) {
     if isWrong {
         throw FormatError(message())
     }
 }
 
-/// Returns the value. If it cannot be had, the error says after a colon why.
+/// Returns the value. If evaluating it throws, rethrows the error with `failure` and a colon before its message.
 func attempt<Value>(
     _ value: @autoclosure () throws(FormatError) -> Value,
     failure: @autoclosure () -> String
@@ -19,7 +19,7 @@ func attempt<Value>(
     }
 }
 
-/// Collects warnings, and errors that do not stop the reading at once. The readers of all stanzas share it.
+/// Collects warnings, and errors that do not abort loading immediately. The readers of all stanzas share it.
 final class ConfigurationReport {
     private(set) var warnings: [String]
     private(set) var errors: [String] = []

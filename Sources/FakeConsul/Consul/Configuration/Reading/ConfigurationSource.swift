@@ -13,19 +13,19 @@ package enum ConfigurationFormat: String, Sendable {
         }
     }
 
-    /// Guesses the format of a text without a file name: JSON if it starts with a brace, otherwise HCL.
+    /// Guesses the format when there is no file name: JSON if the input starts with a brace, otherwise HCL.
     init(guessing text: String) {
         self = text.utf8.first { ![0x20, 0x09, 0x0a, 0x0d].contains($0) } == UInt8(ascii: "{") ? .json : .hcl
     }
 }
 
-/// A configuration text: a file or a fragment.
+/// A configuration file or `-hcl` fragment.
 struct ConfigurationSource: Sendable {
     let name: String
     let format: ConfigurationFormat
     let text: [UInt8]
 
-    /// The release that the text names; empty for none. It decides which keys there are, so it is read before them.
+    /// The Consul release that the source specifies, or empty. It determines which keys exist, so it is read first.
     var consulVersion: String {
         guard let members = try? members() else { return "" }
         let options = LooseObjectReader.Options(isWeak: false)
@@ -35,7 +35,7 @@ struct ConfigurationSource: Sendable {
         return read?.value ?? ""
     }
 
-    /// Parses the text and moves the values of deprecated keys to their new keys. Adds warnings to the report.
+    /// Parses the source and moves the values of deprecated keys to their new keys. Adds warnings to the report.
     func read(
         _ report: ConfigurationReport,
         _ release: ConsulRelease
@@ -91,7 +91,7 @@ struct ConfigurationSource: Sendable {
 }
 
 extension ConfigurationTree {
-    /// Moves a source's single `check` and `service` to its lists, so that sources don't replace each other's.
+    /// Moves a source's single `check` and `service` into its lists, so that later sources don't overwrite them.
     mutating func gatherDefinitions() {
         for (single, list) in [("check", "checks"), ("service", "services")] {
             guard let definition = record(single) else { continue }
@@ -100,8 +100,9 @@ extension ConfigurationTree {
         }
     }
 
-    /// Warns of keys without effect: those of Consul Enterprise, with Consul's messages (agent/config/builder_ce.go),
-    /// and two that deployment guides recommend, although no version of Consul has them.
+    /// Warns about keys that have no effect: Consul Enterprise keys, with Consul's messages
+    /// (agent/config/builder_ce.go), and two keys that deployment guides recommend although no version of Consul has
+    /// them.
     func warnOfKeysWithoutEffect(_ report: ConfigurationReport) {
         for key in enterpriseKeys {
             report.warn("\(GoQuote.quote(key)) is a Consul Enterprise configuration and will have no effect")
@@ -142,7 +143,8 @@ extension ConfigurationTree {
         return found.filter(\.1).map(\.0)
     }
 
-    /// Moves values to the new names of keys, with Consul's warnings in its order (agent/config/deprecated.go).
+    /// Moves the values of deprecated keys to their new keys, with Consul's warnings in Consul's order
+    /// (agent/config/deprecated.go).
     mutating func applyDeprecatedKeys(_ report: ConfigurationReport) {
         for (old, new) in Self.movedACLKeys {
             move(old, to: new, report)

@@ -134,7 +134,7 @@ extension ConfigurationTree {
         }
     }
 
-    /// The table or record at the key; empty if there is none.
+    /// Returns the table or record at the key, or an empty tree if there is none.
     func table(_ key: String) -> ConfigurationTree {
         record(key) ?? ConfigurationTree()
     }
@@ -202,7 +202,7 @@ extension ConfigurationTree {
 // MARK: Writing
 
 extension LooseObjectReader {
-    /// Converts a parsed file into settings. Refuses values of the wrong type with mapstructure's errors.
+    /// Converts a parsed file into settings. Rejects values of the wrong type with mapstructure's errors.
     mutating func tree(of stanza: Stanza) -> ConfigurationTree {
         var tree = ConfigurationTree()
         for field in stanza.fields where options.release.has(since: field.since) {
@@ -259,7 +259,7 @@ extension LooseObjectReader {
         of field: ConfigurationField,
         _ decode: (inout Self, Place) -> Member?
     ) -> [String: Member]? {
-        // HCL makes a list of repeated blocks. Consul refuses that, but `instances` is not Consul's.
+        // HCL turns repeated blocks into a list. Consul rejects that, but `instances` is our own stanza.
         let canRepeat = field.name == "instances"
         guard let entries = entries(field.name, field.aliases, canRepeat: canRepeat) else { return nil }
 

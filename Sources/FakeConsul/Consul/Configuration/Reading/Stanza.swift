@@ -2,7 +2,7 @@
 
 /// A stanza of the configuration, with its allowed keys.
 ///
-/// Each stanza is declared next to the settings that it fills. The keys are listed on demand, because a service
+/// Each stanza is declared next to the settings that it fills. The keys are computed lazily, because a service
 /// definition can contain another one.
 struct Stanza: Sendable {
     private let groups: @Sendable () -> [[ConfigurationField]]
@@ -30,7 +30,7 @@ struct ConfigurationField {
     let name: String
     let kind: Kind
     var aliases: [String] = []
-    /// The setting that the key fills; nil if a stanza of definitions has the key, or if it has no effect.
+    /// The setting that the key fills; nil if the key is part of a service or check definition, or has no effect.
     var target: AnyKeyPath?
     var unread: Unread?
     var since: Change?
@@ -41,7 +41,7 @@ struct ConfigurationField {
         case bool, int, uint, float, string
         /// A list of strings. Later sources append to it.
         case strings
-        /// Strings by name. Later sources override single names.
+        /// A map of strings. Later sources override individual keys.
         case stringMap
         case stringsMap
         /// A stanza whose members are merged one by one.
@@ -51,11 +51,11 @@ struct ConfigurationField {
         /// A list of stanzas. Later sources append to it.
         case records(Stanza)
         case recordMap(Stanza)
-        /// An object that the configuration does not interpret. Later sources override single members.
+        /// An object that the configuration does not interpret. Later sources override individual members.
         case object
         /// A list of such objects. Later sources append to it.
         case objects
-        /// Any value, which the code that reads it has to check. The last source wins.
+        /// Any value; the code that reads it must validate it. The last source wins.
         case any
     }
 }

@@ -3,7 +3,7 @@
 extension AgentConfiguration {
     struct Addresses: Sendable, Equatable, ConfigurationPart {
         var bind = IPAddress.anyV4
-        /// The addresses for clients, unless `addresses` has others for a protocol.
+        /// The addresses that client interfaces bind to, unless `addresses` overrides them for a protocol.
         var clients: [IPAddress] = [.loopbackV4]
         var advertiseLAN = IPAddress.loopbackV4
         var advertiseWAN = IPAddress.loopbackV4
@@ -48,7 +48,8 @@ extension AgentConfiguration {
         ]
     }
 
-    /// `Addresses.read` reads most of them, because they depend on the machine's interfaces and on each other.
+    /// The address keys. `Addresses.read` reads most of them, because they depend on the machine's interfaces and on
+    /// each other.
     static let addressKeys: [ConfigurationKey<Self>] = [
         .custom("advertise_addr", .string, \.addresses.advertiseLAN),
         .custom("advertise_addr_ipv4", .string, \.addresses.tagged),
@@ -66,7 +67,7 @@ extension AgentConfiguration {
         .table("addresses", \.addresses),
     ]
 
-    /// `ports`: -1 for none, 0 for any free port. In Consul, 0 means none, too.
+    /// `ports`: -1 disables a port, and 0 picks any free port. In Consul, 0 also disables it.
     struct Ports: Sendable, Equatable, ConfigurationPart {
         var dns = 8600
         var http = 8500
@@ -99,7 +100,7 @@ extension AgentConfiguration {
         ]
 
         mutating func complete(_ stanza: StanzaReader) throws(FormatError) {
-            // Any free HTTP port suggests several agents on one machine, so the default DNS port could be taken.
+            // An ephemeral HTTP port suggests several agents on one machine, so the default DNS port could be in use.
             if http == 0 && !stanza.tree.has("dns") {
                 dns = 0
             }
@@ -193,12 +194,12 @@ extension AgentConfiguration.Addresses {
             advertiseLAN = try Self.detect(like: advertiseLAN, expander.interfaces)
         }
 
-        // Consul reads this address twice, so its errors stand there twice.
+        // Consul reads this address twice, so its errors are reported twice.
         _ = address("advertise_addr")
         advertiseWAN = address("advertise_addr_wan") ?? advertiseLAN
         tagged = tree.stringMap("tagged_addresses") ?? [:]
 
-        // Without a setting for a family, the address is used if it belongs to the family.
+        // If an IP family has no setting, the advertise address is used if it belongs to that family.
         for (name, key, plain) in [
             ("lan", "advertise_addr", advertiseLAN),
             ("wan", "advertise_addr_wan", advertiseWAN),

@@ -18,7 +18,7 @@ extension AgentConfiguration {
         var xdsUpdates = RateLimit.perSecond(250)
         /// The time between two full anti-entropy syncs. Large clusters use a longer one.
         var antiEntropyInterval = Duration.seconds(60)
-        /// The target number of coordinate updates per second, whatever the size of the cluster.
+        /// The target number of coordinate updates per second, regardless of cluster size.
         var coordinateUpdatesPerSecond = 64.0
         var coordinateIntervalMin = Duration.seconds(15)
 
@@ -73,7 +73,7 @@ extension AgentConfiguration {
 ]
 
     struct Log: Sendable, Equatable {
-        /// The level as configured. An unknown level is an error at the start, but only a warning in a reload.
+        /// The level as configured. An unknown level is an error at startup, but only a warning on reload.
         var levelName = "INFO"
         var json = false
         /// A file, or a directory if it ends in a slash; empty for none.
@@ -100,7 +100,7 @@ extension AgentConfiguration {
         var disableHostname = false
         var enableHostMetrics = false
         var disablePerTenancyUsageMetrics = false
-        /// The time for which Prometheus metrics are kept; zero to disable them.
+        /// The retention time of Prometheus metrics; zero to disable them.
         var prometheusRetentionTime = Duration.zero
         var filterDefault = true
         var allowedPrefixes: [String] = []
@@ -112,7 +112,7 @@ extension AgentConfiguration {
         var statsiteAddress = ""
         var certificate = Certificates()
 
-        /// `telemetry.certificate`: the gauges for the ends of the CA's and the agent's certificates.
+        /// `telemetry.certificate`: the expiry gauges for the CA's and the agent's certificates.
         struct Certificates: Sendable, Equatable, ConfigurationPart {
             var isEnabled = true
             var cacheDuration = Duration.seconds(300)

@@ -5,21 +5,21 @@ struct InstanceSettings: Sendable, Equatable {
     var service = ""
     var count = 1
     var port = 8080
-    /// The address that all instances share, with a port each. Nil if each has its own address.
+    /// The address that all instances share, each with its own port. Nil if each has its own address.
     var address: IPAddress?
-    /// The program to which the instances pass on connections, as `host:port`; empty if they answer themselves.
+    /// The `host:port` that the instances forward connections to; empty if they respond themselves.
     var forward = ""
-    /// The time from the start of an instance until it answers.
+    /// The time that an instance takes to start before it responds to requests.
     var startsIn = Duration.seconds(2)
-    /// The answer to every request. An empty body says which instance it was.
+    /// The response to every request. If `body` is empty, the response identifies the instance.
     var status = 200
     var body = ""
     var delay = Duration.zero
-    /// The service as agents get it, in the form of a service definition. `{address}` stands for the instance's own.
+    /// The service definition that is registered with agents. `{address}` is a placeholder for the instance's address.
     var definition = JSONValue.null
 
     static let mostInstances = 4_000
-    /// The number of ports for instances that share an address. Those of a deployment come on top.
+    /// The size of the port range for instances that share an address, with headroom for a deployment's new instances.
     var spread: Int { count * 2 + 100 }
 
     static let stanza = Stanza {
@@ -52,7 +52,7 @@ struct InstanceSettings: Sendable, Equatable {
 }
 
 extension AgentConfiguration.Simulation {
-    /// Reads the stanzas `instances`, and the numbers in `instance_counts`, such as `web=5,db=2`.
+    /// Reads the `instances` stanzas, and the counts in `instance_counts`, such as `web=5,db=2`.
     mutating func readInstances(
         _ root: StanzaReader,
         _ definitions: inout DefinitionReader
@@ -117,7 +117,7 @@ extension AgentConfiguration.Simulation {
 }
 
 extension AgentConfiguration {
-    /// Refuses services that are named like an agent or an instance, because faults select all of them by name.
+    /// Rejects services that have the name of an agent or an instance, because faults select all of these by name.
     func checkInstances() throws(FormatError) {
         let datacenter = simulation.isCluster ? simulation.shape?.datacenters.first : nil
         let agents =
@@ -142,7 +142,7 @@ extension AgentConfiguration {
 }
 
 extension InstanceSettings {
-    /// The settings of a service that no configuration mentions.
+    /// Creates the default settings for a service that is not in the configuration.
     init(_ service: String) {
         var definitions = DefinitionReader(report: ConfigurationReport(), release: .standard)
         self.service = service
@@ -198,7 +198,7 @@ extension InstanceSettings {
         definition = definitions.service(completed(tree))
     }
 
-    /// Adds the name, and what the check asks unless the stanza says it.
+    /// Adds the service name, and a default check target and interval unless the stanza sets them.
     private func completed(_ tree: ConfigurationTree) -> ConfigurationTree {
         var service = tree
         for key in ["count", "status", "forward", "body", "starts_in", "delay", "address", "port"] {

@@ -115,14 +115,14 @@ zone: tree.string("zone") ?? ""
     ]
 
     struct Leave: Sendable, Equatable {
-        /// True to leave on SIGTERM, false to just stop.
+        /// True to leave the cluster on SIGTERM, false to exit without leaving.
         var onTerminate = true
-        /// True to just stop on SIGINT, false to leave.
+        /// True to exit without leaving on SIGINT, false to leave the cluster.
         var skipOnInterrupt = false
-        /// The time for which a failed member is remembered; zero for serf's default of 72 hours.
+        /// The time until a failed member is reaped; zero for serf's default of 72 hours.
         var reconnectTimeoutLAN = Duration.zero
         var reconnectTimeoutWAN = Duration.zero
-        /// The reconnect timeout that a client agent asks other agents to use for it.
+        /// The reconnect timeout that a client agent advertises for other agents to apply to it.
         var advertisedReconnectTimeout = Duration.zero
     }
 
@@ -176,7 +176,7 @@ extension Stanza {
 }
 
 extension String {
-    /// The text without leading and trailing white space, like Go's `strings.TrimSpace`.
+    /// Returns the string without leading and trailing white space, like Go's `strings.TrimSpace`.
     func trimmingWhitespace() -> String {
         let scalars = unicodeScalars
         guard let first = scalars.firstIndex(where: { !$0.properties.isWhitespace }),

@@ -9,7 +9,7 @@ extension AgentConfiguration {
         /// The provider's settings under their names in the API.
         var caConfig: [(name: String, value: JSONValue)] = []
         var meshGatewayWANFederation = false
-        /// The decision about connections without an intention: `allow` or `deny`. If it is empty, ACLs decide.
+        /// The policy for connections without an intention: `allow` or `deny`. If it is empty, ACLs decide.
         var defaultIntentionPolicy = ""
         /// The ranges of virtual IPs in CIDR notation; empty for the defaults.
         var virtualRangeV4 = "", virtualRangeV6 = ""
@@ -40,7 +40,7 @@ extension AgentConfiguration {
                 }
 
                 let subject = refusal + "cidr \(GoQuote.quote(text)) must "
-                // Consul names the number of bits in place of the version.
+                // Consul's message has the number of bits instead of the IP version.
                 try refuse(if: range.isV4 != (version == 4), subject + "be IPv\(bits)")
                 try refuse(if: bits - range.prefixLength < 2, subject + "allow at least four addresses")
             }

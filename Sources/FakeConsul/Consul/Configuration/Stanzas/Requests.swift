@@ -11,15 +11,15 @@ extension AgentConfiguration {
         var useCache = true
         /// 0 for Go's default, 1 MiB.
         var maxHeaderBytes = 0
-        /// The time that an answer may take; zero for the release's default.
+        /// The maximum time to write a response; zero for the release's default.
         var writeTimeout = Duration.zero
-        /// The time that a request may take to arrive; zero for the release's default.
+        /// The maximum time to read a request; zero for the release's default.
         var readTimeout = Duration.zero
         var readHeaderTimeout = Duration.seconds(10)
-        /// The time after which a connection without a request is closed.
+        /// The time after which an idle connection is closed.
         var idleTimeout = Duration.seconds(120)
         var disableUnprintableFilter = false
-        /// True to accept KV keys that Consul refuses since 1.22.
+        /// True to accept KV keys that Consul rejects since 1.22.
         var disableKVKeyValidation = false
 
         static let keys: [ConfigurationKey<Self>] = [

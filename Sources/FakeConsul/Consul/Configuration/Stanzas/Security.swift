@@ -82,12 +82,13 @@ extension AgentConfiguration {
         .bool("disable_keyring_file", \.encryption.disableKeyringFile),
     ]
 
-    /// `tls`: validated. The files need not exist unless an HTTPS port is open.
+    /// `tls`. The settings are validated, but the files need not exist unless an HTTPS port is open.
     struct TLS: Sendable, Equatable, ConfigurationPart {
         var internalRPC = Listener()
         var https = Listener()
         var grpc = Listener()
-        /// When the agent's certificate for connections to other agents ends, in seconds since 1970. Nil without one.
+        /// The expiry time of the agent's internal RPC certificate, in seconds since the Unix epoch. Nil if there is
+        /// none.
         var certificateEnd: Int64?
 
         /// The settings of one kind of connection, including those inherited from `tls.defaults`.
@@ -156,7 +157,7 @@ struct AgentTokens: Sendable, Equatable, ConfigurationPart {
     var configFileRegistration = ""
     /// The token for DNS requests. Without it, `user` applies.
     var forDNS = ""
-    /// The tokens that were set over the API. They survive the process if token persistence is enabled.
+    /// The tokens that were set over the API. They survive a restart if token persistence is enabled.
     var setOverAPI: Set<Kind> = []
 
     enum Kind: String, Sendable, CaseIterable {

@@ -7,7 +7,7 @@ extension AgentConfiguration {
         /// The number of servers to wait for before the first election; 0 for none.
         var bootstrapExpect = 0
         var serverName = ""
-        /// The longest absence after which a server may rejoin.
+        /// The longest time that a server may be offline and still rejoin.
         var rejoinAgeMax = Duration.seconds(168 * 3600)
         var enableStreaming = false
         var peeringEnabled = true
@@ -61,9 +61,9 @@ extension AgentConfiguration {
     struct Performance: Sendable, Equatable, ConfigurationPart {
         /// The factor that multiplies Raft's timeouts.
         var raftMultiplier = 5
-        /// The time for which a leaving server still answers.
+        /// The time for which a leaving server keeps serving requests.
         var leaveDrainTime = Duration.seconds(5)
-        /// The time for which a call waits for a leader before it fails.
+        /// The time for which an RPC waits for a leader before it fails.
         var rpcHoldTimeout = Duration.seconds(7)
         var grpcKeepaliveInterval = Duration.seconds(30)
         var grpcKeepaliveTimeout = Duration.seconds(20)

@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: MIT
 
 extension AgentConfiguration {
-    /// The stanza `simulation`, which real Consul does not have, and the flags that begin with `-sim-`.
+    /// The `simulation` stanza, which real Consul does not have, and the `-sim-` flags.
     struct Simulation: Sendable, Equatable, ConfigurationPart {
         /// The file to write once the agents are ready; empty for none.
         var readyFile = ""
         /// The random seed; nil for a new one at every start.
         var seed: UInt64?
         var release = ConsulRelease.standard
-        /// The releases of single agents that differ from that, by the agents' names.
+        /// Per-agent overrides of `release`, by agent name.
         var agentReleases: [String: ConsulRelease] = [:]
         /// The agents of the cluster; nil for a single agent.
         var shape: ClusterShape?
-        /// The simulated programs behind services.
+        /// The simulated service instances.
         var instances: [InstanceSettings] = []
         var startsCold = false
         var startsPaused = false
@@ -21,7 +21,7 @@ extension AgentConfiguration {
         /// The token for the simulation's API, required if `address` is not a loopback address; empty for none.
         var token = ""
         var recording = ""
-        /// The largest size of that file, in MiB.
+        /// The maximum size of the recording file, in MiB.
         var recordingLimit = 256
         var recordsTokens = false
         /// The settings of the cluster's client agents that differ from the servers'; nil without client agents.
@@ -78,7 +78,7 @@ let form = sides.count == 2 ? ConsulRelease.form : "like s1=2.0,c1=2.0"
 .custom("instance_counts", .string, \.instances),
 ]
 
-        /// Sets what is different for client agents. `-dev` opens the gRPC ports by default.
+        /// Derives the settings that differ for client agents. `-dev` opens the gRPC ports by default.
         mutating func completeRoles(_ root: StanzaReader, isDevMode: Bool) {
             guard let shape, shape.datacenters.contains(where: { $0.clients > 0 }) else { return }
 
@@ -86,13 +86,13 @@ let form = sides.count == 2 ? ConsulRelease.form : "like s1=2.0,c1=2.0"
             var client = AgentConfiguration()
             client.leave = AgentConfiguration.Leave(isServer: false)
 
-            // Uses a report of its own, because the servers' settings already report invalid durations.
+            // Uses a separate report, because invalid durations were already reported for the servers' settings.
             StanzaReader(root.tree, report: ConfigurationReport()).read(AgentConfiguration.leaveKeys, into: &client)
             role.leave = client.leave
             clientRole = role
         }
 
-        /// Reads `127.0.0.1:8400`, `[::1]:8400` or `localhost:8400`.
+        /// Parses `127.0.0.1:8400`, `[::1]:8400` or `localhost:8400`.
         private static func address(_ text: String) -> ConfiguredAddress? {
             guard let colon = text.lastIndex(of: ":"),
                 let port = UInt16(text[text.index(after: colon)...])
@@ -110,7 +110,7 @@ let form = sides.count == 2 ? ConsulRelease.form : "like s1=2.0,c1=2.0"
         }
     }
 
-    /// Throws if `agent_versions` names an agent that the cluster lacks, or a release that refuses the settings.
+    /// Throws if `agent_versions` names an unknown agent, or a release that rejects the settings.
     func checkAgentReleases() throws(FormatError) {
         for (name, release) in simulation.agentReleases.sorted(by: { $0.key < $1.key }) {
             guard simulation.isCluster, simulation.shape?.hasAgent(name) == true else {
@@ -122,8 +122,8 @@ let form = sides.count == 2 ? ConsulRelease.form : "like s1=2.0,c1=2.0"
         }
     }
 
-    /// Replaces the timings of `-dev` with those of a deployed agent. With the short ones of `-dev`, a cluster would
-    /// recover too quickly to see a fault.
+    /// Replaces the `-dev` timings with the production defaults. With the short `-dev` timings, a cluster would recover
+    /// too quickly for a fault to be observable.
     mutating func useProductionTimings() {
         let deployed = AgentConfiguration()
         raft = deployed.raft
@@ -152,7 +152,7 @@ extension ConfigurationTree {
     }
 }
 
-/// The agents of a simulated cluster, from the stanza `simulation` or from flags such as `-sim-servers`.
+/// The topology of a simulated cluster, from the `simulation` stanza or from flags such as `-sim-servers`.
 struct ClusterShape: Sendable, Equatable {
     struct Datacenter: Sendable, Equatable {
         var name: String
@@ -167,7 +167,7 @@ struct ClusterShape: Sendable, Equatable {
 
     var agentCount: Int { datacenters.reduce(0) { $0 + $1.servers + $1.clients } }
 
-    /// True if an agent has this name, such as `s1` or `c2.dc2`.
+    /// Returns true if an agent has this name, such as `s1` or `c2.dc2`.
     func hasAgent(_ name: String) -> Bool {
         datacenters.enumerated().contains { place, datacenter in
             let number = Int(name.dropFirst().prefix { $0 != "." }) ?? 0
@@ -300,7 +300,7 @@ extension ClusterShape {
             )
 
             for number in [datacenter.servers, datacenter.clients] {
-                // Limited first, so that the sum cannot overflow.
+                // Clamps the number first, so that the sum cannot overflow.
                 count += min(number, Self.maxAgentCount + 1)
                 try refuse(
                     if: count > Self.maxAgentCount,

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// Answers a question by the kind of its name (`consul agent/dns.go dispatch`).
+/// Dispatches a question by the kind of lookup in its name (`consul agent/dns.go dispatch`).
 extension DNSAnswerer {
     private static let kinds: Set<String> = [
         "service", "connect", "virtual", "ingress", "node", "query", "addr",
@@ -196,12 +196,12 @@ extension DNSAnswerer {
     }
 }
 
-/// The datacenter or peer in a name, and the name of a port: the labels after the one for the kind (`parseLocality`).
+/// The datacenter or peer and the port name, parsed from the labels after the lookup kind (`parseLocality`).
 struct DNSLocality {
     private var datacenter = ""
     private(set) var peer = ""
     private(set) var port = ""
-    /// A single label, which can be either.
+    /// A single label, which can name a peer or a datacenter.
     private(set) var peerOrDatacenter = ""
 
     init?(_ labels: [String], _ release: ConsulRelease) {

@@ -7,7 +7,7 @@ extension DNSAnswerer {
         var additionals: [DNSRecord] = []
     }
 
-    /// The most records that a client without EDNS gets for the target of a CNAME.
+    /// The maximum number of records that a client without EDNS gets for the target of a CNAME.
     private static let maxTargetRecords = 5
 
     mutating func records(of node: Node, type: DNSType, named name: String, depth: Int) -> [DNSRecord] {
@@ -156,7 +156,7 @@ extension DNSAnswerer {
         return DNSRecord(asked.question.name, .srv, ttl: subject.ttl, .service(service))
     }
 
-    // MARK: Names that refer to names
+    // MARK: CNAME resolution
 
     private mutating func resolve(_ name: String, depth: Int) -> [DNSRecord] {
         if settings.isOwn(name.lowercased()) {

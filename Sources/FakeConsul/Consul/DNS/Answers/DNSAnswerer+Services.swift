@@ -98,7 +98,7 @@ extension DNSAnswerer {
         }
     }
 
-    /// Like Consul, keeps the records so far if an instance lacks the port.
+    /// Adds SRV records. Like Consul, it keeps the records added so far if an instance lacks the named port.
     private mutating func addServices(
         _ instances: [InstanceHealth],
         of subject: DNSRecordContext,
@@ -180,7 +180,7 @@ struct DNSRecordContext {
     let peer: String
     var port = ""
     let ttl: UInt32
-    /// The number of references between names that may still be followed.
+    /// The number of CNAMEs that may still be followed.
     let depth: Int
 
     func nodeName(_ node: String, domain: String) -> String {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MIT
 
-/// Builds the answer to one question from the results of lookups, as Consul's agents do (`consul agent/dns.go`).
+/// Builds the response to one question from the results of lookups, as Consul's agents do (`consul agent/dns.go`).
 ///
-/// If results are missing, a run lists the lookups to do. The next run starts from the beginning, and draws the same
-/// random numbers.
+/// If results are missing, a run lists the lookups that it needs. The next run starts over, with the same random
+/// numbers.
 struct DNSAnswerer {
     let settings: DNSSettings
     let request: DNSMessage
@@ -16,14 +16,15 @@ struct DNSAnswerer {
     let findings: [DNSLookup: DNSFinding]
     var random: SeededRandom
     private(set) var missing: [DNSLookup] = []
-    /// The number of records that may still be made. Names that refer to each other could otherwise produce any number.
+    /// The number of records that may still be generated. Without a limit, names that refer to each other could produce
+    /// any number.
     private(set) var budget = Self.mostRecords
 
-    /// The most references that are followed from name to name within the zone.
+    /// The maximum number of CNAMEs that are followed within the zone.
     static let deepest = 3
     private static let mostRecords = 20_000
 
-    /// Returns the result of a lookup. If there is none yet, notes the lookup as missing and throws `.pending`.
+    /// Returns the result of a lookup. If there is none yet, records the lookup as missing and throws `.pending`.
     mutating func find(_ lookup: DNSLookup) throws(DNSStop) -> DNSFinding {
         guard let finding = findings[lookup] else {
             if !missing.contains(lookup) {
@@ -63,7 +64,7 @@ struct DNSAnswerer {
 
     // MARK: Questions about the agent's own zone
 
-    /// Returns the answer, or nil if lookups are missing.
+    /// Returns the response, or nil if lookups are missing.
     mutating func answerInZone() -> DNSMessage? {
         var reply = draft
         var isGlobal = true
@@ -111,7 +112,7 @@ struct DNSAnswerer {
         return reply
     }
 
-    /// Repeats the client's payload size, and says for which client subnets the answer is valid (`setEDNS`).
+    /// Echoes the client's payload size, and sets the client subnet scope for which the response is valid (`setEDNS`).
     static func addOptions(to reply: inout DNSMessage, answering request: DNSMessage, isGlobal: Bool) {
         guard let size = request.options?.recordClass else { return }
 
@@ -175,7 +176,8 @@ struct DNSAnswerer {
 
     private static let mostServers = 3
 
-    /// Returns the zone of a name, as the name spells it. If both of the agent's zones match, the longer one applies.
+    /// Returns the zone of a name, keeping the name's letter case. If both of the agent's zones match, the longer one
+    /// applies.
     func responseDomain(of name: String) -> String {
         var domain = settings.domain
         let labels = DNSName(name).labels
@@ -232,7 +234,7 @@ struct DNSAnswerer {
         return .reply(reply)
     }
 
-    /// Returns the result of a lookup, or nil if it failed. Consul then goes on as if nothing was found.
+    /// Returns the result of a lookup, or nil if it failed. Consul then continues as if nothing was found.
     private mutating func known(_ lookup: DNSLookup) throws(DNSStop) -> DNSFinding? {
         do throws(DNSStop) {
             return try find(lookup)

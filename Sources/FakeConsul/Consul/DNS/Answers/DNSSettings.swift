@@ -13,7 +13,7 @@ struct DNSSettings: Sendable {
     let translatesWANAddresses: Bool
     let dns: AgentConfiguration.DNS
     let release: ConsulRelease
-    /// The two regressions of the DNS server that Consul 1.19.0 uses unless `experiments` has `v1dns`.
+    /// Two regressions of the DNS server that Consul 1.19.0 uses unless `experiments` contains `v1dns`.
     let ignoresTags, sharesSRVTargets: Bool
     let domainQueryMetric, reverseQueryMetric: MetricsKey
     private let strictTTLs: [String: UInt32]
@@ -131,8 +131,8 @@ struct DNSTranslation {
             return v4
         }
 
-        // Consul returns this address whatever its family. If the family does not match the question, no record is
-        // made.
+        // Consul returns this address regardless of its family. If the family does not match the question, no record is
+        // created.
         return plain
     }
 }

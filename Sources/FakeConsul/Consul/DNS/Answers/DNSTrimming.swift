@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// Removes records from answers that are too long (`consul agent/dns.go trimUDPResponse`, `trimTCPResponse`).
+/// Removes records from responses that are too long (`consul agent/dns.go trimUDPResponse`, `trimTCPResponse`).
 struct DNSTrimming {
     let settings: DNSSettings
     let isTCP: Bool
@@ -51,7 +51,7 @@ struct DNSTrimming {
         return reply.answers.count < count
     }
 
-    /// Removes answers from the end until the message fits. One that is far too long is cut in one step.
+    /// Removes answers from the end until the message fits. If it is far too long, removes many in one step.
     private func shorten(
         _ reply: inout DNSMessage,
         to limit: Int,

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
-/// Decodes messages from untrusted bytes. Wrong lengths and circular names cause an error. The message's size limits
-/// the memory use, whatever its header announces. Accepts what Consul's DNS library accepts (github.com/miekg/dns
-/// `msg.go`).
+/// Decodes messages from untrusted bytes. Wrong lengths and pointer loops cause an error. Memory use is bounded by the
+/// message's size, regardless of the counts in its header. Accepts the same input as Consul's DNS library
+/// (github.com/miekg/dns `msg.go`).
 struct DNSDecoder {
     static let headerSize = 12
 
@@ -55,7 +55,7 @@ struct DNSDecoder {
 
     // MARK: Parts
 
-    /// Decodes a question. The message may end before its type or class, which are 0 then.
+    /// Decodes a question. If the message ends before the type or class, they default to 0.
     private mutating func question() throws(FormatError) -> DNSQuestion {
         let name = try name(within: bytes.count)
         let type = try offset == bytes.count ? 0 : readUInt16(within: bytes.count)
@@ -66,7 +66,7 @@ struct DNSDecoder {
     private mutating func records(_ count: Int) throws(FormatError) -> [DNSRecord] {
         var records: [DNSRecord] = []
         for _ in 0..<count {
-            // The header announced too many records.
+            // The count in the header is too high.
             if offset == bytes.count {
                 break
             }
@@ -180,7 +180,8 @@ struct DNSDecoder {
 
     // MARK: Names
 
-    /// The maximum length of a name in bytes, and of compression pointers in it. A name cannot have more labels.
+    /// The maximum length of a name in bytes, and the maximum number of compression pointers in it, which is bounded by
+    /// the number of labels.
     private static let longestName = 255
     private static let maxCompressionPointers = 126
 

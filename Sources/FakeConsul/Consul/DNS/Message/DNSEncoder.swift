@@ -4,7 +4,7 @@
 /// record is always written in full, but other names can point to it (github.com/miekg/dns `msg.go`).
 struct DNSEncoder {
     private(set) var bytes: [UInt8] = []
-    /// False if a name is invalid, or if a text or a record is too long.
+    /// False if a name is invalid, or if a TXT string or a record is too long.
     private(set) var isSound = true
     private let compresses: Bool
     private var known: [ArraySlice<UInt8>: UInt16] = [:]

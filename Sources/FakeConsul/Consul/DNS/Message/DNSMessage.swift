@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// A DNS message: a request or an answer (RFC 1035 §4).
+/// A DNS request or response (RFC 1035 §4).
 struct DNSMessage: Hashable, Sendable {
     var id: UInt16 = 0
     var opcode = DNSOpcode.query
@@ -160,7 +160,7 @@ enum DNSOption: Hashable, Sendable {
 struct DNSClientSubnet: Hashable, Sendable {
     static let code: UInt16 = 8
 
-    /// 1 for IPv4, 2 for IPv6, 0 if the resolver does not tell.
+    /// 1 for IPv4, 2 for IPv6, 0 if the resolver does not specify one.
     var family: UInt16
     var sourceLength, scopeLength: UInt8
     var address: IPAddress

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// A domain name in the uncompressed wire format: each label after its length, and a zero at the end.
+/// A domain name in the uncompressed wire format: length-prefixed labels, followed by a zero byte.
 ///
 /// In text, dots separate the labels. A special character is escaped with a backslash, an unprintable byte is written
 /// as a backslash and three decimal digits (RFC 1035 §5.1).
@@ -69,8 +69,8 @@ struct DNSName: Hashable, Sendable {
         return labels
     }
 
-    /// The name in lower case. Only ASCII letters change (RFC 4343). Lengths stay as they are, because they are below
-    /// 65, the first letter.
+    /// The name in lower case. Only ASCII letters change (RFC 4343). Length bytes are unaffected, because they are
+    /// below 65, the code of `A`.
     var lowercased: DNSName {
         guard wire.contains(where: { (0x41...0x5a).contains($0) }) else { return self }
         return DNSName(wire: wire.map { (0x41...0x5a).contains($0) ? $0 | 0x20 : $0 }, isSound: isSound)
@@ -87,7 +87,7 @@ struct DNSName: Hashable, Sendable {
 
     private static let longestLabel = 63
 
-    /// The offsets of the labels. From each of them on, the rest is a name as well.
+    /// The offsets of the labels. The suffix at each offset is itself a valid name.
     var labelStarts: [Int] {
         var starts: [Int] = []
         var index = 0
@@ -168,7 +168,8 @@ enum DNSText {
         return backslashes % 2 == 0 ? name : name + "."
     }
 
-    /// A server whose node name has other characters gets no NS record (`consul agent/dns InvalidNameRe`).
+    /// Returns true if the name has only host name characters. Otherwise, a server with this node name gets no NS
+    /// record (`consul agent/dns InvalidNameRe`).
     static func isFit(_ name: String) -> Bool {
         name.utf8.allSatisfy(AgentConfiguration.isHostNameByte)
     }

@@ -57,7 +57,7 @@ enum ACLAuthMethodEndpoint: Endpoint {
         }
     }
 
-    /// Returns the method if it passes Consul's checks (`AuthMethodSet`), apart from those of its `Config`.
+    /// Returns the method if it passes Consul's validation (`AuthMethodSet`). Its `Config` is validated separately.
     private static func checked(
         _ method: ACLAuthMethod,
         _ view: LeaderView

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// Questions about a token's permissions (`consul agent/acl_endpoint.go ACLAuthorize`).
+/// Checks a token's permissions on request (`consul agent/acl_endpoint.go ACLAuthorize`).
 enum ACLAuthorizeEndpoint: Endpoint {
     static let routes = [Route("/v1/internal/acl/authorize", (.post, authorize))]
 
@@ -73,7 +73,7 @@ struct ACLQuestion: Sendable, JSONWritable {
         }
     }
 
-    /// Returns the question with the authorizer's answer (`consul acl/authorizer.go Enforce`).
+    /// Returns this request with the authorizer's decision filled in (`consul acl/authorizer.go Enforce`).
     func asked(of authorizer: Authorizer) throws(ConsulError) -> ACLQuestion {
         guard let resource else {
             throw .internal("Invalid ACL resource requested: \(GoQuote.quote(kind))")

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// The first management token, and the state of replication (`consul agent/acl_endpoint.go`).
+/// ACL bootstrap and replication status (`consul agent/acl_endpoint.go`).
 enum ACLBootstrapEndpoint: Endpoint {
     static let routes = [
         Route("/v1/acl/bootstrap", (.put, bootstrap)),
@@ -74,7 +74,8 @@ enum ACLBootstrapEndpoint: Endpoint {
 }
 
 extension LeaderView {
-    /// Returns the index of the previous bootstrap, or 0. Throws if no reset file of the administrator allows another.
+    /// Returns the index of the previous bootstrap, or 0. Throws if ACLs are already bootstrapped and no reset file
+    /// allows another bootstrap.
     fileprivate func previousBootstrapIndex() throws(ConsulError) -> UInt64 {
         guard let bootstrapped = store.acl.bootstrapIndex else { return 0 }
 

@@ -151,7 +151,7 @@ struct ACLBinder {
 }
 
 extension ACLAuthMethod {
-    /// Returns the name for a token, without the random number at its end (`FormatTokenName`).
+    /// Returns a token's name, without its random suffix (`FormatTokenName`).
     func tokenName(with claims: StringMap) throws(FormatError) -> String {
         var variables = claims
         variables["auth_method_type"] = type
@@ -164,10 +164,10 @@ extension ACLAuthMethod {
 }
 
 extension ACLBindingRule {
-    /// Returns the rule with the values of an identity in place of its variables.
+    /// Returns the rule with an identity's values substituted for its variables.
     ///
-    /// - Parameter atLogin: false to check a new rule. Older releases then use other words.
-    /// - Throws: Consul's error for a name or variables that the type doesn't take.
+    /// - Parameter atLogin: false when validating a new rule. Older releases then use different error messages.
+    /// - Throws: Consul's error if the name or the variables are invalid for the bind type.
     func filled(
         as type: BindType,
         with variables: StringMap,

@@ -97,7 +97,7 @@ enum ACLPolicyEndpoint: Endpoint {
         }
     }
 
-    /// Returns the policy if it may be stored (`PolicySet`).
+    /// Returns the policy if it is valid (`PolicySet`).
     private static func checked(
         _ policy: ACLPolicy,
         in acl: ACLTables,
@@ -154,7 +154,7 @@ enum ACLPolicyEndpoint: Endpoint {
     }
 }
 
-/// The templates for policies (`consul agent/acl_endpoint.go`).
+/// Templated policies (`consul agent/acl_endpoint.go`).
 enum ACLTemplatedPolicyEndpoint: Endpoint {
     static let routes = [
         Route("/v1/acl/templated-policies", (.get, list)).since(.templatedPolicies),

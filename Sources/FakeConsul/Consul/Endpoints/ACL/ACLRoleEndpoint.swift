@@ -52,7 +52,7 @@ enum ACLRoleEndpoint: Endpoint {
         }
     }
 
-    /// Throws if the role may not be stored under its name or ID (`RoleSet`).
+    /// Throws if the role's name or ID is invalid or conflicts with another role (`RoleSet`).
     private static func checkIdentity(of role: ACLRole, in acl: ACLTables) throws(ConsulError) {
         guard !role.name.isEmpty else { throw .internal("Invalid Role: no Name is set") }
         guard ACLNames.isRole(role.name) else {

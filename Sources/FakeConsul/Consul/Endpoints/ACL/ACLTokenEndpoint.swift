@@ -23,7 +23,7 @@ enum ACLTokenEndpoint: Endpoint {
         }
 
         let datacenter = call.tokenDatacenter(options.datacenter)
-        // If the primary datacenter answers for this one, its local tokens are left out.
+        // If the primary datacenter serves the request in place of this one, its local tokens are omitted.
         filter.isGlobalOnly = !call.keepsLocalTokens && options.datacenter != datacenter
         return call.aclRead(datacenter: datacenter, options) { [filter] (view) throws(ConsulError) in
             view.watch.insert(.table(.aclTokens))
@@ -96,7 +96,7 @@ enum ACLTokenEndpoint: Endpoint {
         return policies.filter { seen.insert(KVKey($0.id)).inserted }
     }
 
-    /// Returns the token of the request itself, which needs no permission.
+    /// Returns the request's own token. This requires no permission.
     private static func readSelf(_ call: Call) throws(ConsulError) -> Operation {
         try call.requireACLs()
         var options = try call.queryOptions()

@@ -7,7 +7,7 @@ struct ACLTokenWriter {
     let keepsTokens: Bool
     let isPrimary: Bool
 
-    /// The limits for the lifetime of a token that expires. Consul's default maximum is the longest possible duration.
+    /// The bounds of a token's expiration TTL. Consul's default maximum is the longest possible duration.
     static let leastTTL = Duration.seconds(60)
     static let mostTTL = Duration.nanoseconds(Int64.max)
 
@@ -84,7 +84,7 @@ struct ACLTokenWriter {
         guard isPrimary || token.isLocal else { throw .cannotWriteGlobalToken }
     }
 
-    /// Returns the ID if a token may have it, or a new one if it is empty.
+    /// Returns the ID if it is valid and unused, or generates one if it is empty.
     private func free(
         _ id: String,
         _ field: String,

@@ -66,7 +66,8 @@ extension Call {
         }
     }
 
-    /// Returns a read of the record that the path names. It wakes when that changes, or any record if there is none.
+    /// Returns a read of the record named in the path. A blocking query wakes when that record changes or, if it
+    /// doesn't exist, when any record in the table changes.
     func aclRecord<Record: ACLRecord & JSONWritable>(
         _ kind: ACLRecordKind,
         by key: String = "ID",
@@ -111,7 +112,7 @@ extension Call {
         }
     }
 
-    /// Returns the deletion of the record that the path names. The closure returns nil if there is none.
+    /// Returns a write that deletes the record named in the path. `command` returns nil if the record doesn't exist.
     func aclDeletion(
         _ kind: ACLRecordKind,
         by key: String = "ID",
@@ -148,7 +149,7 @@ enum ACLRecordKind: String {
     case authMethod = "auth method"
     case bindingRule = "binding rule"
 
-    /// True if a datacenter without tokens of its own refuses the kind. The others are stored in the primary
+    /// True if records of this kind require a datacenter with local tokens. The other kinds are stored in the primary
     /// datacenter.
     var needsLocalTokens: Bool { self == .authMethod || self == .bindingRule }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// A step of a write that may need a document from outside the simulation.
+/// The result of a step in a write that may first need to fetch a document from outside the simulation.
 enum FetchStep<Value> {
     case done(Value)
     /// The write must return `Prepared.fetch` with this request. It then runs again.
@@ -9,7 +9,7 @@ enum FetchStep<Value> {
 
 /// Auth methods with their cached keys (`consul agent/consul/acl_authmethod.go`).
 extension LeaderView {
-    /// Returns the identity that a login token proves.
+    /// Verifies a bearer token and returns its identity.
     func identity(
         of token: String,
         by method: ACLAuthMethod

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// A link from a token or role to a policy or role. Only the ID is stored; the name is looked up for each answer.
+/// A link from a token or role to a policy or role. Only the ID is stored; the name is looked up for each response.
 struct ACLLink: GoStruct, Sendable, Equatable {
     var id = ""
     var name = ""
@@ -154,9 +154,9 @@ extension ACLHashed {
     }
 }
 
-/// The hash as a field of a record: base64 in JSON. Clients may send any text for it, which has no effect.
+/// The hash as a field of a record, base64-encoded in JSON. Clients may send any string for it, which is ignored.
 struct ACLStoredHash: GoValue, BinaryRecord, Sendable {
-    /// Nil is shown as null.
+    /// Nil is encoded as null.
     var bytes: [UInt8]?
 
     mutating func fields(_ io: inout some BinaryFields) {

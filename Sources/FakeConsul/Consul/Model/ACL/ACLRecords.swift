@@ -2,7 +2,7 @@
 
 /// An ACL token. Clients that send its secret have the permissions of its policies, roles and identities.
 struct ACLToken: Sendable, Equatable, ACLHashed {
-    /// A name for people. It need not be unique.
+    /// A human-readable name. It need not be unique.
     var name = ""
     /// The token's public ID.
     var accessorID = ""
@@ -19,16 +19,16 @@ struct ACLToken: Sendable, Equatable, ACLHashed {
     var authMethod = ""
     /// Nil if the token never expires.
     var expirationTime: Instant?
-    /// The requested lifetime of a new token; zero for none, and in all stored tokens.
+    /// The requested lifetime of a new token; zero for none. Always zero in stored tokens.
     var expirationTTL = Duration.zero
     var createTime = Instant.zeroValue
-    /// Nil is shown as null.
+    /// Nil is encoded as null.
     var hash: [UInt8]?
     var indexes = RaftIndexes()
 
     /// The secret of the anonymous token, which applies to requests without a token.
     static let anonymousSecret = "anonymous"
-    /// Replaces the secrets of tokens in answers to clients that cannot write ACLs.
+    /// Replaces token secrets in responses to clients that cannot write ACLs.
     static let redactedSecret = "<hidden>"
 
     var isUnprivileged: Bool {
@@ -103,7 +103,7 @@ struct ACLPolicy: GoStruct, Sendable, Equatable, ACLHashed {
     var rules = ""
     /// The datacenters in which it is valid; nil or empty for all.
     var datacenters: [String]?
-    /// Nil is shown as null.
+    /// Nil is encoded as null.
     var hash: [UInt8]?
     var indexes = RaftIndexes()
 
@@ -201,7 +201,7 @@ struct ACLRole: Sendable, Equatable, ACLHashed {
     var serviceIdentities: [ACLServiceIdentity] = []
     var nodeIdentities: [ACLNodeIdentity] = []
     var templatedPolicies: [ACLTemplatedPolicy] = []
-    /// Nil is shown as null.
+    /// Nil is encoded as null.
     var hash: [UInt8]?
     var indexes = RaftIndexes()
 
@@ -315,7 +315,8 @@ struct ACLBindingRule: GoStruct, Sendable, Equatable {
     var selector = ""
     /// The bind type as the client wrote it. In stored rules, it is always a valid `BindType`.
     var bindType = ""
-    /// The name of what is granted, with `${...}` for variables of the identity. Names of templates have none.
+    /// The name of the role, policy or identity to grant, with `${...}` for the identity's variables. Template names
+    /// have no variables.
     var bindName = ""
     /// The variables of a template, which may contain `${...}`, too.
     var bindVars: ACLTemplatedPolicy.Variables?

@@ -64,7 +64,8 @@ enum ACLLevel: Sendable, Equatable {
         }
     }
 
-    /// Returns the level that counts if several policies have a rule for the same name (`takesPrecedenceOver`).
+    /// Returns the level that takes precedence if several policies have a rule for the same name
+    /// (`takesPrecedenceOver`).
     static func first(_ a: String, _ b: String) -> String {
         ["deny", "write", "list", "read"].first { $0 == a || $0 == b } ?? a
     }
@@ -74,7 +75,7 @@ extension ACLRules {
     /// Parses a policy in HCL or JSON. Unknown fields are ignored, as in Consul.
     ///
     /// - Parameter isStrict: true to throw if an argument is set twice. Stored policies may do so.
-    /// - Throws: Consul's error for the text, or for the first invalid rule.
+    /// - Throws: Consul's error for a syntax error, or for the first invalid rule.
     init(parsing text: String, isStrict: Bool = false) throws(FormatError) {
         guard !text.isEmpty else { return }
 
@@ -109,7 +110,7 @@ extension ACLRules {
         return rule
     }
 
-    /// Consul's checks in Consul's order (`PolicyRules.Validate`).
+    /// Validates the rules in the same order as Consul (`PolicyRules.Validate`).
     private func validate() throws(FormatError) {
         try validate(.acl)
         for section in Section.allCases {

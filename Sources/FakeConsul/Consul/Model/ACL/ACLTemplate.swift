@@ -58,7 +58,7 @@ struct ACLTemplate: JSONWritable, Sendable {
             throw Self.refusal(of: name, "service identity", " ")
         }
 
-        // Consul's text about nodes has two spaces here.
+        // Consul's message for node identities has two spaces here.
         if id == Self.node.id, !ACLNames.isIdentity(name) {
             throw Self.refusal(of: name, "node identity", "  ")
         }
@@ -186,7 +186,7 @@ extension JSONValue {
     }
 }
 
-/// A template of Consul and its variables, from which the policy of a token or role is generated.
+/// A built-in template and its variables, from which a policy of a token or role is generated.
 struct ACLTemplatedPolicy: GoStruct, Sendable, Equatable {
     struct Variables: GoStruct, Sendable, Equatable {
         var name = ""
@@ -209,7 +209,7 @@ struct ACLTemplatedPolicy: GoStruct, Sendable, Equatable {
         ACLTemplate.named(templateName)?.policy(for: variables?.name ?? "", datacenters: datacenters)
     }
 
-    /// Removes duplicates and keeps the order. Templates without variables count once.
+    /// Removes duplicates and keeps the order. A template that takes no variables is kept only once.
     static func deduplicated(_ policies: [ACLTemplatedPolicy]) -> [ACLTemplatedPolicy] {
         var seen: Set<[KVKey]> = []
         return policies.filter { policy in

@@ -215,7 +215,7 @@ struct JWTClaims: Sendable, Filterable {
     }
 }
 
-/// A service account of Kubernetes. Its fields are empty, because nobody can log in with one.
+/// A Kubernetes service account. Its fields are empty, because Kubernetes logins always fail in the simulation.
 struct KubernetesAccount: Sendable, Filterable {
     private static let account = FilterSchema(("namespace", .string), ("name", .string), ("uid", .string))
 
@@ -226,7 +226,7 @@ struct KubernetesAccount: Sendable, Filterable {
     }
 }
 
-/// A user or role of AWS.
+/// An AWS user or role.
 struct AWSEntity: Sendable, Filterable {
     var tags = StringMap()
 
@@ -245,16 +245,16 @@ struct AWSEntity: Sendable, Filterable {
 
 /// The name in a binding rule, with `${...}` for variables of the identity.
 enum BindNameTemplate {
-    /// Replaces the variables in a text with their values, by default in lowercase.
+    /// Replaces the variables in a string with their values, lowercased by default.
     ///
-    /// - Throws: HIL's error for an invalid text or an unknown variable.
+    /// - Throws: HIL's error for invalid syntax or an unknown variable.
     static func filled(
         _ text: String,
         with variables: StringMap,
         keepsCase: Bool = false
     ) throws(FormatError) -> String {
         let dollar = UInt8(ascii: "$")
-        // A text without variables stays unchanged, even if it contains `$$`.
+        // A string without variables is returned unchanged, even if it contains `$$`.
         guard zip(text.utf8, text.utf8.dropFirst()).contains(where: { $0 == dollar && $1 == UInt8(ascii: "{") }) else {
             return text
         }

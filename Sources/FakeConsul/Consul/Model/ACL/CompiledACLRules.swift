@@ -87,7 +87,7 @@ struct CompiledACLRules: Sendable {
 
 extension ACLRules.Rule {
     /// The access level for the service's intentions. By default, access to the service includes reading them, but not
-    /// writing them. As in Consul, only lowercase levels count here.
+    /// writing them. As in Consul, only lowercase levels are recognized here.
     fileprivate var effectiveIntentions: String {
         if !intentions.isEmpty {
             return intentions
@@ -126,7 +126,7 @@ struct ACLRuleTable: Sendable {
         var exact: ACLLevel?
         var prefix: ACLLevel?
 
-        /// Returns true if one of the rules allows the access or, for false, denies it.
+        /// Returns true if one of the rules allows the access or, if `isAllowed` is false, denies it.
         func has(_ access: ACLAccess, isAllowed: Bool) -> Bool {
             prefix?.grants(access) == isAllowed || exact?.grants(access) == isAllowed
         }

@@ -58,7 +58,7 @@ struct JSONWebKey: Sendable, BinaryRecord {
         }
 
         try checkCertificates(of: key, against: publicKey)
-        // go-jose does not verify with a key that has its private part.
+        // go-jose does not verify with a key that includes its private part.
         let isPrivate = try bytes("d", of: key) != nil
         return JSONWebKey(id: key.text("kid"), info: isPrivate ? [] : publicKey?.info ?? [])
     }

@@ -22,7 +22,8 @@ extension JWTAuthMethod {
 
     /// Returns the identity that a token proves, or nil if the key set must be fetched first.
     ///
-    /// Like go-oidc, this tries the cached keys, and asks for the key set whenever none of them verifies the token.
+    /// Like go-oidc, this tries the cached keys first, and refetches the key set whenever none of them verifies the
+    /// token.
     ///
     /// - Parameters:
     ///   - remote: the cached keys. They are replaced if the response has a valid key set.

@@ -12,8 +12,8 @@ struct JWTAuthMethod: Sendable {
     var remoteSource: RemoteSource?
     /// `JWTSupportedAlgs`. Consul only applies it with OIDC discovery.
     var supportedAlgorithms: [String] = []
-    /// The leeways for a missing `exp` claim, for a missing `nbf` claim and for clock differences, in nanoseconds. Zero
-    /// means Consul's default, a negative value none.
+    /// The leeways for a missing `exp` claim, a missing `nbf` claim and clock skew, in nanoseconds. Zero means Consul's
+    /// default, and a negative value means no leeway.
     var expirationLeeway: Int64 = 0
     var notBeforeLeeway: Int64 = 0
     var clockSkewLeeway: Int64 = 0
@@ -182,7 +182,7 @@ struct JWTAuthMethod: Sendable {
 
     /// The default leeway for a missing `exp` or `nbf` claim, in seconds.
     private static let defaultLeeway: Int64 = 150
-    /// The default tolerance for clock differences, in nanoseconds.
+    /// The default tolerance for clock skew, in nanoseconds.
     private static let defaultClockSkew: Int64 = 60_000_000_000
 
     /// Checks the times, the issuer and the audience (`verifyVanillaJWT`).
@@ -291,7 +291,7 @@ struct JWTAuthMethod: Sendable {
         return texts
     }
 
-    /// Returns a claim by its name or, if it begins with a slash, by a JSON pointer (RFC 6901).
+    /// Returns a claim by its name or, if the name starts with a slash, by a JSON pointer (RFC 6901).
     private static func claim(_ name: String, in claims: JSONValue) -> JSONValue? {
         guard name.hasPrefix("/") else { return present(member(name, of: claims)) }
 
@@ -330,7 +330,7 @@ struct JWTAuthMethod: Sendable {
         return value
     }
 
-    /// Converts a value to a string. Numbers lose their fraction, as in Consul.
+    /// Converts a value to a string. Numbers are truncated to integers, as in Consul.
     private static func text(_ value: JSONValue) -> String? {
         switch value {
         case .string(let text):

@@ -20,7 +20,7 @@ struct RemoteKeys: Sendable, BinaryRecord {
     /// The maximum number of keys to try for one token. Each takes milliseconds, and a key set can have thousands.
     private static let maxCandidates = 32
 
-    /// Returns true if one of the keys has signed the token. If the token names a key, only that one counts.
+    /// Returns true if one of the keys has signed the token. If the token has a key ID, only that key is tried.
     func verify(_ token: JSONWebSignature) -> Bool {
         let candidates = keys.filter { token.keyID.isEmpty || $0.id == token.keyID }
         return candidates.prefix(Self.maxCandidates).contains { key in
@@ -116,10 +116,9 @@ struct RemoteKeys: Sendable, BinaryRecord {
     }
 }
 
-/// The remote keys of a leader's auth methods, by the method's name. As in Consul, a change of any auth method empties
-/// the cache.
+/// The leader's cache of remote keys, by auth method name. As in Consul, a change to any auth method clears the cache.
 struct RemoteKeyCache: BinaryRecord {
-    /// The index of the table of auth methods for which the entries are valid.
+    /// The index of the auth method table at which the entries are valid.
     private var index: UInt64 = 0
     private var entries: [String: RemoteKeys] = [:]
 

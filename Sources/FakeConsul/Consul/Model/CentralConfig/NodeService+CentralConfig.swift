@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-/// Fills the gaps in an instance's registration with settings from configuration entries (`consul agent/configentry
-/// MergeServiceConfig`).
+/// Fills the unset fields of an instance's registration with settings from configuration entries (`consul
+/// agent/configentry MergeServiceConfig`).
 extension NodeService {
     /// True for sidecar proxies and gateways. Configuration entries do not apply to other instances.
     var takesCentralConfig: Bool { isSidecarProxy || kind.isGateway }
@@ -28,8 +28,8 @@ extension NodeService {
         return service
     }
 
-    /// The service as servers get it from its agent. The agent has some upstream settings from the entries as structs,
-    /// which arrive with all their fields.
+    /// Returns the service as servers receive it from its agent. The agent holds some upstream settings from
+    /// configuration entries as structs, so they are sent with all their fields.
     func transmitted(_ release: ConsulRelease) -> NodeService {
         var service = self
         for index in proxy.upstreams.indices {
@@ -53,7 +53,7 @@ extension NodeService {
 }
 
 extension ConfigSchema {
-    /// Returns the document with all fields of the schema, unless it has others.
+    /// Returns the document with the schema's missing fields added, or unchanged if it has unknown fields.
     fileprivate func completed(_ document: JSONValue, _ release: ConsulRelease) -> JSONValue {
         let fields = fields.filter { release.has(since: $0.since) }
         let given = SortedMap(document)

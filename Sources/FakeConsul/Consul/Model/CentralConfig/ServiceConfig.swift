@@ -7,7 +7,7 @@ struct ServiceConfig: Equatable, Sendable {
         var peer = ""
         let name: String
 
-        /// Stands for all upstreams that have no settings of their own.
+        /// The wildcard, for all upstreams that have no settings of their own.
         static let all = UpstreamName(name: "*")
 
         var text: String { "\(name):\(peer)" }
@@ -189,7 +189,7 @@ extension ServiceConfig {
                     continue
                 }
 
-                // A proxy that the agent has configured before can have an upstream with the name of the wildcard.
+                // A proxy that the agent has already configured can have an upstream named `*`.
                 config.upstreams.removeAll { $0.name == name }
                 config.upstreams.append((name, settings))
             }
@@ -286,7 +286,7 @@ extension ConfigRecord {
 // MARK: Parts of a proxy's configuration
 
 extension GoStruct {
-    /// Reads the same struct in a configuration entry. Without one, all fields are zero.
+    /// Decodes the struct from its counterpart in a configuration entry. If the record is nil, all fields are zero.
     fileprivate init(configured record: ConfigRecord?) {
         let document = record?.document ?? .null
         self = (try? JSONObjectReader.read(document, Self.shape, refusesUnknown: false) { Self(&$0) }) ?? Self()

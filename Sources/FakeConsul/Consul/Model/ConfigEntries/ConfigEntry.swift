@@ -38,7 +38,7 @@ struct ConfigEntry: JSONWritable, Sendable {
 
     func write(to json: inout JSONWriter) {
         json.object { json in
-            // The structs of some kinds have no field `Kind`.
+            // The structs of some kinds have no `Kind` field.
             if body.schema.position(of: "Kind") == nil {
                 json.member("Kind", kind.rawValue)
             }
@@ -104,7 +104,7 @@ struct ConfigEntry: JSONWritable, Sendable {
         return name
     }
 
-    /// `validateUnusedKeys`.
+    /// Rejects unknown keys (`validateUnusedKeys`).
     private static func refuse(unused keys: [String], _ release: ConsulRelease) throws(FormatError) {
         let invalid = keys.filter { !["CreateIndex", "ModifyIndex", "kind", "Kind"].contains($0) }
         try ConfigRule.refuse(
@@ -191,7 +191,7 @@ enum ConfigKind: String, BinaryCodable, CaseIterable, Sendable {
         allCases.filter { $0 != .fileSystemCertificate || release.has(.fileCertificates) }
     }
 
-    /// The kinds that clients and metrics know, but only servers of Consul Enterprise accept.
+    /// Returns the kinds that appear in the client and in metrics, but that only Consul Enterprise servers accept.
     static func ofEnterprise(_ release: ConsulRelease) -> [String] {
         ["control-plane-request-limit"] + (release.has(.rateLimitKind) ? ["rate-limit"] : [])
     }

@@ -40,7 +40,7 @@ extension ConfigValue {
             }
         case .uint(let number):
             json.int(number)
-        // Uses the shortest digits of the Float. As a Double, the same value would have more.
+        // Uses the Float's shortest decimal representation. Widened to a Double, the value would print more digits.
         case .float(let number):
             json.double(Double(number.description) ?? 0)
         case .text(let text):
@@ -70,7 +70,7 @@ extension ConfigValue {
 }
 
 extension ConfigRecord {
-    /// The hash of the Go struct in a release, as hashstructure computes it.
+    /// Returns the hash of the Go struct in a release, as hashstructure computes it.
     func structureHash(_ release: ConsulRelease) -> StructureHash {
         let hashed = zip(schema.fields, values).filter { release.has(since: $0.0.since) }
         return .structure(
@@ -157,7 +157,7 @@ extension ConfigType {
 }
 
 extension JSONValue {
-    /// The hash of an `interface{}` with this JSON, as hashstructure computes it.
+    /// Returns the hash of an `interface{}` with this JSON, as hashstructure computes it.
     func structureHash(_ release: ConsulRelease) -> StructureHash {
         switch self {
         case .null:

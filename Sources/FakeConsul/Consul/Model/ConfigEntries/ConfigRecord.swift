@@ -24,7 +24,7 @@ enum ConfigValue: Sendable, Equatable {
         }
     }
 
-    /// True if Go's `omitempty` leaves the value out. It never leaves out structs.
+    /// True if Go's `omitempty` omits the value. It never omits structs.
     var isEmpty: Bool {
         switch self {
         case .null: true
@@ -86,7 +86,7 @@ struct ConfigRecord: Equatable, Sendable {
         self.values = values
     }
 
-    /// Makes a struct with these fields. All others are zero.
+    /// Creates a struct with these fields. All others are zero.
     init(_ name: String, _ fields: [(name: String, value: ConfigValue)]) {
         self = ConfigSchema[name].zero
         for (name, value) in fields {

@@ -12,9 +12,9 @@ extension ConfigSchema {
     /// All structs in configuration entries (`consul agent/structs config_entry*.go`), written as in Go: the struct's
     /// name, the kind of entries that it stands for, and the names and types of its fields.
     ///
-    /// After a field's name, `?` stands for `omitempty`, `-` for a field that JSON never has, and `!` for a duration
-    /// that JSON has as a text, before all other fields. `_` adds the name in snake case, and `/` another name. After
-    /// the type, `@` names the change that brought the field. The last structs are the arguments of Envoy's extensions.
+    /// After a field's name, `?` means `omitempty`, `-` marks a field that is never in JSON, and `!` a duration that is
+    /// encoded as a string, before all other fields. `_` adds a snake-case alias, and `/` another alias. After the
+    /// type, `@` names the change that introduced the field. The last structs are the arguments of Envoy extensions.
     private static let definitions = String(
         decoding: BuiltInFile.named("config-entries.txt")?.content ?? [],
         as: UTF8.self
@@ -30,7 +30,7 @@ extension ConfigSchema {
 }
 
 private struct ConfigSchemaReader {
-    /// The text of each struct's fields.
+    /// The unparsed field list of each struct.
     var fields: [String: Substring] = [:]
     private var goNames: [String: String] = [:]
     private(set) var schemas: [String: ConfigSchema] = [:]
@@ -39,7 +39,7 @@ private struct ConfigSchemaReader {
     private static let groups: [Substring: Substring] = [
         "entry": "Kind string, Name string",
         "meta": "Meta? map[string]string, enterprise",
-        // It has no fields in the free edition, but is part of hashes.
+        // It has no fields in the Community Edition, but is included in hashes.
         "enterprise": "EnterpriseMeta- EnterpriseMeta",
     ]
 

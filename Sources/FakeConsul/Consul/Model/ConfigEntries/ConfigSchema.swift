@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: MIT
 
-/// The schema of a Go struct in configuration entries: the names and types of its fields, and how JSON writes them.
-/// Each kind's decoding, JSON, hash and binary form follow from its schema.
+/// The schema of a Go struct in configuration entries: the names and types of its fields, and their JSON encoding. Each
+/// kind's decoding, JSON, hash and binary encoding are derived from its schema.
 final class ConfigSchema: Sendable {
     /// The struct's name in Go. It is part of the hash.
     let name: String
     /// The fields in Go's order.
     let fields: [ConfigField]
     private let positions: [String: Int]
-    /// The positions of the fields in JSON, in order.
+    /// The positions of the fields that are written to JSON, in output order.
     let written: [Int]
     let zeros: [ConfigValue]
 
@@ -21,7 +21,7 @@ final class ConfigSchema: Sendable {
             uniquingKeysWith: { first, _ in first }
         )
 
-        // Consul's own marshalers write some durations as text, before all other fields.
+        // Consul's custom marshalers write some durations as strings, before all other fields.
         let first = fields.indices.filter { fields[$0].rule == .firstAsText }
         written = first + fields.indices.filter { ![.firstAsText, .hidden].contains(fields[$0].rule) }
     }
@@ -36,9 +36,9 @@ final class ConfigSchema: Sendable {
 struct ConfigField: Sendable {
     enum Rule: Sendable {
         case always
-        /// Left out if empty (`omitempty`).
+        /// Omitted if empty (`omitempty`).
         case omitEmpty
-        /// Written as a duration's text, before all other fields; left out if zero.
+        /// Written as a duration string, before all other fields; omitted if zero.
         case firstAsText
         /// Never written (`json:"-"`).
         case hidden
@@ -49,7 +49,7 @@ struct ConfigField: Sendable {
     var rule = Rule.always
     /// The other names that the decoder accepts (the `alias` tag).
     var aliases: [String] = []
-    /// The change of Consul that brought the field; nil if all releases have it.
+    /// The Consul change that introduced the field; nil if all releases have it.
     var since: Change?
 }
 
@@ -59,7 +59,7 @@ indirect enum ConfigType: Sendable {
     case string(String)
     /// An `int` or `int64`.
     case int(String)
-    /// An `uint32` or `uint64`, by its width in bytes.
+    /// A `uint32` or `uint64`, with its width in bytes.
     case uint(bytes: Int)
     /// A `float32`.
     case float
@@ -148,7 +148,7 @@ extension LooseObjectReader {
         }
     }
 
-    /// Reads a single value. A list of one element stands for the element, and null for the zero value.
+    /// Reads a single value. A one-element list is unwrapped, and null becomes the zero value.
     private mutating func value(at place: Place, _ type: ConfigType) -> ConfigValue {
         guard let place = Self.unwrapped(place), !place.value.isNull else { return type.pointed.zero }
 

@@ -45,7 +45,7 @@ struct CAConfiguration: GoStruct, Equatable, Sendable {
 }
 
 extension CAConfiguration {
-    /// Makes the initial configuration of a server: Consul's defaults, overridden by the agent's configuration
+    /// Creates the initial configuration of a server: Consul's defaults, overridden by the agent's configuration
     /// (`RuntimeConfig.ConnectCAConfiguration`).
     init(provider: String, settings: [(name: String, value: JSONValue)]) {
         var members: SortedMap<JSONValue> = [
@@ -124,7 +124,7 @@ struct CAProviderSettings: Sendable {
         return settings
     }
 
-    /// Parses and validates the settings of Vault or AWS. Throws the errors that need no connection to them.
+    /// Parses and validates the settings of the Vault or AWS provider, as far as possible without connecting to it.
     @discardableResult
     static func forForeignProvider(
         _ configuration: CAConfiguration,

@@ -8,7 +8,7 @@ struct CARoot: BinaryRecord, JSONWritable, Equatable, Sendable {
     var serialNumber: UInt64 = 0
     /// The subject key ID of the certificate that signs leaf certificates in this datacenter.
     var signingKeyID = ""
-    /// The cluster's ID when the root was made.
+    /// The cluster's ID when the root was created.
     var externalTrustDomain = ""
     /// Seconds since 1970.
     var notBefore: Int64 = 0
@@ -26,7 +26,7 @@ struct CARoot: BinaryRecord, JSONWritable, Equatable, Sendable {
 
     init() {}
 
-    /// Makes a root from its certificate (`consul agent/consul/leader_connect_ca.go newCARoot`).
+    /// Creates a root from its certificate (`consul agent/consul/leader_connect_ca.go newCARoot`).
     init(pem: String, provider: String, clusterID: String) throws(CryptoError) {
         let certificate = try Certificate(pem: pem)
         let (type, bits) = try Self.keyKind(certificate.publicKey)
@@ -72,7 +72,7 @@ struct CARoot: BinaryRecord, JSONWritable, Equatable, Sendable {
         bytes.map { Hex.encode([$0]) }.joined(separator: ":")
     }
 
-    /// Returns the text with a newline at the end, unless it is empty (`lib.EnsureTrailingNewline`).
+    /// Returns the string with a trailing newline, unless it is empty (`lib.EnsureTrailingNewline`).
     static func withTrailingNewline(_ text: String) -> String {
         text.utf8.last == 0x0a || text.isEmpty ? text : text + "\n"
     }
@@ -116,7 +116,7 @@ struct TrustedRoots: JSONWritable, Sendable {
 
     func write(to json: inout JSONWriter) {
         json.object { json in
-            // The last one counts, although there is never more than one active root.
+            // The last active root wins, although there is never more than one.
             json.member("ActiveRootID", roots.last { $0.isActive }?.id ?? "")
             json.member("TrustDomain", trustDomain)
             json.member("Roots", roots)

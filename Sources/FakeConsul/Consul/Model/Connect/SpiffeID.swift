@@ -13,7 +13,7 @@ enum SpiffeID: Equatable, Sendable {
         .signing(clusterID: clusterID, domain: "consul")
     }
 
-    /// Returns the ID of a service in this cluster, with the free edition's only partition and namespace.
+    /// Returns the ID of a service in this cluster, with the Community Edition's only partition and namespace.
     static func service(_ name: String, datacenter: String, host: String) -> SpiffeID {
         .service(
             host: host,
@@ -140,7 +140,7 @@ enum SpiffeID: Equatable, Sendable {
 }
 
 extension String {
-    /// The text with escaped characters, as Go's `url.URL.String` writes the path of a URI.
+    /// The percent-encoded string, as Go's `url.URL.String` writes the path of a URI.
     fileprivate var escapedAsURI: String {
         utf8
             .map { byte in

@@ -222,7 +222,8 @@ extension ChainCompiler {
         return target
     }
 
-    /// Returns the target with these options applied. Another service has other subsets, so it resets the subset.
+    /// Returns the target with these options applied. Subsets belong to a service, so changing the service resets the
+    /// subset.
     private mutating func rewritten(
         _ target: DiscoveryTarget,
         _ options: DiscoveryTarget.Options

@@ -188,7 +188,7 @@ struct ChainCompiler {
             throw ChainError("discovery chain has too many splitters in a row")
         }
 
-        // Added before its splits are compiled, so that a cycle ends here.
+        // The node is added before its splits are compiled, so that a cycle stops the recursion.
         chain.nodes[node.key] = node
         var splits: [DiscoveryNode.Split] = []
         for split in entry.body.records("Splits") {
@@ -299,7 +299,7 @@ struct ChainCompiler {
         return result
     }
 
-    /// `MergeHTTPHeaderModifiers`.
+    /// Merges two sets of header modifiers (`MergeHTTPHeaderModifiers`).
     private static func merged(_ base: ConfigRecord?, _ overrides: ConfigRecord?) -> ConfigValue {
         let isSet: (ConfigRecord?) -> Bool = { record in
             ["Add", "Set", "Remove"].contains { record?.has($0) ?? false }

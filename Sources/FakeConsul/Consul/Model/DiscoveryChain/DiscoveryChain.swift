@@ -40,7 +40,7 @@ struct DiscoveryChain: JSONWritable, Equatable, Sendable {
             json.member("Targets", unlessEmpty: SortedMap(targets))
             json.member("AutoVirtualIPs", virtualIP.map { [$0] })
 
-            // Only Consul Enterprise gives addresses to ports.
+            // Only Consul Enterprise assigns virtual IPs to ports.
             if json.has(.portAddresses) {
                 json.member("AutoPortVirtualIPs", JSONValue.null)
             }

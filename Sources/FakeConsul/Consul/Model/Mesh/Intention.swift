@@ -6,7 +6,7 @@ struct Intention: Filterable, JSONWritable, Sendable {
     /// A UUID if the intention was created through the deprecated API, otherwise empty.
     var id = ""
     var description = ""
-    /// The namespaces as the client sent them. The free edition has only one.
+    /// The namespaces as the client sent them. The Community Edition has only one.
     var sourceNamespace = ""
     var sourceName = ""
     var destinationNamespace = "", destinationName = ""
@@ -174,7 +174,7 @@ struct Intention: Filterable, JSONWritable, Sendable {
         return source
     }
 
-    /// All errors of the deprecated API for this intention (`Intention.Validate`).
+    /// The validation errors that the deprecated API reports for this intention (`Intention.Validate`).
     var refusals: [String] {
         var refusals: [String] = []
         let parts = [
@@ -286,7 +286,7 @@ extension ConfigEntry {
         hash = body.structureHash(release).value
     }
 
-    /// Validates only what concerns the whole entry. Each intention has already been validated.
+    /// Validates only the entry-level rules. Each intention has already been validated.
     func validateLegacy() throws(FormatError) {
         if meta?.isEmpty == false {
             throw FormatError("Meta must be omitted for legacy intention writes")

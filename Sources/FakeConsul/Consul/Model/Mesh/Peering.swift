@@ -69,7 +69,8 @@ struct PeeringStreamStatus: JSONWritable, Equatable, Sendable {
     var importedServices: [String]?
     var exportedServices: [String]?
     var lastHeartbeat: Instant?
-    /// Nil if nothing has arrived yet. JSON shows this as the zero time, or as null if the leader knows no stream.
+    /// Nil if nothing has been received yet. JSON shows this as the zero time, or as null if the leader tracks no
+    /// stream.
     var lastReceive: Instant?
     var lastSend: Instant?
     var isTracked = false
@@ -141,7 +142,7 @@ struct PeeringSecrets: ProtobufRecord, Equatable, Sendable {
     }
 }
 
-/// A change of a peering's secrets (`pbpeering.SecretsWriteRequest`), with the secrets that it names.
+/// A change to a peering's secrets (`pbpeering.SecretsWriteRequest`), with the secrets involved.
 struct PeeringSecretsChange: BinaryRecord, Equatable, Sendable {
     enum Kind: String, BinaryCodable, Sendable {
         case generateToken, exchange, promotePending, establish

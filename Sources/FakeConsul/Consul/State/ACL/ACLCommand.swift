@@ -40,8 +40,7 @@ struct ACLCommand: BinaryRecord, Sendable {
     /// The accessor IDs of tokens, the names of auth methods, or the IDs of other records.
     var deleted: [String] = []
     var options = Options()
-    /// For the creation of the first management token, the index of the previous bootstrap, or 0. Only with this index
-    /// can it be repeated.
+    /// Set for an ACL bootstrap: the index of the previous bootstrap, or 0. Bootstrapping again requires this index.
     var resetIndex: UInt64?
     var serverManagementToken: String?
 
@@ -52,7 +51,7 @@ struct ACLCommand: BinaryRecord, Sendable {
         io(&resetIndex, &serverManagementToken)
     }
 
-    /// The beginning of Consul's error message if the command is rejected.
+    /// The prefix of Consul's error message if the command is rejected.
     var failurePrefix: String {
         if resetIndex != nil || serverManagementToken != nil {
             return ""

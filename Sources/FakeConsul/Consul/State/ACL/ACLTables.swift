@@ -60,7 +60,7 @@ struct ACLTables: ACLSource, BinaryRecord {
 
     // MARK: Names
 
-    /// Returns the token with the current names of its policies and roles. Links to missing ones are left out.
+    /// Returns the token with the current names of its policies and roles. Links to deleted ones are omitted.
     func named(_ token: ACLToken) -> ACLToken {
         var token = token
         token.policies = namedPolicies(token.policies)
@@ -87,7 +87,7 @@ struct ACLTables: ACLSource, BinaryRecord {
     /// A filter for tokens. An empty field matches all tokens.
     struct TokenFilter: Sendable {
         var policy = "", role = "", authMethod = "", serviceName = ""
-        /// Leaves out tokens that are valid in only one datacenter.
+        /// Excludes local tokens.
         var isGlobalOnly = false
     }
 
@@ -228,7 +228,7 @@ extension KVKey {
         KVKey(name.lowercased())
     }
 
-    /// Returns the bytes of a UUID, or those of the text if it is no UUID.
+    /// Returns the bytes of a UUID, or the string's own bytes if it is not a UUID.
     static func uuid(_ id: String) -> KVKey {
         KVKey((try? UUIDText.tableKey(id)) ?? Array(id.utf8))
     }

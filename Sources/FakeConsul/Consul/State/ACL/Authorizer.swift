@@ -19,7 +19,7 @@ final class Authorizer: Sendable {
     let isUnrestricted: Bool
     private let rules: CompiledACLRules?
     private let fallback: Fallback
-    /// True if the token can read no nodes, services, keys, sessions, events and queries.
+    /// True if the token may not read any nodes, services, keys, sessions, events or queries.
     private let isBlind: Bool
 
     /// The accessor ID of the anonymous token, which applies to requests without a token.
@@ -41,11 +41,11 @@ final class Authorizer: Sendable {
 
     static let unrestricted = Authorizer(accessorID: "", fallback: .manage, isUnrestricted: true)
 
-    /// The start of a token that stands for the rest of it, but `blinded`.
+    /// A prefix for a token's secret. The prefixed token resolves to the original token's `withReadsDenied` authorizer.
     static let blindMark: Character = "\u{1}"
 
-    /// The same permissions, except for reading nodes, services, keys, sessions, events and queries. Without ACLs, they
-    /// are those of an anonymous client.
+    /// An authorizer with the same permissions, except that it may not read nodes, services, keys, sessions, events or
+    /// queries. If ACLs are disabled, it identifies as the anonymous token.
     var blinded: Authorizer {
         let id = isUnrestricted ? Self.anonymousID : accessorID
         return Authorizer(accessorID: id, rules: rules, fallback: fallback, isBlind: true)
@@ -96,7 +96,7 @@ final class Authorizer: Sendable {
         return ConsulError(.forbidden, text)
     }
 
-    // MARK: Checks of writes, before the leader proposes an entry
+    // MARK: Authorizing writes before the leader proposes an entry
 
     /// Vets the commands that agents send themselves, for example for anti-entropy.
     func vet(_ command: Command, against catalog: Catalog) throws(ConsulError) {
@@ -154,10 +154,10 @@ final class Authorizer: Sendable {
         try require(.write, .service(service.proxy.destinationServiceName))
     }
 
-    /// Vets a registration of node, service and checks (`vetRegisterWithACL`). Write access to the node is only needed
-    /// if the registration creates or changes it.
+    /// Vets a registration of a node, service and checks (`vetRegisterWithACL`). Write access to the node is only
+    /// needed if the registration creates or changes it.
     ///
-    /// - Throws: also Consul's errors for checks that don't belong to the registration.
+    /// - Throws: a permission error, or Consul's error for a check that doesn't belong to the registration.
     func vet(_ command: RegisterCommand, against catalog: Catalog) throws(ConsulError) {
         let node = catalog.node(nameOrID: command.node.name)
         if node.map(command.changes) ?? true {
@@ -237,7 +237,7 @@ extension ConsulError {
 
 /// A cache of authorizers by token. Any change to the ACL tables clears it.
 ///
-/// A class, because reads of the store fill it.
+/// This is a class because read-only operations on the store populate it.
 final class AuthorizerCache {
     private struct Entry {
         let authorizer: Authorizer

@@ -8,7 +8,7 @@ protocol Guarded {
 /// The elements of a list that a token may read.
 struct Visible<Element> {
     let elements: [Element]
-    /// True if elements were removed. The response says so in `X-Consul-Results-Filtered-By-ACLs`.
+    /// True if elements were removed. The response reports this in `X-Consul-Results-Filtered-By-ACLs`.
     let hidesSome: Bool
 }
 
@@ -17,8 +17,8 @@ extension Visible {
         self.init(elements: seen, hidesSome: seen.count < all.count)
     }
 
-    /// Removes the elements that the token may not read, and those that the request's filter leaves out. Newer releases
-    /// apply the filter last, so hidden elements count whatever it says.
+    /// Removes the elements that the token may not read, and those that don't match the request's filter. Newer
+    /// releases apply the filter last, so `isFiltered` also reflects elements that the filter would have removed.
     init(
         _ all: [Element],
         _ release: ConsulRelease,
@@ -87,7 +87,7 @@ extension InstanceHealth: Guarded {
     }
 }
 
-/// For services on a node that the token may read.
+/// Assumes that the token may read the service's node.
 extension NodeService: Guarded {
     func isVisible(to authorizer: Authorizer) -> Bool {
         authorizer.mayRead(service: name, ofPeer: peerName)

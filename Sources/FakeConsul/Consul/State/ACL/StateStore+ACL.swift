@@ -10,7 +10,7 @@ extension StateStore {
             try carryOut(command, index: index)
             return .done
         } catch {
-            // A batch is applied completely or not at all.
+            // A batch is applied atomically.
             acl = before
             return .refused(error.message)
         }
@@ -120,7 +120,7 @@ extension StateStore {
         touch(.aclTokens, stored.key)
     }
 
-    /// Counts the links that lead to an existing record. Throws if one doesn't, unless the options allow that.
+    /// Counts the links that refer to an existing record. Throws on a dangling link, unless the options allow it.
     private func count<Record: ACLRecord>(
         _ links: [ACLLink],
         in table: RecordTable<Record>,
@@ -227,8 +227,7 @@ extension StateStore {
         }
     }
 
-    /// Deletes an auth method with its binding rules and tokens. Tokens are only deleted if their locality is that of
-    /// the method.
+    /// Deletes an auth method with its binding rules and tokens. Only tokens with the method's locality are deleted.
     private func deleteAuthMethod(_ name: String, index: UInt64) {
         guard let method = acl.authMethods.remove(.folded(name), index: index) else { return }
 

@@ -68,7 +68,7 @@ package struct SnapshotArchive: Equatable, Sendable {
         }
     }
 
-    /// Follows the tar headers during decompression, so that a zip bomb is rejected before it fills memory.
+    /// Scans the tar headers during decompression, so that a zip bomb is rejected before it exhausts memory.
     private struct Outline {
         let limit: Int
         var header = 0

@@ -22,7 +22,7 @@ struct StateRecord: Equatable, Sendable {
         case role = 23
         case bindingRule = 25
         case authMethod = 27
-        /// The parts of a large write that wasn't complete yet.
+        /// The chunks of a large write that was still incomplete.
         case chunking = 29
         case federationState = 30
         case systemMetadata = 31

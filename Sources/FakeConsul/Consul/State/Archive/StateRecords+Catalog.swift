@@ -55,7 +55,7 @@ extension Catalog {
             }
 
             put(ServiceRecord(node: node.name, service: service))
-            // Imported services are not among the names by kind.
+            // Imported services are not added to `kindNames`.
             if node.peerName.isEmpty {
                 noteNames(of: service, index: service.indexes.modify)
             }
@@ -146,7 +146,7 @@ extension RecordFields {
 }
 
 extension Substring {
-    /// Returns the text after a prefix, or nil if the text doesn't start with it.
+    /// Returns the rest of the string after a prefix, or nil if the string doesn't start with it.
     func behind(_ prefix: String) -> String? {
         hasPrefix(prefix) ? String(dropFirst(prefix.count)) : nil
     }

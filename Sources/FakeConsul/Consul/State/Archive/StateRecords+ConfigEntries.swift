@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-/// Configuration entries in snapshots and in the write-ahead log. A record consists of bytes with the kind and the
-/// request that would write the entry (`consul agent/structs ConfigEntryRequest.MarshalBinary`).
+/// Configuration entries in snapshots and in the write-ahead log. A record is a byte string that encodes the kind and
+/// the request that would write the entry (`consul agent/structs ConfigEntryRequest.MarshalBinary`).
 extension ConfigEntry: BinaryCodable {
     func write(to writer: inout BinaryWriter) {
         writer.value(stored)
@@ -189,7 +189,7 @@ extension ConfigValue {
                     }
                 )
             )
-        // An empty map doesn't show the type of its keys.
+        // An empty map doesn't reveal its key type.
         case (.mapByService, .map([])):
             self = .map([:])
         case (.structure(let schema), .map):

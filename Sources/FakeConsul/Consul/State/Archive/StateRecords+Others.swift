@@ -135,7 +135,7 @@ extension CARoot {
     }
 }
 
-/// JSON doesn't contain the cluster's ID.
+/// The snapshot record adds the cluster ID, which the JSON omits.
 extension CAConfiguration {
     var archived: MessagePack {
         guard case .map(let members) = record else { return record }
@@ -163,14 +163,14 @@ extension MessagePack {
 /// Peerings, their secrets and trust bundles. Consul stores them as Protocol Buffers messages, so each record contains
 /// the bytes of a message (`consul proto/private/pbpeering`).
 protocol ArchivedMessage: ProtobufRecord {
-    /// Consul's words for a key that is empty, or nil.
+    /// Consul's error message if a required key is empty, or nil.
     var missing: String? { get }
 }
 
 extension ArchivedMessage {
     var record: MessagePack { .bytes(message) }
 
-    /// Null is a message without fields.
+    /// Decodes null as a message without fields.
     init(record: MessagePack) throws(FormatError) {
         switch record {
         case .bytes(let bytes): try self.init(message: bytes)

@@ -74,8 +74,8 @@ extension StateSnapshot {
         }
     }
 
-    /// Restores an index of a catalog. Its name starts with `peer.~:` for the cluster's own one, and with `peer.NAME:`
-    /// for a peer's.
+    /// Restores a catalog index. Its name starts with `peer.~:` for the local catalog, and with `peer.NAME:` for a
+    /// peer's.
     private mutating func restoreIndex(_ name: String, _ index: UInt64) {
         let parts = name.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
         guard parts.count == 2, let peer = parts[0].behind("peer."), peer != "~" else {
@@ -88,7 +88,7 @@ extension StateSnapshot {
         }
     }
 
-    /// The entries of Consul's table `index` that stand for whole tables. Those that are derived cannot be written.
+    /// The entries in Consul's `index` table that refer to whole tables. Derived indexes have read-only key paths.
     private static var tableIndexes: KeyValuePairs<String, KeyPath<StateSnapshot, UInt64>> {
         [
             "gateway-services": \.catalog.mesh.gatewayServices.index,
@@ -285,7 +285,7 @@ extension StateSnapshot {
     /// The key of the token that servers use for requests to each other.
     private static let serverToken = "server-management-token"
 
-    /// Writes the metadata that tells a server which migrations its data no longer needs.
+    /// Writes the system metadata that marks Consul's data migrations as complete.
     fileprivate func writeMetadata(to records: inout StateRecordWriter) {
         var entries = [
             ("intention-format", "config-entry"),
@@ -317,7 +317,7 @@ extension StateSnapshot {
         }
     }
 
-    /// Returns the same data with half the indexes, as if fewer writes had led to it.
+    /// Returns the same data with all indexes halved, as if it had been produced by fewer writes.
     ///
     /// - Parameter time: the time of the restore.
     func withHalfIndexes(at time: Instant) throws(FormatError) -> StateSnapshot {
@@ -333,12 +333,12 @@ extension StateSnapshot {
 }
 
 extension UInt64 {
-    /// Half of an index. Only 0 becomes 0, because it stands for no index.
+    /// Half the index, rounded up, because 0 means that there is no index.
     fileprivate var halved: UInt64 { self / 2 + self % 2 }
 }
 
 extension MessagePack {
-    /// Halves the members with these names, however deep they are.
+    /// Halves the fields with these names, at any depth.
     fileprivate func halving(_ names: Set<String>) -> MessagePack {
         switch self {
         case .array(let elements):

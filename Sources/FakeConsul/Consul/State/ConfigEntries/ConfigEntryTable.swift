@@ -25,7 +25,7 @@ extension ConfigEntryTable {
         return entry
     }
 
-    /// Returns the intentions' entries. Unlike `list`, this only watches entries of their kind.
+    /// Returns the `service-intentions` entries. Unlike `list`, this only watches entries of that kind.
     func intentions(watch: inout WatchSet) -> [ConfigEntry] {
         watch.insert(watched(CatalogKey.of(ConfigKind.serviceIntentions.rawValue)))
         return list(.serviceIntentions)
@@ -45,7 +45,7 @@ extension ConfigEntryTable {
         all(withPrefix: CatalogKey.of(kind.rawValue))
     }
 
-    /// Returns the entries that refer to a service, apart from those that only have its name.
+    /// Returns the entries that refer to a service. Sharing the service's name doesn't count as a reference.
     func linking(to service: String) -> [ConfigEntry] {
         all(withOtherPrefix: CatalogKey.exact(service))
     }
@@ -175,7 +175,7 @@ extension ConfigEntry {
 
     // MARK: Permissions (`CanRead` and `CanWrite` of each kind)
 
-    /// Access to any one of these resources is enough to read the entry. If there are none, everybody may read it.
+    /// Access to any one of these resources is enough to read the entry. If there are none, any token may read it.
     private var readResources: [ACLResource] {
         switch kind {
         case .proxyDefaults, .mesh, .samenessGroup:

@@ -286,7 +286,8 @@ extension StateStore {
         }
     }
 
-    /// Permissive mutual TLS must be allowed in the mesh's entry. An entry that already uses it can keep it.
+    /// Throws if an entry switches to permissive mutual TLS while the `mesh` entry doesn't allow that. An entry that
+    /// already uses the mode can keep it.
     private func checkMutualTLS(of new: ConfigEntry?, existing: ConfigEntry?) throws(StateRefusal) {
         let mode = new?.body.text("MutualTLSMode")
         guard mode == ConfigRule.permissiveTLS,

@@ -2,7 +2,7 @@
 
 /// Discovery chains, compiled from configuration entries (`consul agent/consul/state/config_entry.go`).
 extension StateStore {
-    /// A proposed change to an entry, which is checked before it is stored. A nil `entry` stands for a deletion.
+    /// A proposed change to an entry, which is checked before it is stored. A nil `entry` means a deletion.
     struct ConfigOverride {
         let kind: ConfigKind
         let name: String
@@ -144,7 +144,7 @@ extension StateStore {
     }
 
     /// Returns an instance merged with its central configuration, and the index of the configuration entries. The index
-    /// is 0 if the instance takes no central configuration.
+    /// is 0 if central configuration doesn't apply to the instance.
     func mergingCentralConfig(
         _ service: NodeService,
         watch: inout WatchSet

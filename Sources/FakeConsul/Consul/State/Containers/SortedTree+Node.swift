@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: MIT
 
 extension SortedTree {
-    /// A node of the tree. A leaf has keys and their values. An inner node has children, and a separator key between
-    /// each two of them. Keys before a separator are not greater than it, and keys after it are not less.
+    /// A node of the tree. A leaf has keys and their values. An inner node has children, with a separator key between
+    /// each adjacent pair. Keys before a separator are not greater than it, and keys after it are not less.
     ///
-    /// Copies of the map share nodes. Before you change one, make sure that it has no other owner.
+    /// Copies of the map share nodes, so a node must be uniquely referenced before it is mutated.
     final class Node {
         /// The maximum number of keys in a leaf, or of children in an inner node.
         static var capacity: Int { 32 }
-        /// A node with fewer is merged with a neighbour that has room.
+        /// A node with fewer entries than this is merged with a sibling that has enough capacity.
         static var minimum: Int { 8 }
 
         var keys: [Key] = []
@@ -16,7 +16,7 @@ extension SortedTree {
         var children: [Node] = []
         /// The number of values in this node and below.
         var count = 0
-        /// The greatest stamp of those values.
+        /// The highest change index of those values.
         var stamp: UInt64 = 0
 
         var isLeaf: Bool { children.isEmpty }
@@ -53,7 +53,7 @@ extension SortedTree {
 // MARK: Searching
 
 extension SortedTree.Node {
-    /// Returns the number of keys for which the condition holds. All of them must be before the other keys.
+    /// Returns the number of keys that satisfy the predicate. Those keys must precede all others.
     @inline(__always) private func partition(_ isBefore: (Key) -> Bool) -> Int {
         var low = 0
         var high = keys.count
@@ -154,7 +154,7 @@ extension SortedTree.Node {
         note(value, insteadOf: nil)
         guard keys.count > Self.capacity else { return (nil, nil) }
 
-        // If keys are inserted in order, this leaves full leaves behind.
+        // When keys are inserted in ascending order, this split keeps the leaves full.
         return (nil, splitLeaf(at: position == keys.count - 1 ? position : keys.count / 2))
     }
 
@@ -245,7 +245,7 @@ extension SortedTree.Node {
         recount()
     }
 
-    /// Removes the child if it is empty. Merges it with a neighbour if it is small.
+    /// Removes the child if it is empty, or merges it with a sibling if it is underfull.
     private func rebalanceChild(_ index: Int) {
         let child = children[index]
         if child.count == 0 {

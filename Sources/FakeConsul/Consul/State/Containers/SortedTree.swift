@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// A key with an order and prefixes. Keys with a common prefix must be neighbours in the order.
+/// An ordered key that supports prefix tests. Keys with a common prefix must be contiguous in the order.
 protocol PrefixedKey: Comparable {
     func hasPrefix(_ prefix: Self) -> Bool
 }
@@ -15,10 +15,10 @@ protocol Stamped {
 /// An ordered map with value semantics: a B+ tree whose nodes are shared by copies of the map until one of them
 /// changes.
 ///
-/// Copies are free, so a snapshot of a million keys is, too. A later write only copies the path to the changed leaf.
-/// Each node stores the number of values below it and their greatest stamp. So the newest change under a prefix is
-/// found without visiting every key. Lookup, insertion and removal take logarithmic time, and each step of an iteration
-/// takes constant time.
+/// Copying takes constant time, even for a snapshot of a million keys. A later write only copies the path to the
+/// changed leaf. Each node stores the number of values below it and their highest change index, so the newest change
+/// under a prefix is found without visiting every key. Lookup, insertion and removal take logarithmic time, and each
+/// step of an iteration takes constant time.
 struct SortedTree<Key: PrefixedKey, Value: Stamped> {
     typealias Element = (key: Key, value: Value)
 
@@ -91,7 +91,7 @@ struct SortedTree<Key: PrefixedKey, Value: Stamped> {
         return iterator.next()?.key.hasPrefix(prefix) ?? false
     }
 
-    /// Returns the greatest stamp of the values whose keys have this prefix, or 0 if there are none.
+    /// Returns the highest change index of the values whose keys have this prefix, or 0 if there are none.
     func maxStamp(withPrefix prefix: Key) -> UInt64 {
         root.maxStamp(withPrefix: prefix)
     }
@@ -135,9 +135,9 @@ extension SortedTree {
 }
 
 extension SortedTree: Sequence {
-    /// Walks the map in the order of its keys.
+    /// Iterates over the map in key order.
     struct Iterator: IteratorProtocol {
-        /// The inner nodes on the way to the leaf, each with the next child to visit.
+        /// The inner nodes on the path to the leaf, each with the next child to visit.
         private var path: [(node: Node, next: Int)] = []
         private var leaf: Node
         private var position = 0
@@ -212,8 +212,8 @@ extension SortedTree: Sequence {
 extension SortedTree where Key == KVKey {
     /// Returns the prefix to watch for a read of all keys with the given prefix.
     ///
-    /// If there are none, Consul watches the deepest node of its radix tree on the way to them. So changes to
-    /// neighbouring keys also wake such a read. The returned prefix covers the same keys as that node.
+    /// If there are none, Consul watches the deepest radix tree node on the path to that prefix, so changes to
+    /// neighbouring keys also wake the read. The returned prefix covers the same keys as that node.
     func watchedPrefix(of prefix: KVKey) -> KVKey {
         if prefix.isEmpty || containsKey(withPrefix: prefix) {
             return prefix
@@ -222,7 +222,7 @@ extension SortedTree where Key == KVKey {
         return node.isEmpty ? .empty : prefix.prefix(sharedLength(node) + 1)
     }
 
-    /// Returns the length of the longest prefix that `prefix` shares with a key outside of it.
+    /// Returns the length of the longest prefix that `prefix` shares with a key that doesn't start with it.
     private func sharedLength(_ prefix: KVKey) -> Int {
         let before = lastKey(before: .key(prefix))
         var following = makeIterator(from: .endOfPrefix(prefix))

@@ -2,7 +2,7 @@
 
 /// The catalogs imported from peers. As in Consul, each has its own indexes (`consul agent/consul/state`, `PeerName`).
 struct ImportedCatalogs: BinaryCodable {
-    /// Sorted by peering name, in lower case. A catalog that becomes empty stays, to keep its indexes.
+    /// Sorted by lowercase peering name. A catalog that becomes empty is kept, to preserve its indexes.
     private(set) var all: [(peer: String, catalog: Catalog)]
 
     /// - Parameter all: the catalogs, sorted by peering name.
@@ -42,8 +42,8 @@ struct ImportedCatalogs: BinaryCodable {
     }
 }
 
-/// Changes to the catalog imported from a peer. They work like those to the cluster's own catalog, but don't affect
-/// sessions, gateways or names by kind (`consul agent/consul/state catalog.go`).
+/// Changes to the catalog imported from a peer. They work like changes to the local catalog, but don't affect sessions,
+/// gateways or `kindNames` (`consul agent/consul/state catalog.go`).
 extension Catalog {
     mutating func importNode(_ node: Node, index: UInt64) {
         var existing = node.id.isEmpty ? nil : self.node(id: node.id)?.value

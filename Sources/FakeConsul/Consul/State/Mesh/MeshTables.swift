@@ -68,7 +68,8 @@ extension GatewayService: Keyed {
     }
 }
 
-/// A token that may read the service may read the mapping. Requests for a single gateway also check access to that.
+/// A token that may read the service may read the mapping. Requests for a single gateway also require read access to
+/// that gateway.
 extension GatewayService: Guarded {
     func isVisible(to authorizer: Authorizer) -> Bool {
         authorizer.allows(.read, .service(service))
@@ -104,7 +105,8 @@ extension MeshTopology {
         all(withPrefix: CatalogKey.of(service))
     }
 
-    /// Adds the upstreams of a sidecar. As in Consul, this forgets other sidecars that declared the same upstreams.
+    /// Adds the upstreams of a sidecar. As in Consul, this drops the references of other sidecars that declared the
+    /// same upstreams.
     mutating func link(_ downstream: String, to upstreams: [String], by reference: KVKey, index: UInt64) {
         for upstream in upstreams {
             var link = MeshLink(upstream: upstream, downstream: downstream, references: [reference])

@@ -61,7 +61,7 @@ struct PeeringTable: BinaryRecord {
         secretsOfPeerings.remove(KVKey(id), index: 0)
     }
 
-    /// Returns true if this cluster already gave the secret to another one. Secrets that it received itself don't
+    /// Returns true if this cluster has already issued the secret to a peer. Secrets that it received from peers don't
     /// count.
     func isTaken(_ secret: String) -> Bool {
         secrets.contains { $0.all.contains(secret) && self[id: $0.peerID]?.dials == false }
@@ -191,7 +191,7 @@ extension StateStore {
         return true
     }
 
-    /// Checks that `next` may replace the existing peering, and fills in what it leaves out. Returns false if the write
+    /// Checks that `next` may replace the existing peering, and fills in its unset fields. Returns false if the write
     /// has no effect.
     private func follows(_ existing: Peering, _ next: inout Peering) throws(StateRefusal) -> Bool {
         if next.dials != existing.dials {

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: MIT
 
-/// Keeps the table of gateways and their services in line with the registered instances
-/// (`consul agent/consul/state catalog.go`).
+/// Keeps the gateway-services table in sync with the registered instances (`consul agent/consul/state catalog.go`).
 extension StateStore {
     /// Updates the table before an instance is registered.
     func linkGateways(to service: NodeService, index: UInt64) {
-        // Consul's own servers are behind no gateway.
+        // The `consul` service is never behind a gateway.
         if service.kind == .typical && !service.name.hasSameBytes(as: "consul") {
             addToWildcards(service.name, as: .service, because: service, index: index)
             setKind(.service, ofFirstMapping: service.name, index: index)
@@ -63,7 +62,7 @@ extension StateStore {
     /// (`cleanupGatewayWildcards`).
     func unlinkGateways(from name: String, isDestinationGone: Bool = false, index: UInt64) {
         let mappings = catalog.mesh.gatewayServices.gateways(of: name)
-        // Most services have no gateway. This avoids looking at their instances, which can be thousands.
+        // Most services have no gateway. This avoids scanning their instances, of which there can be thousands.
         guard !mappings.isEmpty else { return }
 
         let reach = catalog.reach(of: name)
@@ -162,8 +161,8 @@ extension ConfigEntry {
     var isDestination: Bool { kind == .serviceDefaults && body.record("Destination") != nil }
 }
 
-/// Keeps the table of gateways and their services in line with the configuration entries
-/// (`consul agent/consul/state config_entry.go`, `updateGatewayServices`).
+/// Keeps the gateway-services table in sync with the configuration entries (`consul agent/consul/state
+/// config_entry.go`, `updateGatewayServices`).
 extension StateStore {
     /// Updates the table before an entry is stored.
     func linkGateways(
@@ -420,7 +419,7 @@ extension StateStore {
         return CatalogResult(index: index, value: found)
     }
 
-    /// Returns the protocol of a service: from its `service-defaults`, else from `proxy-defaults`, else `tcp`
+    /// Returns a service's protocol from its `service-defaults`, falling back to `proxy-defaults` and then to `tcp`
     /// (`protocolForService`).
     func protocolOfService(_ name: String, watch: inout WatchSet) -> String {
         let proxies = configEntries.get(.proxyDefaults, ConfigEntry.globalName, watch: &watch)

@@ -63,7 +63,7 @@ extension StateStore {
         try put(entry, index: index)
     }
 
-    /// Stores an entry that was changed through the current API. This removes the IDs of its sources.
+    /// Stores an entry that was changed through the non-legacy API. This removes the legacy IDs of its sources.
     private func put(_ entry: ConfigEntry, index: UInt64) throws(StateRefusal) {
         var entry = entry
         do throws(FormatError) {
@@ -197,7 +197,7 @@ struct IntentionCommand: BinaryCodable, Sendable {
     var destination = ""
     let source: ConfigRecord
 
-    /// Writes the source as that of an entry with the destination's name.
+    /// Encodes the source inside a `service-intentions` entry that is named after the destination.
     func write(to writer: inout BinaryWriter) {
         var entry = ConfigEntry(.serviceIntentions, name: destination)
         entry.set(sources: [source])

@@ -7,8 +7,8 @@ struct VirtualIPs: BinaryRecord {
 
     private var assigned = CatalogTable<UInt32>()
     private var latest: UInt32 = 0
-    /// The address that was freed last. Consul's table of free addresses has a single key for all, so only this one is
-    /// ever reused.
+    /// The most recently freed address. Consul stores all free addresses under the same key, so only this one is ever
+    /// reused.
     private var freed: UInt32?
 
     func address(of service: String, in range: IPNetwork) -> String? {
@@ -41,7 +41,7 @@ struct VirtualIPs: BinaryRecord {
         }
     }
 
-    /// The limit for offsets in snapshots: that of the default range.
+    /// The upper bound for offsets in snapshots, which is that of the default range.
     private static let limit: UInt32 = 0x0fff_fffe
 
     private static func text(_ offset: UInt32, in range: IPNetwork) -> String {
@@ -146,7 +146,7 @@ extension StateStore {
     /// Frees a service's virtual IP if nothing needs it any more: no instance, no configuration entry and no
     /// terminating gateway (`freeServiceVirtualIP`).
     ///
-    /// - Parameter gateway: a gateway that doesn't count.
+    /// - Parameter gateway: a gateway to ignore in this check.
     func freeVirtualIP(of name: String, exceptFor gateway: String? = nil, index: UInt64) {
         if catalog.hasInstances(of: name) {
             return

@@ -90,8 +90,8 @@ final class ExternalTasks {
         }
     }
 
-    /// Forwards a request. The answer is nil if there is none. Consul waits as long as its client does. Here, there is
-    /// a limit.
+    /// Forwards a request. The result is nil if there is no response. Consul waits as long as its client does, but here
+    /// there is a timeout.
     func start(_ request: RelayRequest, as id: RequestID, _ tell: @escaping (Response?) -> Void) {
         start(.relay(id), timeout: .seconds(60), { RelayRun(request, $0) }, tell)
     }
@@ -107,12 +107,12 @@ final class ExternalTasks {
         start(.fetch(agent: agent, request), timeout: timeout, { FetchRun(request, $0) }, tell)
     }
 
-    /// Asks a DNS resolver. The answer is nil if there is none.
+    /// Queries a DNS resolver. The result is nil if there is no response.
     func start(_ call: ResolverCall, _ tell: @escaping ([UInt8]?) -> Void) {
         start(.query(call.number), timeout: call.timeout, { ResolverExchange(call, $0) }, tell)
     }
 
-    /// Carries out an order of `consul exec`.
+    /// Starts, resumes or kills a command of `consul exec`.
     func carryOut(_ order: CommandOrder, of id: CommandID, _ tell: @escaping (CommandNews) -> Void) {
         switch order {
         case .run(let command): start(.command(id), { CommandRun(command, $0) }, tell)
@@ -171,7 +171,7 @@ final class TaskRun<Result> {
     /// - Parameters:
     ///   - settings: nil for no TLS.
     ///   - protocols: the protocols to offer (ALPN).
-    ///   - failed: gets Go's message if there is no connection.
+    ///   - failed: receives Go's error message if the connection fails.
     func connect(
         _ kind: Sockets.Kind = .stream,
         to address: String,

@@ -108,7 +108,7 @@ final class GRPCProbe: ExternalTask {
         }
     }
 
-    /// Evaluates the complete answer: first the status in the trailers, then the message.
+    /// Evaluates the complete response: first the status in the trailers, then the message.
     private func ended(with trailers: [(name: String, value: String)]) {
         let status = trailers.first { $0.name == "grpc-status" }.flatMap { Int($0.value) } ?? 0
         if status != 0 {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-/// Decodes the header blocks of one HTTP/2 connection (RFC 7541), as far as gRPC answers need it. It does not know the
-/// names in the static table, because the fields of a gRPC status are not there.
+/// Decodes the header blocks of one HTTP/2 connection (RFC 7541), as far as gRPC responses require. It does not know
+/// the names in the static table, because the fields of a gRPC status are not there.
 struct HPACKDecoder {
     static let malformed = FormatError("http2: malformed header block")
     private static let staticCount = 61

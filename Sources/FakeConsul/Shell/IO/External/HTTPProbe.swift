@@ -106,7 +106,7 @@ final class HTTPProbeRun: ExternalTask {
             case .failed("EOF"):
                 fail("EOF")
             case .failed(let words):
-                // If the body breaks off, the output is the part that arrived. Consul only logs the error.
+                // If the body is cut short, the output is the part that arrived. Consul only logs the error.
                 if head == nil {
                     fail("net/http: HTTP/1.x transport connection broken: \(words)")
                 } else {
@@ -182,12 +182,12 @@ struct HTTPProbeRequest {
         return url.host.isEmpty ? "http: no Host in request URL" : nil
     }
 
-    /// The method as it begins Go's error messages: `Get`.
+    /// The method as it appears in Go's error messages: `Get`.
     var verb: String {
         method.prefix(1) + String(decoding: method.utf8.dropFirst().map(\.lowercasedASCII), as: UTF8.self)
     }
 
-    /// True if Go's client asks for compression by itself. Only then it also decompresses the answer.
+    /// True if Go's client requests compression by itself. Only then does it decompress the response.
     var asksForGzip: Bool { value("Accept-Encoding") == nil && value("Range") == nil && method != "HEAD" }
 
     var bytes: [UInt8] {
@@ -218,7 +218,7 @@ struct HTTPProbeRequest {
         return Array((lines.joined(separator: "\r\n") + "\r\n\r\n").utf8) + body
     }
 
-    /// Returns the request that follows a redirect, or nil if Go would not follow the answer.
+    /// Returns the request that follows a redirect, or nil if Go would not follow it.
     func redirected(by head: ResponseHead) throws(FormatError) -> HTTPProbeRequest? {
         let keepsMethod = head.code == 307 || head.code == 308
         guard keepsMethod || (301...303).contains(head.code) else { return nil }

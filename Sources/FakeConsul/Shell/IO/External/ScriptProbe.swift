@@ -2,8 +2,8 @@
 
 import LibC
 
-/// A running command of `consul exec`. It reports its output in pieces, and reads on only after `goOn`. So a command
-/// with endless output has to wait and does not fill the memory.
+/// A running command of `consul exec`. It reports its output in chunks, and only reads more after `resume`. This
+/// backpressure keeps a command with endless output from filling the memory.
 final class CommandRun: ExternalTask, ReadinessHandler {
     let run: TaskRun<CommandNews>
     private let command: RemoteCommand
@@ -12,13 +12,13 @@ final class CommandRun: ExternalTask, ReadinessHandler {
     private var script: String?
     private var output: [UInt8] = []
     private var outputHasEnded = false
-    /// True if the receiver is ready for the next piece of output.
+    /// True if the receiver is ready for the next chunk of output.
     private var mayTell = true
     private var timer: EventID?
 
-    /// The size of a piece in bytes, as in Consul.
+    /// The size of a chunk in bytes, as in Consul.
     static let pieceSize = 4 << 10
-    /// The time that a partial piece waits for more output.
+    /// How long a partial chunk waits for more output.
     private static let pause = Duration.milliseconds(500)
 
     init(_ command: RemoteCommand, _ run: TaskRun<CommandNews>) {
@@ -40,7 +40,7 @@ final class CommandRun: ExternalTask, ReadinessHandler {
         }
     }
 
-    /// Continues after the receiver has handled the last piece.
+    /// Continues after the receiver has handled the last chunk.
     func goOn() {
         mayTell = true
         read()
@@ -216,7 +216,7 @@ struct OutputBuffer {
     private(set) var total = 0
     private var kept: [UInt8] = []
 
-    /// - Parameter capacity: zero or less is Consul's default.
+    /// - Parameter capacity: zero or less selects Consul's default.
     init(capacity: Int) {
         self.capacity = capacity > 0 ? min(capacity, 16 << 20) : ProbeRequest.defaultOutputSize
     }

@@ -9,7 +9,7 @@ final class SocketStream: ReadinessHandler {
         case ready
         case received([UInt8])
         case ended
-        /// Go's message.
+        /// A failure, with Go's error message.
         case failed(String)
     }
 
@@ -18,13 +18,13 @@ final class SocketStream: ReadinessHandler {
     private let tell: (Event) -> Void
     private var descriptor: Int32
     private let session: TLSSession?
-    /// The address at the other end. The system forgets it after a reset.
+    /// The remote address. It is cached, because the system no longer reports it after a reset.
     private var peer: SocketAddress?
     /// The datagrams to send, or all bytes for a stream. With TLS, they wait here until the handshake is complete.
     private var output: [[UInt8]] = []
-    /// The number of bytes of the first one that have been sent.
+    /// The number of bytes of `output[0]` that have been sent.
     private var sent = 0
-    /// True if the server answered the TLS handshake in plain HTTP.
+    /// True if the server responded to the TLS handshake in plain HTTP.
     private(set) var gotPlainHTTP = false
     var isReady: Bool { session?.isEstablished ?? true }
 
@@ -41,7 +41,8 @@ final class SocketStream: ReadinessHandler {
     var onDrained: (() -> Void)?
     var unsent: Int { output.reduce((session?.unsent ?? 0) - sent) { $0 + $1.count } }
 
-    /// The maximum number of reads in one turn, so that a service that sends without end does not block the loop.
+    /// The maximum number of reads per loop iteration, so that a service that never stops sending does not block the
+    /// loop.
     private static let maxReadsPerTurn = 16
 
     /// Takes ownership of the descriptor.
@@ -151,7 +152,8 @@ final class SocketStream: ReadinessHandler {
                 output.removeFirst()
                 sent = 0
 
-                // Ignore the error of a stream. Its peer's last bytes can still be read, and say more about the reason.
+                // Ignore write errors on a stream. The peer's last bytes can still be read, and explain the failure
+                // better.
                 if kind == .datagram {
                     fail("write", error)
                 }
@@ -215,7 +217,7 @@ final class SocketStream: ReadinessHandler {
         }
     }
 
-    /// Reports an error in Go's words: `read tcp 127.0.0.1:50000->127.0.0.1:80: read: connection reset by peer`.
+    /// Reports an error in Go's format: `read tcp 127.0.0.1:50000->127.0.0.1:80: read: connection reset by peer`.
     private func fail(_ verb: String, _ error: SystemError) {
         let here = SocketAddress(boundTo: descriptor)?.text ?? ""
         let network = kind == .stream ? "tcp" : "udp"

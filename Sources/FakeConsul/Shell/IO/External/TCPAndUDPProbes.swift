@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// Opens a connection and closes it at once (Consul's `CheckTCP`).
+/// Opens a connection and closes it immediately (Consul's `CheckTCP`).
 final class TCPProbe: ExternalTask {
     let run: TaskRun<ProbeResult>
     private let address: String
@@ -33,8 +33,8 @@ final class TCPProbe: ExternalTask {
     }
 }
 
-/// Sends an empty datagram and waits for any answer (Consul's `CheckUDP`). Like Consul, it has no timeout. If the
-/// service never answers, the check keeps its status.
+/// Sends an empty datagram and waits for any response (Consul's `CheckUDP`). Like Consul, it has no timeout. If the
+/// service never responds, the check keeps its status.
 final class UDPProbe: ExternalTask {
     let run: TaskRun<ProbeResult>
     private let address: String
@@ -87,7 +87,7 @@ final class ResolverExchange: ExternalTask {
 
     private func received(_ bytes: [UInt8]) {
         guard call.isTCP else {
-            // Ignore answers to other queries.
+            // Ignore responses to other queries.
             if bytes.starts(with: call.message.prefix(2)) {
                 run.finish(bytes)
             }

@@ -110,7 +110,7 @@ struct Poller: ~Copyable {
         events.deallocate()
     }
 
-    /// Watches a descriptor. Its events carry the token. Returns false if the system refuses.
+    /// Watches a descriptor. Its events carry the token. Returns false on failure.
     func add(_ watched: Int32, token: UInt64) -> Bool {
         let canRead = change(watched, EVFILT_READ, EV_ADD | EV_CLEAR, token)
         // This fails for the reading end of a pipe, which does not matter.

@@ -14,7 +14,7 @@ enum Platform {
     static let sendFlags = Int32(MSG_NOSIGNAL)
     /// True if a Unix socket can have a name outside the file system.
     static let hasAbstractSockets = true
-    /// The resources that limit the memory of a process, with their flags of `ulimit`.
+    /// The resources that limit the memory of a process, with their `ulimit` flags.
     static let memoryLimits = [(Int32(RLIMIT_AS.rawValue), "-v"), (Int32(RLIMIT_DATA.rawValue), "-d")]
 
     // Empty values for C functions to fill in.
@@ -26,7 +26,7 @@ enum Platform {
         status.st_mtim
     }
 
-    /// The ID that the system gives this machine, or nil. Only root can read that of the hardware.
+    /// The ID that the system gives this machine, or nil. Only root can read the hardware ID.
     static var machineID: String? {
         for path in [
             "/sys/class/dmi/id/product_uuid",
@@ -101,7 +101,7 @@ struct Poller: ~Copyable {
         events.deallocate()
     }
 
-    /// Watches a descriptor. Its events carry the token. Returns false if the system refuses.
+    /// Watches a descriptor. Its events carry the token. Returns false on failure.
     func add(_ watched: Int32, token: UInt64) -> Bool {
         var event = epoll_event(events: cepoll_all_edges(), data: epoll_data_t(u64: token))
         return epoll_ctl(descriptor, EPOLL_CTL_ADD, watched, &event) == 0

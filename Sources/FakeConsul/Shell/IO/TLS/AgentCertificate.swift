@@ -10,7 +10,7 @@ package struct AgentCertificate: Sendable {
         self.key = key
     }
 
-    /// Creates a self-signed authority.
+    /// Creates a self-signed certificate authority.
     ///
     /// - Parameters:
     ///   - name: its common name; empty for `Consul Agent CA` and the serial number.
@@ -50,8 +50,8 @@ package struct AgentCertificate: Sendable {
 
     /// Creates a key, and a certificate for it that this authority signs.
     ///
-    /// - Parameter isForServers: true to list the use for servers before that for clients, false for the reverse; nil
-    ///   for no uses.
+    /// - Parameter isForServers: true to list the extended key usage for servers before that for clients, false for the
+    ///   reverse; nil for no extended key usages.
     /// - Throws: Consul's message, also if a client that trusts the authority would reject the certificate.
     package func sign(
         name: String,

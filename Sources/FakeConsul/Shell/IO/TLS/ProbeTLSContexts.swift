@@ -19,7 +19,7 @@ final class ProbeTLSContexts {
         known = [:]
     }
 
-    /// Creates the session for a new connection to a host. The settings may have another name for it.
+    /// Creates the session for a new connection to a host. The settings may override the server name.
     func session(
         _ settings: ProbeTLS,
         to host: String,
@@ -34,7 +34,7 @@ final class ProbeTLSContexts {
     }
 
     private func context(for settings: ProbeTLS) throws(IOError) -> TLSContext {
-        // Clients choose these certificates, so a cache of them would have no limit.
+        // Clients choose these certificates, so a cache of them would be unbounded.
         if !settings.caCertificates.isEmpty {
             return try .client(trusting: settings.caCertificates)
         }

@@ -49,7 +49,7 @@ final class TLSContext {
         return context
     }
 
-    /// Creates a context for outgoing connections that trusts only the CA certificates in a PEM text.
+    /// Creates a context for outgoing connections that trusts only the CA certificates in a PEM string.
     static func client(trusting pem: String) throws(IOError) -> TLSContext {
         var material = TLSMaterial()
         material.authorities = TLSMaterial.certificates(in: pem)
@@ -66,7 +66,7 @@ final class TLSContext {
         return context
     }
 
-    /// - Parameter needsPeer: true if OpenSSL refuses peers without a trusted certificate.
+    /// - Parameter needsPeer: true to make OpenSSL reject peers without a trusted certificate.
     private init(
         isServer: Bool,
         _ settings: AgentConfiguration.TLS.Listener,
@@ -89,8 +89,8 @@ final class TLSContext {
         try present(material)
         trust(material.authorities, advertisesAuthorities: needsPeer)
 
-        // In a client, OpenSSL must not end the handshake itself. `TLSSession` checks the result, and can say whose
-        // certificate it was.
+        // In a client, OpenSSL must not abort the handshake itself. `TLSSession` checks the result, so that it can
+        // report the names in the certificate.
         library.setVerification(handle, needsPeer ? OpenSSL.Number.requirePeerCertificate : 0, nil)
     }
 
@@ -204,7 +204,7 @@ final class TLSContext {
 
     // MARK: Protocols
 
-    /// Chooses HTTP/1.1 from a client's offer. Refuses clients that offer only other protocols.
+    /// Chooses HTTP/1.1 from a client's offer. Rejects clients that offer only other protocols.
     private static let chooseHTTP1: OpenSSL.ProtocolChoice = { _, chosen, chosenLength, offered, offeredLength, _ in
         guard let offered, let chosen, let chosenLength else { return OpenSSL.Number.protocolRefused }
 
@@ -236,9 +236,9 @@ final class TLSAcceptor {
     private var settings: AgentConfiguration.TLS.Listener
     /// The content of the configured files.
     private var files: TLSMaterial
-    /// Returns the certificate that the agent has from its servers. Nil without `auto_encrypt` and `auto_config`.
+    /// Returns the certificate that the servers issued to the agent. Nil without `auto_encrypt` and `auto_config`.
     private let autoTLS: (() -> AutoTLSCertificate?)?
-    /// The certificate from the servers that `context` has.
+    /// The server-issued certificate that `context` currently uses.
     private var issued: AutoTLSCertificate?
 
     init(
@@ -288,8 +288,8 @@ final class TLSAcceptor {
         return .accepting(context)
     }
 
-    /// Returns Go's plain-text answer to a client that speaks HTTP to an HTTPS listener, or nil if the first bytes are
-    /// not HTTP.
+    /// Returns Go's plain-text response to a client that speaks HTTP to an HTTPS listener, or nil if the first bytes
+    /// are not HTTP.
     static func answerToPlainHTTP(_ firstBytes: UnsafeRawBufferPointer) -> [UInt8]? {
         let methods = ["GET /", "HEAD ", "POST ", "PUT /", "OPTIO"]
         guard methods.contains(where: { firstBytes.starts(with: $0.utf8) }) else { return nil }

@@ -43,7 +43,7 @@ struct TLSMaterial: Sendable {
         }
     }
 
-    /// Adds what an agent has from its servers. A configured certificate takes precedence.
+    /// Adds the certificate and roots that the servers issued. A configured certificate takes precedence.
     mutating func add(_ issued: AutoTLSCertificate) {
         authorities += Self.certificates(in: issued.roots)
         guard chain.isEmpty else { return }
@@ -51,12 +51,12 @@ struct TLSMaterial: Sendable {
         key = PEMBlock.first(in: issued.key)?.bytes ?? []
     }
 
-    /// Returns the certificates of a PEM text, in DER.
+    /// Returns the certificates in a PEM string, in DER.
     static func certificates(in pem: String) -> [[UInt8]] {
         PEMBlock.blocks(in: pem).filter { $0.type == "CERTIFICATE" }.map(\.bytes)
     }
 
-    /// Reads the files that Consul's own commands got for their requests. The messages are those of its API package.
+    /// Reads the TLS files that were passed to one of Consul's CLI commands. Error messages match Consul's API package.
     init(ofClient settings: AgentConfiguration.TLS.Listener) throws(IOError) {
         if !settings.certFile.isEmpty {
             try readPair(settings.certFile, settings.keyFile)
@@ -81,7 +81,7 @@ struct TLSMaterial: Sendable {
         }
     }
 
-    /// Returns when the configured certificate ends, in seconds since 1970; nil if there is none, or it is invalid.
+    /// Returns the expiry of the configured certificate, in seconds since 1970; nil if there is none, or it is invalid.
     static func certificateEnd(_ settings: AgentConfiguration.TLS.Listener) -> Int64? {
         var material = TLSMaterial()
         guard !settings.certFile.isEmpty,
@@ -94,7 +94,7 @@ struct TLSMaterial: Sendable {
         return certificate.notAfter
     }
 
-    /// The settings that Consul refuses at start, even if no client uses TLS (`NewConfigurator`).
+    /// Returns the errors that Consul reports at startup, even if no client uses TLS (`NewConfigurator`).
     static func refusals(of configuration: AgentConfiguration) -> [String] {
         let tls = configuration.tls
         var refusals: [String] = []
@@ -110,7 +110,7 @@ struct TLSMaterial: Sendable {
         return refusals
     }
 
-    /// Returns several refusals, so that a missing certificate does not hide a missing authority.
+    /// Returns several errors, so that a missing certificate does not hide a missing CA.
     private static func refusals(of settings: AgentConfiguration.TLS.Listener) -> [String] {
         var pair = AgentConfiguration.TLS.Listener()
         var authorities = AgentConfiguration.TLS.Listener()
@@ -229,7 +229,7 @@ struct TLSMaterial: Sendable {
         }
     }
 
-    /// Returns false if the text has no certificate.
+    /// Returns false if the string contains no certificate.
     private mutating func add(authoritiesIn text: String) -> Bool {
         let found = Self.certificates(in: text)
         authorities += found

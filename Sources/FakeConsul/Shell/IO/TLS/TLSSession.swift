@@ -120,7 +120,7 @@ final class TLSSession {
 
     // MARK: Receiving
 
-    /// Decrypts bytes from the socket, and passes the result to `take`.
+    /// Decrypts bytes from the socket, and passes the plaintext to `consume`.
     func receive(_ bytes: UnsafeRawBufferPointer, _ take: (UnsafeRawBufferPointer) -> Void) -> Progress {
         guard !hasFailed,
             bytes.count <= Int(Int32.max)
@@ -209,7 +209,7 @@ final class TLSSession {
         collect()
     }
 
-    /// Tells the peer that nothing more will be sent (`close_notify`).
+    /// Notifies the peer that nothing more will be sent (`close_notify`).
     func sendCloseNotify() {
         guard isEstablished, !hasFailed, !hasSentCloseNotify else { return }
         hasSentCloseNotify = true

@@ -32,10 +32,11 @@ final class DataDirectory {
         return state
     }
 
-    /// Recovers a server with the file `peers.json`, if an operator has left one, and deletes that file.
+    /// Recovers a server from `peers.json`, if an operator has created that file, and then deletes it.
     ///
     /// - Parameter plan: the server's plan, with the data of this directory.
-    /// - Throws: Consul's error if the file is invalid, or if there is nothing to recover. Then the file stays.
+    /// - Throws: Consul's error if the file is invalid, or if there is nothing to recover. In that case, the file is
+    ///   kept.
     func ingestPeersFile(into plan: inout AgentPlan) throws(IOError) {
         let file = try read(PeersFile.name)
         let isFirstStart = try read(PeersFile.infoName) == nil
@@ -85,7 +86,7 @@ final class DataDirectory {
         }
     }
 
-    /// Writes the buffered records. Must be called before any answer that depends on them is sent.
+    /// Writes the buffered records. Must be called before any response that depends on them is sent.
     func flush() throws(IOError) {
         try raft?.flush()
     }
@@ -105,7 +106,7 @@ final class DataDirectory {
     func nodeID(orNew make: () -> String) throws(IOError) -> String {
         let file = path + "/node-id"
         if let bytes = try Files.read(file) {
-            // Editors end the file with a new line.
+            // Editors add a trailing newline.
             let isSpace: (UInt8) -> Bool = { $0 == 0x20 || (9...13).contains($0) }
             let text = bytes.drop(while: isSpace).reversed().drop(while: isSpace).reversed()
             let id = GoText.string(Array(text)).lowercased()
@@ -149,7 +150,7 @@ final class DataDirectory {
         return files
     }
 
-    /// The files outside those folders.
+    /// The files to load from the top level of the directory.
     private static let kept = [AgentTokens.fileName, LogFormat.mark, PeersFile.markName]
 
     /// Returns the content of a file in the directory itself, or nil if there is no such file.

@@ -4,12 +4,12 @@ import LibC
 
 /// A server's stored state: the folder `raft/` in the data directory, with a write-ahead log and a snapshot.
 ///
-/// All records of a turn are written at once, before the answers that depend on them are sent. So they survive the end
-/// of the process, however it ends. They are not synced to the disk, so a crash of the machine may cost the last
+/// All records of an event loop iteration are written together, before the responses that depend on them are sent, so
+/// they survive even if the process is killed. They are not synced to disk, so a machine crash may lose the last few
 /// seconds. Snapshots, and the new log after a snapshot, are synced.
 final class RaftFiles {
     let directory: String
-    /// The size in bytes of an incomplete write that `open` removed from the log's end.
+    /// The size in bytes of a torn write that `open` truncated from the end of the log.
     private(set) var cutBytes = 0
     private var lock: Int32 = -1
     private var log: Int32 = -1
@@ -115,7 +115,7 @@ final class RaftFiles {
         IOError("\(path) is damaged: \(error.message)")
     }
 
-    /// Stores a change. Log records are buffered until `flush`, snapshots are written at once.
+    /// Stores a change. Log records are buffered until `flush`; snapshots are written immediately.
     func keep(_ change: DurableChange) throws(IOError) {
         switch change {
         case .append(let record):

@@ -2,7 +2,7 @@
 
 import LibC
 
-/// The file of a recording. It is complete up to the last answer that a client got, even if the process is killed.
+/// A recording file. It is complete up to the last response that a client received, even if the process is killed.
 final class RecordingFile {
     private let path: String
     private let descriptor: Int32
@@ -21,7 +21,7 @@ final class RecordingFile {
         Files.closeLocked(descriptor)
     }
 
-    /// Opens the file that the settings name. Returns nil if they name none.
+    /// Opens the configured file. Returns nil if recording is off.
     static func open(_ settings: AgentConfiguration.Simulation) throws(IOError) -> RecordingTarget? {
         if settings.recording.isEmpty {
             return nil
@@ -55,7 +55,7 @@ extension RecordingTarget {
 }
 
 extension Recording {
-    /// Reads the file of a recording. Throws if there is none, or if it is damaged.
+    /// Reads a recording file. Throws if it is missing or corrupt.
     package init(path: String) throws(SettingError) {
         let bytes: [UInt8]?
         do throws(IOError) {

@@ -3,7 +3,7 @@
 import LibC
 
 extension ConnectProxy {
-    /// Sends a request on its own thread, and passes the answer to `then` on the loop.
+    /// Sends a request on a separate thread, and calls `completion` with the response on the loop.
     func request(
         _ method: String,
         _ path: String,
@@ -20,7 +20,7 @@ extension ConnectProxy {
         }
     }
 
-    /// Follows a resource with blocking queries, by `index` or `hash`, and passes each new version to `tell` on the
+    /// Watches a resource with blocking queries, by `index` or `hash`, and passes each new version to `onUpdate` on the
     /// loop.
     ///
     /// - Parameter type: Consul's name for watches of this kind.

@@ -7,7 +7,7 @@ import LibC
 ///
 /// Runs on its own event loop. Only requests to the agent block, each on its own thread.
 package final class ConnectProxy: @unchecked Sendable {
-    /// Sends a request to the agent and waits for the answer. Any status but 200 is an error.
+    /// Sends a request to the agent and waits for the response. Any status other than 200 is an error.
     package typealias Ask =
         @Sendable (_ method: String, _ path: String, _ query: [(name: String, value: String)], _ body: [UInt8]) throws
         -> HTTPAnswer
@@ -63,7 +63,7 @@ package final class ConnectProxy: @unchecked Sendable {
         signals.close()
     }
 
-    /// Writes a line to the log, optionally with the name of a part of the proxy.
+    /// Writes a line to the log, optionally with the name of a component of the proxy.
     func log(
         _ level: LogLevel,
         _ message: String,

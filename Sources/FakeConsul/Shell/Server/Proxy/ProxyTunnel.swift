@@ -4,7 +4,7 @@ import LibC
 
 /// One connection through the proxy: an application on one side, another proxy on the other.
 ///
-/// When one side ends, both do. Consul's proxy has no half-closed connections either.
+/// When one side closes, so does the other. Consul's proxy does not support half-closed connections either.
 final class ProxyTunnel {
     private let proxy: ConnectProxy
     private let dialer: Dialer
@@ -17,7 +17,7 @@ final class ProxyTunnel {
     private var early: [UInt8] = []
     private var timer: EventID?
 
-    /// The number of bytes that may wait for one side before reading from the other side stops.
+    /// The number of bytes that may be queued for one side before reading from the other side stops.
     private static let maxWaiting = 256 << 10
 
     init(_ proxy: ConnectProxy, _ part: String, _ resolver: Resolver) {
@@ -164,7 +164,7 @@ final class ProxyTunnel {
         timer = proxy.loop.schedule(after: time) { [weak self] in self?.fail("i/o timeout") }
     }
 
-    /// Starts to pass on bytes in both directions.
+    /// Starts forwarding bytes in both directions.
     private func open() {
         if let timer {
             proxy.loop.cancel(timer)
@@ -186,7 +186,7 @@ final class ProxyTunnel {
             guard target.unsent > Self.maxWaiting else { return }
             source?.isPaused = true
             target.onDrained = { [weak source] in source?.isPaused = false }
-        // Like Consul, the proxy reports only failures of connections that it has made itself.
+        // Like Consul, the proxy only reports failures of connections that it opened itself.
         case .failed(let reason) where (source === peer) == (part == "upstream"):
             end("connection failed", ["error": reason], part: part)
         case .ended, .failed:

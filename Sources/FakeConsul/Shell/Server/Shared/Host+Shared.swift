@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MIT
 
-/// The host of a world that several processes share. It has the whole world, but only its own agents have sockets here.
+/// Multi-process support. Each process simulates the whole world, but has sockets only for its own agents.
 extension Host {
     /// Lets other processes join this one, and this one join others.
     ///
-    /// Processes with several agents stay alone, and so do those with service instances.
+    /// Processes with several agents or with service instances always run standalone.
     func startSharing(_ configuration: AgentConfiguration) throws(IOError) {
         let identity = plan.agents[0].identity
         let join = configuration.join
@@ -32,7 +32,7 @@ extension Host {
             do throws(IOError) {
                 try sharing.listen(at: address, for: purpose)
             } catch {
-                // Agents that do not want to meet may have the same port.
+                // Agents that don't join anything may be configured with the same port, so only fail if this one joins.
                 if purpose == .lan && !join.lan.isEmpty || purpose == .wan && !join.wan.isEmpty {
                     throw error
                 }
@@ -42,18 +42,19 @@ extension Host {
         self.sharing = sharing
     }
 
-    /// True while this process's agents have no place in a world, so that clients have to wait.
+    /// True while this process's agents are waiting to join a world. Clients have to wait during that time.
     var isBetweenWorlds: Bool { sharing?.core.isEntering == true }
 
     /// The number of this process's first agent in the world.
     var firstAgent: Int { sharing?.firstAgent ?? 0 }
 
-    /// This process's agents; none while it enters a shared world.
+    /// This process's agents. Empty while it is joining a shared world.
     var ownAgents: ArraySlice<Agent> {
         world.cluster.agents.dropFirst(firstAgent).prefix(plan.agents.count)
     }
 
-    /// Returns one of this process's agents. Between two worlds, that is the agent of the old one.
+    /// Returns one of this process's agents. While the process is joining a world, returns the agent from the previous
+    /// world.
     func ownAgent(_ number: Int) -> Agent {
         ownAgents.dropFirst(number).first ?? (sharing?.formerAgents ?? [])[number]
     }
@@ -68,7 +69,7 @@ extension Host {
         world.cluster.log(level, AgentLog.Line("agent", message, values), of: ownAgent(agent))
     }
 
-    /// Makes this process's agent leave the others before the process ends. Returns false if there are no others.
+    /// Makes this process's agent leave the cluster before the process exits. Returns false if there are no peers.
     func leaveCluster() -> Bool {
         guard let sharing, sharing.keepsOrder, !isBetweenWorlds else {
             for agent in ownAgents {
@@ -82,14 +83,15 @@ extension Host {
         return true
     }
 
-    /// Lets this process's agent answer its blocking queries before the process ends. Returns false if it is alone.
+    /// Makes this process's agent respond to its blocking queries before the process exits. Returns false if the
+    /// process is standalone.
     func terminateInCluster() -> Bool {
         guard let sharing, sharing.keepsOrder, !isBetweenWorlds else { return false }
         world.terminates(sharing.core.own.name)
         return true
     }
 
-    /// Makes this process's agents respond to their waiting requests, if no other process takes part.
+    /// Makes the agents of a standalone process respond to their pending requests.
     func shutDownOwnAgents() {
         // A replay should end with running agents.
         world.recorder?.end()
@@ -103,15 +105,15 @@ extension Host {
         http?.flush()
     }
 
-    /// The number of entries that this process's servers have stored.
+    /// The number of Raft log entries that this process's servers have stored.
     var storedEntries: LogIndex { ownAgents.reduce(0) { $0 + ($1.server?.raft.log.lastIndex ?? 0) } }
 
-    // MARK: Entering a shared world
+    // MARK: Joining a shared world
 
-    /// Leaves the present world for a new one without agents. Clients that wait for an answer get it there.
+    /// Replaces the current world with an empty one. Pending client requests get their responses from the new world.
     func enterWorld(seed: UInt64, at time: Instant) {
         if sharing?.mode == .repeating {
-            // Perhaps the others have already carried out what they asked for.
+            // Reset the clients' connections, because the peers may already have executed their requests.
             for agent in plan.agents.indices {
                 refuseConnections(to: agent, because: .process)
             }
@@ -147,7 +149,7 @@ extension Host {
         }
 
         acceptAllConnections()
-        // A client agent may have gone on in this world while its process was away.
+        // A client agent may have kept running in this world while its process was disconnected.
         startProbes(sharing.heldProbes)
         sharing.heldProbes = [:]
 
@@ -158,12 +160,12 @@ extension Host {
         storeData()
     }
 
-    /// Starts the shared world again, with the agents of the same processes and without any data.
+    /// Restarts the shared world with the agents of the same processes and without any data.
     func resetShared(_ processes: [PeerHello], seed: UInt64, at time: Instant) {
         let old = world
         let clock = clock
 
-        // Those that have ended crash again as soon as the others miss them.
+        // The agents of exited processes crash again as soon as their peers notice that they are missing.
         let all = processes.map { process in
             let agents = (old.processes[process.name] ?? []).map { old.cluster.agents[$0] }
             return (process, agents.map(AgentRecord.init(withoutDataOf:)))
@@ -178,7 +180,7 @@ extension Host {
         }
 
         world.electLeaders()
-        // Entering a world starts another clock, but this one may be paused.
+        // `enterWorld` starts a new clock. Restore the old one, which may be paused.
         self.clock = clock
         self.clock.advance(by: max(.zero, world.cluster.now - now), at: loop.clock.now)
 
@@ -187,8 +189,8 @@ extension Host {
         }
     }
 
-    /// Makes the data directories equal to this process's agents in the shared world. While the process was away, the
-    /// others may have gone on as if these still stored entries.
+    /// Overwrites the data directories with the state of this process's agents in the shared world. While the process
+    /// was disconnected, its peers may have continued as if its agents were still storing entries.
     private func storeData() {
         for (number, agent) in ownAgents.enumerated() {
             do throws(IOError) {
@@ -208,7 +210,7 @@ extension Host {
         }
     }
 
-    /// Goes on alone, as agents do that the others cannot reach.
+    /// Continues standalone, with a partition around this process's agents.
     func leaveOthers() {
         world.share = nil
         let names = ownAgents.map { Selector(stringLiteral: $0.name) }
@@ -217,7 +219,7 @@ extension Host {
         say(.warn, "Lost contact with most of the other processes")
     }
 
-    /// Starts what an agent's process does outside the simulation, after a return to the others.
+    /// Resumes the agents' work outside the simulation after this process has rejoined its peers.
     func takeUpWork(_ probes: [ProbeID: Effect]) {
         acceptAllConnections()
         startProbes(probes)
@@ -227,7 +229,7 @@ extension Host {
         storeData()
     }
 
-    /// Starts those probes of this process's agents that still have no result.
+    /// Starts the probes of this process's agents that have no result yet.
     private func startProbes(_ probes: [ProbeID: Effect]) {
         for (id, effect) in probes where world.cluster.probes.agent(of: id) != nil {
             carryOut(effect)
@@ -236,9 +238,9 @@ extension Host {
 
     // MARK: Running
 
-    /// Advances the clients of a shared world. Its time passes as part of the common order.
+    /// Runs the simulated clients of a shared world. The world's own time advances through the replicated log.
     func run(upTo now: Instant, with sharing: SharingShell) -> Instant? {
-        // A waiting order may advance the clock for a jump that the cluster has already made.
+        // A pending command may be about to advance the clock by an amount that the cluster has already advanced.
         if orders.isEmpty {
             keepUpWithCluster(at: now)
         }
@@ -255,7 +257,7 @@ extension Host {
         return next.flatMap { clock.moment(of: $0) }
     }
 
-    /// Carries out an order that concerns every process of a shared world. Returns false for other orders.
+    /// Executes a control command that affects every process of a shared world. Returns false for other commands.
     func carryOutShared(
         _ order: ControlOrder,
         _ answer: @escaping (Result<Void, FaultRefusal>) -> Void
@@ -284,7 +286,7 @@ extension Host {
 
     // MARK: Effects
 
-    /// Returns the effect as it concerns this process, with the numbers that it uses, or nil if it does not.
+    /// Translates an effect to this process's request IDs and agent numbers. Returns nil if it is for another process.
     func ownPart(of effect: Effect) -> Effect? {
         guard let sharing, sharing.core.isShared else { return effect }
 
@@ -300,7 +302,7 @@ extension Host {
             if let id = own(id) {
                 return .respond(id, response)
             }
-            // Answers to reads have an index.
+            // Responses to reads have an index header.
             let isWrite = response.status == .ok && response.headers[.consulIndex] == nil
             if isWrite, ownAgents.first?.isLeader == true {
                 sharing.tell(.changedData(sharing.lastEvent))
@@ -326,7 +328,7 @@ extension Host {
             }
             return order.concernsEveryProcess ? effect : nil
         case .keep(let agent, let change):
-            // The state of a process that is cut off is not stored.
+            // A process that is cut off from its peers does not persist its state.
             if sharing.mode == .alone {
                 return nil
             }
@@ -365,13 +367,13 @@ extension Host {
         }
     }
 
-    /// Returns a request's ID in this process, or nil if it came to another one. Requests that only read the simulation
-    /// have no mark, because the others need not know them.
+    /// Returns a request's local ID, or nil if another process received the request. Read-only control API requests are
+    /// not tagged with a process, because they are not replicated.
     private func own(_ id: RequestID) -> RequestID? {
         id.mark == 0 || id.isMarked(sharing?.core.mark) ? id.withoutMark : nil
     }
 
-    /// Returns the number that an agent of the world has in this process, or nil if it belongs to another one.
+    /// Returns an agent's local number, or nil if the agent belongs to another process.
     private func own(_ agent: Int) -> Int? {
         let number = agent - firstAgent
         return plan.agents.indices.contains(number) ? number : nil
@@ -379,7 +381,7 @@ extension Host {
 }
 
 extension ControlOrder {
-    /// True if every process of a shared world has to carry the order out.
+    /// True if every process of a shared world has to execute the command.
     fileprivate var concernsEveryProcess: Bool {
         switch self {
         case .pause, .resume, .advance, .advanceToNextEvent: true

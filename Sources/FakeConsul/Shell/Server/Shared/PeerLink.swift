@@ -2,27 +2,27 @@
 
 import LibC
 
-/// A connection to another process. Each message follows its length in four bytes.
+/// A connection to a peer process. Each message has a four-byte length prefix.
 final class PeerLink {
-    /// Called for each message, and with nil once when the connection has ended.
+    /// Called for each message, and once with nil when the connection closes.
     var receive: (PeerMessage?) -> Void = { _ in }
-    /// The reason for the contact.
+    /// The purpose of the connection: LAN gossip, WAN gossip or cluster peering.
     var purpose = MeetingPurpose.lan
-    /// True once the other process has introduced itself.
+    /// True once the peer has sent its hello message.
     private var isGreeted = false
     /// Nil once closed.
     private var stream: SocketStream?
     private var input: [UInt8] = []
 
-    /// The maximum length of a message. A new process gets the whole past in messages of 64 entries.
+    /// The maximum size of a message. A new process receives the whole log in batches of 64 entries.
     private static let longest = 256 << 20
-    /// The maximum length of the first message, which can come from anybody.
+    /// The maximum size of the first message, which comes from an unknown sender.
     private static let longestHello = 64 << 10
-    /// A peer that reads so slowly is treated as gone.
+    /// A peer that falls this many bytes behind is disconnected.
     private static let mostUnsent = 512 << 20
 
     init(_ descriptor: Int32, on loop: EventLoop) {
-        // Clients wait for these messages, so none may wait for the next one.
+        // Disable Nagle's algorithm, because clients are waiting for these messages.
         Sockets.set(descriptor, Int32(IPPROTO_TCP), TCP_NODELAY)
         stream = SocketStream(descriptor, loop: loop) { [weak self] event in
             switch event {
@@ -36,11 +36,11 @@ final class PeerLink {
             }
         }
 
-        // Nobody receives yet.
+        // Start later, because the owner has not set `receive` yet.
         loop.later { [weak self] in self?.stream?.start() }
     }
 
-    /// Opens a connection. Returns nil if that is impossible.
+    /// Opens a connection. Returns nil if that fails immediately.
     convenience init?(to address: SocketAddress, on loop: EventLoop) {
         guard let descriptor = try? Sockets.open(address.family, .stream) else { return nil }
         guard (try? Sockets.connect(descriptor, to: address)) != nil else {

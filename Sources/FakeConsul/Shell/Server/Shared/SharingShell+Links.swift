@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: MIT
 
-/// Connections to other processes.
+/// Manages the connections to peer processes.
 extension SharingShell {
     struct Meeting {
         let link: LinkID
         let target: SocketAddress
         let purpose: MeetingPurpose
         let deadline: Instant
-        /// Called with the error, or with nil once both processes are in one world.
+        /// Called with an error message, or with nil once both processes are in the same world.
         let tell: (String?) -> Void
         var isGreeted = false
     }
 
-    /// Accepts the connections of other processes at an address.
+    /// Accepts connections from peer processes at an address.
     func listen(at address: ListenAddress, for purpose: MeetingPurpose) throws(IOError) {
         let loop = host.loop
         listeners.append(
@@ -23,11 +23,11 @@ extension SharingShell {
         )
     }
 
-    /// True if this process must stay alone, because instances can't live in several.
+    /// True if this process has service instances. It must then stay standalone, because instances are not replicated.
     private var hasInstances: Bool { host.world.cluster.instances.all.contains(where: \.exists) }
 
-    /// Joins the process that listens at an address. Calls `tell` with the error, or with nil once both are in one
-    /// world.
+    /// Joins the process that listens at an address. Calls `completion` with an error message, or with nil once both
+    /// processes are in the same world.
     func meet(_ address: String, for purpose: MeetingPurpose, tell: @escaping (String?) -> Void) {
         if hasInstances {
             return tell("an agent with instances cannot join other processes")
@@ -80,12 +80,12 @@ extension SharingShell {
         "dial tcp \(target.text): connect: connection refused"
     }
 
-    /// Ends the meetings that have a result.
+    /// Completes the join attempts that have succeeded or failed.
     func reviewMeetings() {
         for var meeting in meetings.takeAll() where host.loop.clock.now < meeting.deadline {
             if let other = core.hello(over: meeting.link) {
                 meeting.isGreeted = true
-                // An address of this process itself is fine, too.
+                // Joining this process's own address succeeds, too.
                 if core.order.members[other.name] != nil || other.name == core.own.name {
                     meeting.tell(nil)
                     continue
@@ -96,7 +96,7 @@ extension SharingShell {
                     continue
                 }
 
-                // A process closes its connections when it moves to another world.
+                // A process closes its connections when it moves to another world, so retry.
                 host.loop.schedule(after: .milliseconds(50)) { [weak self] in
                     self?.approach(
                         meeting.target,
@@ -113,7 +113,7 @@ extension SharingShell {
         }
     }
 
-    /// Ends a meeting of processes that will not share a world.
+    /// Logs a rejected join, and fails the join attempts on its connection.
     func refused(_ other: PeerHello?, _ reason: String, over link: LinkID) {
         if let other {
             host.say(.error, "Refused a process", ["address": other.address, "error": reason])
@@ -129,7 +129,7 @@ extension SharingShell {
         }
     }
 
-    /// Connects to a process of the same world, unless its agents have left: then it must come back by itself.
+    /// Connects to a peer in the same world, unless its agents have left. In that case, the peer must rejoin by itself.
     func connect(to other: PeerHello) {
         guard !processState(other.name).hasLeft,
             let place = try? HostPort(other.address, network: "tcp"),
@@ -167,7 +167,7 @@ extension SharingShell {
         tell(.opened(id, expected: expected))
     }
 
-    /// Returns the reason for a contact, which may have changed since the connection was opened.
+    /// Returns the purpose of a connection, which may have changed since it was opened.
     func purpose(of link: LinkID) -> MeetingPurpose {
         guard let other = core.hello(over: link), host.world.processes[other.name] != nil else {
             return links[link]?.purpose ?? .lan

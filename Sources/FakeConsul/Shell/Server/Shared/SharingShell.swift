@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MIT
 
-/// Connects `Sharing` to the machine: carries out its effects on the host's world, its sockets and its timers.
+/// Drives `ProcessReplication`: performs its effects on the host's world, sockets and timers.
 final class SharingShell {
-    /// The relation between the host's world and the common order.
+    /// The relationship between the host's world and the replicated log.
     enum Mode {
         case following
-        /// The world repeats events whose effects have been carried out before.
+        /// The world is replaying events whose effects have already been performed.
         case repeating
-        /// The world goes on without events of other processes.
+        /// The world runs without events from other processes.
         case alone
     }
 
@@ -16,25 +16,26 @@ final class SharingShell {
     private(set) var mode = Mode.following
     /// The number of this process's first agent in the world.
     var firstAgent = 0
-    /// This process's agents in the world before.
+    /// This process's agents in the previous world.
     var formerAgents: [Agent] = []
-    /// The health probes that run in a world that this process repeats or enters, but not here yet.
+    /// The health probes that started while this process was replaying or joining a world, and have not run here yet.
     var heldProbes: [ProbeID: Effect] = [:]
-    /// The meetings of the last event that were not for this process. Those of an agent that has just joined may be:
-    /// it belongs to its process only after that event.
+    /// The last event's join effects for agents of other processes. One of them may turn out to be ours, because a new
+    /// agent is assigned to its process only after the event that adds it.
     var heldMeetings: [Effect] = []
-    /// This process's agents when it returned to the others, and the number of entries that they had stored.
+    /// This process's agents at the time it rejoined its peers, and the number of Raft log entries that they had
+    /// stored.
     private var broughtBack: (agents: [AgentRecord], entries: LogIndex)?
 
     var listeners: [Listener] = []
     var links: [LinkID: PeerLink] = [:]
     var lastLink: LinkID = 0
-    /// Calls that wait until a process is in the same world.
+    /// The joins that are waiting for a peer to be in the same world.
     var meetings: [Meeting] = []
     private var heldAnswers: [RequestID: Response] = [:]
-    /// The last event that the world has applied.
+    /// The log index of the last event that the world has applied.
     private(set) var lastEvent: LogIndex = 0
-    /// The clients that wait for a reset.
+    /// The completion handlers of clients that are waiting for a reset.
     private var resets: [(Result<Void, FaultRefusal>) -> Void] = []
 
     private var effects: [SharingEffect] = []
@@ -51,7 +52,7 @@ final class SharingShell {
     }
 
     func close() {
-        // Nothing may follow from the end of the connections.
+        // Closing the connections must not trigger any effects.
         isBusy = true
         mode = .alone
 
@@ -64,10 +65,10 @@ final class SharingShell {
         }
     }
 
-    /// True if the events of this process take effect only as a part of the common order.
+    /// True if this process's events only take effect once they are committed to the replicated log.
     var keepsOrder: Bool { core.isShared && mode != .alone }
 
-    // MARK: Facts
+    // MARK: Inputs
 
     func tell(_ fact: SharingFact) {
         effects += core.handle(fact, at: host.loop.clock.now, worldTime: host.now)
@@ -111,7 +112,7 @@ final class SharingShell {
         }
     }
 
-    /// Reviews the processes regularly from now on.
+    /// Starts checking the state of all processes periodically.
     func watch() {
         isWatching = true
         host.loop.schedule(after: Sharing.reviewInterval) { [weak self] in self?.watch() }
@@ -127,8 +128,8 @@ final class SharingShell {
         host.world.state(of: name, seenBy: host.ownAgents.first)
     }
 
-    /// Lets time pass if something in the world is due, or a request can go on. Returns the time of the next event, if
-    /// this process leads.
+    /// Advances the shared time if an event is due or a request can make progress. Otherwise returns the time of the
+    /// next event. Does nothing unless this process is the leader.
     func advance(to now: Instant) -> Instant? {
         guard core.leads,
             !core.order.isTimeUnderWay,
@@ -145,7 +146,7 @@ final class SharingShell {
         return nil
     }
 
-    /// Sends an answer. That to a write waits until enough processes have stored it.
+    /// Sends a response. The response to a write is held until enough processes have stored the write.
     func answer(_ id: RequestID, _ response: Response) {
         guard keepsOrder, response.status == .ok, let request = host.http?.pendingWrite(id) else {
             return host.respond(id, response)
@@ -155,7 +156,8 @@ final class SharingShell {
         tell(.answered(id, at: lastEvent, leader: host.world.leader(of: datacenter)))
     }
 
-    /// Starts the shared world again, without any data. Calls `tell` when this process has done it, or cannot.
+    /// Restarts the shared world without any data. Calls `completion` once this process has applied the reset, or on
+    /// failure.
     func reset(_ tell: @escaping (Result<Void, FaultRefusal>) -> Void) {
         if mode == .alone {
             return tell(.failure(FaultRefusal("this process has lost contact with most of the others")))
@@ -243,7 +245,8 @@ final class SharingShell {
             mode = .following
             host.takeUpWork(heldProbes)
             heldProbes = [:]
-            // If this server has stored more meanwhile, it brings that, as after a restart.
+            // If this server stored more entries while it was cut off, it contributes them, as it would after a
+            // restart.
             if broughtBack?.entries ?? 0 > host.storedEntries {
                 tell(.hasNewerData)
             } else {
@@ -258,7 +261,7 @@ final class SharingShell {
             host.respond(id, Self.noLeader)
         case .loseLeader(let id):
             heldAnswers[id] = nil
-            // A client agent has called a server, which has called the leader.
+            // On a client agent, the error has passed through two RPCs: to a server, and from there to the leader.
             let calls = host.ownAgents.first?.server == nil ? 2 : 1
             let text = String(repeating: "rpc error making call: ", count: calls) + "EOF"
             host.respond(id, .text(text, .internalServerError))

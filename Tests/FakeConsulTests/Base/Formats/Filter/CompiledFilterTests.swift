@@ -60,7 +60,7 @@ struct CompiledFilterTests {
         "not (not Node == n1)",
         "Node\t==\r\nn1",
     ])
-    func holds(_ text: String) throws {
+    func filter_matches(_ text: String) throws {
         try expect(CompiledFilter(text, for: FilterSample.filterSchema).matches(Self.sample))
     }
 
@@ -87,11 +87,11 @@ struct CompiledFilterTests {
         "Node == n2 or Port == 81",
         "not (Node == n1 or Port == 81)",
     ])
-    func doesNotHold(_ text: String) throws {
+    func filter_doesNotMatch(_ text: String) throws {
         try expect(!CompiledFilter(text, for: FilterSample.filterSchema).matches(Self.sample))
     }
 
-    @Test func emptyList_holdsForNothing() throws {
+    @Test func emptyList_matchesNothing() throws {
         let sample = FilterSample(checks: [])
         for text in [
             "Checks.Status == passing",
@@ -142,7 +142,7 @@ struct CompiledFilterTests {
         ),
         ("Node == n1 and Nope == 1 or Also == 2", #"Selector "Nope" is not valid"#),
     ])
-    func refuses(_ text: String, reason: String) {
+    func invalidInput_isRejected(_ text: String, reason: String) {
         #expect(throws: FormatError("Failed to create boolean expression evaluator: " + reason)) {
             try CompiledFilter(text, for: FilterSample.filterSchema)
         }

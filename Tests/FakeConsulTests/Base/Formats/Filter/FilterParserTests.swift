@@ -48,11 +48,11 @@ struct FilterParserTests {
         ("x in 32", #"1:6 (5): rule "match": Invalid selector"#),
         (#"foo == "a\qb""#, #"1:8 (7): rule "string": invalid syntax"#),
     ])
-    func refuses(_ text: String, reason: String) {
+    func invalidInput_isRejected(_ text: String, reason: String) {
         #expect(throws: FormatError(reason)) { try FilterExpression(parsing: text) }
     }
 
-    @Test func wordsOfTheLanguage_mayBeSelectorsAndValues() throws {
+    @Test func keywords_mayBeSelectorsAndValues() throws {
         try expectEqual(match("not in Tags").value, "not")
         try expectEqual(match("not == 3").selector, ["not"])
         try expectEqual(match("in in in").value, "in")
@@ -62,7 +62,7 @@ struct FilterParserTests {
         try expectEqual(match("a == -1.50").value, "-1.50")
     }
 
-    @Test func bytesThatAreNoUTF8_areRefused() {
+    @Test func invalidUTF8_isRejected() {
         var parser = FilterParser(Array("a == \"".utf8) + [0xff] + Array("\"".utf8))
         #expect(throws: FormatError("1:7 (6): rule \"string\": invalid encoding")) { try parser.parse() }
     }

@@ -2,7 +2,7 @@
 
 @testable import FakeConsul
 
-/// A record in the shape of a health answer, for the tests of filters.
+/// A record shaped like a health response, for the filter tests.
 struct FilterSample: Filterable {
     struct Check: Filterable {
         var status: String

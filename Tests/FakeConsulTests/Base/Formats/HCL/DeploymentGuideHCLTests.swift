@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// The configuration files of the deployment guide that fake-consul must take as they stand.
+/// The configuration files of the deployment guide, which fake-consul must accept unchanged.
 struct DeploymentGuideHCLTests {
     @Test func serverConfiguration_isDecoded() throws {
         let document = try HCL.decode(DeploymentGuideTests.consulHCL)
@@ -33,7 +33,7 @@ struct DeploymentGuideHCLTests {
 }
 
 extension JSONValue {
-    /// The member that the names lead to, through lists of one.
+    /// The member at a path of names, unwrapping single-element lists.
     fileprivate subscript(path names: String...) -> JSONValue? {
         names.reduce(Optional(self)) { value, name in
             var value = value

@@ -51,7 +51,7 @@ struct HCLDecoderTests {
         ("a = 9223372036854775808", #"strconv.ParseInt: parsing "9223372036854775808": value out of range"#),
         ("a = \"\\400\"", "unquote \"\\400\" err: invalid syntax"),
     ])
-    func document_isRefused(_ text: String, reason: String) {
+    func document_isRejected(_ text: String, reason: String) {
         #expect(throws: FormatError(reason)) { try HCL.decode(text) }
     }
 

@@ -53,7 +53,7 @@ struct HCLParserTests {
         ("a = <<EOF\nx\nEOF", "At 3:4: heredoc not terminated"),
         ("a = <<-E\nx\nE\n", "At 4:1: heredoc not terminated"),
     ])
-    func refuses(_ text: String, reason: String) {
+    func invalidInput_isRejected(_ text: String, reason: String) {
         #expect(throws: FormatError(reason)) { try HCLParser.parse(Array(text.utf8)) }
     }
 
@@ -68,11 +68,11 @@ struct HCLParserTests {
         ("{\"a\": [null]}", "unexpected token while parsing list: NULL"),
         ("{\"a\": [", "unexpected token while parsing list: EOF"),
     ])
-    func refusesJSON(_ text: String, reason: String) {
+    func invalidJSON_isRejected(_ text: String, reason: String) {
         #expect(throws: FormatError(reason)) { try HCLParser.parse(Array(text.utf8)) }
     }
 
-    @Test func bytesThatAreNoUTF8_areRefused() {
+    @Test func invalidUTF8_isRejected() {
         let broken: [UInt8] = [0x61, 0x3d, 0x22, 0x80, 0x22]
         #expect(throws: FormatError("At 1:4: illegal UTF-8 encoding")) { try HCLParser.parse(broken) }
         #expect(throws: FormatError("At 1:3: illegal char")) { try HCLParser.parse([0x61, 0x62, 0x80]) }

@@ -51,11 +51,11 @@ struct HCLRecordTests {
         ("key \"a\" { policy = [1] }", "At 1:20: root.key[0].Policy: unknown type for string *ast.ListType"),
         ("key {", "At 1:7: object expected closing RBRACE got: EOF"),
     ])
-    func refuses(_ text: String, reason: String) {
+    func invalidInput_isRejected(_ text: String, reason: String) {
         #expect(throws: FormatError(reason)) { try rules(text) }
     }
 
-    @Test func blockInPlaceOfText_isRefused() {
+    @Test func blockInsteadOfString_isRejected() {
         let error = FormatError("At 1:5: root.acl: unknown type for string *ast.ObjectList")
         #expect(throws: error) { try HCLRecord(parsing: "acl \"x\" {}").string("acl") }
     }

@@ -75,11 +75,11 @@ struct HILScopeTests {
         ("${name.full[0]}", "at column 12, line 1: invalid index operation into non-indexable type: TypeString"),
         ("${1 ? 2 : 3}", "at column 3, line 1: condition must be type bool, not type int"),
     ])
-    func evaluate_refusesInItsWords(template: String, message: String) {
+    func evaluate_throwsHILErrors(template: String, message: String) {
         expectEqual(outcome(template), "! " + message)
     }
 
-    @Test func parse_refusesWhatIsTooLarge() {
+    @Test func parse_rejectsWhatIsTooLarge() {
         for text in [
             "${" + String(repeating: "(", count: 10_000),
             "${" + String(repeating: "-", count: 10_000) + "1}",

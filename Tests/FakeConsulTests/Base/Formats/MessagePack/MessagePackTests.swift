@@ -12,7 +12,7 @@ struct MessagePackTests {
         return writer.bytes
     }
 
-    /// The forms of the specification (github.com/msgpack), without those that Consul's codec does not write.
+    /// The formats of the specification (github.com/msgpack), except those that Consul's codec does not write.
     @Test(arguments: [
         (MessagePack.null, "c0"),
         (.bool(false), "c2"),
@@ -44,10 +44,10 @@ struct MessagePackTests {
     }
 
     @Test(arguments: [31, 32, 255, 256, 65_535, 65_536])
-    func texts_ofEveryLength_areReadBack(count: Int) throws {
+    func strings_ofEveryLength_roundTrip(count: Int) throws {
         let value = MessagePack.bytes([UInt8](repeating: 0x61, count: count))
         let written = bytes(value)
-        // No short form of 32 to 255 bytes: older readers do not know it.
+        // No `str 8` format for 32 to 255 bytes: older readers don't support it.
         expectEqual(written[0], count < 32 ? 0xa0 | UInt8(count) : count < 65_536 ? 0xda : 0xdb)
         var reader = MessagePackReader(written)
         try expectEqual(reader.value(), value)
@@ -60,7 +60,7 @@ struct MessagePackTests {
         try expectEqual(reader.value(), .double(1.5))
     }
 
-    @Test func wrongLengths_areRefused() {
+    @Test func wrongLengths_areRejected() {
         let deep = [UInt8](repeating: 0x91, count: 10_000)
         let broken: [[UInt8]] = [
             [],
@@ -147,7 +147,7 @@ struct GoTypeTests {
         )
     }
 
-    /// 64 bits of nanoseconds end in the years 1677 and 2262.
+    /// 64 bits of nanoseconds cover the years 1677 to 2262.
     @Test(arguments: [Int64.min, -1, 0, 1, 1_500_000_000, .max])
     func time_roundTrips_toTheNanosecond(time: Int64) throws {
         try expectEqual(GoTime.nanoseconds(GoTime.bytes(nanoseconds: time)), time)
@@ -163,7 +163,7 @@ struct GoTypeTests {
         .array([]),
         .record(["At": .bytes([1] + [UInt8](repeating: 0xff, count: 14))]),
     ])
-    func otherTypes_areRefused(value: MessagePack) {
+    func otherTypes_areRejected(value: MessagePack) {
         #expect(throws: FormatError.self) { try type.json(from: value) }
     }
 }

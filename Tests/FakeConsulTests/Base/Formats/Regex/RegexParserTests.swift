@@ -51,7 +51,7 @@ struct RegexParserTests {
         ("(?P<>a)", "invalid named capture: `(?P<>`"),
         ("(?P<a-b>a)", "invalid named capture: `(?P<a-b>`"),
     ])
-    func refuses(_ pattern: String, reason: String) {
+    func invalidInput_isRejected(_ pattern: String, reason: String) {
         let error = #expect(throws: FormatError.self) { try RegularExpression(pattern) }
         expectEqual(error?.message, "error parsing regexp: " + reason)
     }

@@ -129,7 +129,7 @@ struct RegularExpressionTests {
         try expectEqual(RegularExpression("(a)|(b)").firstMatch(in: "cb"), ["b", "", "b"])
     }
 
-    @Test func bytesThatAreNoUTF8_matchAsReplacements() throws {
+    @Test func invalidUTF8_matchesAsReplacementCharacters() throws {
         try expect(RegularExpression("^.$").isMatch([0xff]))
         try expect(RegularExpression("^\u{fffd}{2}$").isMatch([0xff, 0x80]))
         try expect(!RegularExpression("é").isMatch([0xc3]))

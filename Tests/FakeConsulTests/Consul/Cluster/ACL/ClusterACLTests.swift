@@ -69,7 +69,7 @@ struct ClusterACLTests {
         }
     }
 
-    @Test func unknownTokens_areRefused_andTheRecoveryTokenIsKnownEverywhere() throws {
+    @Test func unknownTokens_areRejected_andTheRecoveryTokenIsKnownEverywhere() throws {
         let lab = Self.lab()
         for agent in lab.agents {
             #expect(throws: ConsulError.aclNotFound) { try authorizer("none", agent, in: lab) }

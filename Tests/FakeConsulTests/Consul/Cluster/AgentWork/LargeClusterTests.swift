@@ -5,9 +5,9 @@ import Testing
 
 @testable import FakeConsul
 
-/// A cluster in which client agents only log and count the news of their pool once somebody reads that.
+/// A cluster in which client agents only log and count member events once their log or metrics are read.
 struct LargeClusterTests {
-    @Test func agents_knowTheSizeOfTheirCluster_andAreFollowedWhenAsked() throws {
+    @Test func agents_knowTheSizeOfTheirCluster_andAreTrackedWhenQueried() throws {
         let world = try TestWorld(servers: 1, clients: 130)
         let cluster = world.cluster
         expectEqual(cluster.agents[5].local.antiEntropy.clusterSize, 131)
@@ -78,7 +78,7 @@ struct LargeClusterTests {
     }
 
     /// A leak of 100 MB a run ended a hunt over a hundred seeds.
-    @Test func cluster_isFreed_whenNobodyNeedsIt() throws {
+    @Test func cluster_isFreed_whenUnreferenced() throws {
         weak var server: Server?
         weak var client: Agent?
 

@@ -2,7 +2,8 @@
 
 @testable import FakeConsul
 
-/// An agent without a cluster, for its background work. The test chooses the servers' answers and moves the time.
+/// An agent without a cluster, for testing background tasks. The test supplies the servers' responses and advances the
+/// time.
 final class TestAgent: RunningAgent {
     private(set) var now = Instant(nanoseconds: 1_764_000_000_000_000_000)
     let identity: AgentIdentity

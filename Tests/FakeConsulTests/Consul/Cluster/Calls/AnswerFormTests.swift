@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// What the HTTP server of each release does with a handler's answer.
+/// What the HTTP server of each release does with a handler's response.
 struct AnswerFormTests {
     private func world(_ release: String, _ settings: String = "") throws -> TestWorld {
         try TestWorld(json: #"{"simulation":{"consul_version":"\#(release)"}\#(settings)}"#)
@@ -17,12 +17,12 @@ struct AnswerFormTests {
         ("1.21", "application/json"),
         ("1.22", "application/json; charset=utf-8"),
     ])
-    func emptyAnswer_hasAType(release: String, type: String?) throws {
+    func emptyResponse_hasAType(release: String, type: String?) throws {
         let world = try self.world(release)
         expectEqual(world.send("PUT", "/v1/agent/maintenance?enable=false").headers[.contentType], type)
     }
 
-    @Test func emptyAnswer_toADelete_hasTheTypeOfTheRequest() throws {
+    @Test func emptyResponse_toADelete_hasTheTypeOfTheRequest() throws {
         let world = try self.world("1.22")
         let id =
             try world.json(
@@ -36,7 +36,7 @@ struct AnswerFormTests {
         expectEqual(answer.headers[.contentType], "text/x")
     }
 
-    @Test func lateAnswer_isLost_andItsConnectionEnds() throws {
+    @Test func lateResponse_isLost_andItsConnectionEnds() throws {
         let world = try self.world("1.22.4")
         func ask() -> RequestID {
             world.submit("GET", "/v1/kv/?recurse&wait=60s&index=\(world.index("/v1/kv/?recurse")!)")
@@ -59,7 +59,7 @@ struct AnswerFormTests {
         expectNil(world.answer(to: late))
     }
 
-    @Test func answer_mayTakeLonger_withASetting() throws {
+    @Test func response_mayTakeLonger_withASetting() throws {
         let world = try self.world("1.22.4", #","http_config":{"write_timeout":"60s"}"#)
         let id = world.submit("GET", "/v1/kv/?recurse&wait=40s&index=\(world.index("/v1/kv/?recurse")!)")
         world.advance(by: .seconds(45))
@@ -67,7 +67,7 @@ struct AnswerFormTests {
     }
 
     @Test(arguments: [("2.0.2", 400, 400), ("2.0.3", 413, 400), ("2.1", 413, 413)])
-    func largeBody_isRefused(release: String, registration: Int, node: Int) throws {
+    func largeBody_isRejected(release: String, registration: Int, node: Int) throws {
         let world = try self.world(release)
         let body = String(repeating: "x", count: 600_000)
         expectEqual(world.text("PUT", "/v1/agent/service/register", body).status, registration)

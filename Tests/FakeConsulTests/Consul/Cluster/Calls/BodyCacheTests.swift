@@ -60,7 +60,7 @@ struct BodyCacheTests {
         expectEqual(counter.writes, 2)
     }
 
-    @Test func otherRequest_orOtherForm_isWrittenAnew() {
+    @Test func otherRequest_orOtherFormat_isRenderedAgain() {
         var cache = BodyCache()
         var last = LastBody()
         for caller in [caller(), caller("/v1/y"), caller(pretty: true)] {
@@ -96,7 +96,7 @@ struct BodyCacheTests {
         expectEqual(counter.writes, 21)
     }
 
-    @Test func restoredSnapshot_isSeenAtOnce() throws {
+    @Test func restoredSnapshot_isSeenImmediately() throws {
         let saved = try TestWorld()
         let other = try TestWorld()
         _ = saved.send("PUT", "/v1/kv/all/x", body: Array("old".utf8))
@@ -107,7 +107,7 @@ struct BodyCacheTests {
         expectNotEqual(other.text("GET", "/v1/kv/all?recurse").text, before)
     }
 
-    @Test func change_isSeenAtOnce() throws {
+    @Test func change_isSeenImmediately() throws {
         let world = try TestWorld()
         for number in 1...3 {
             let id = "web-\(number)"

@@ -10,7 +10,7 @@ struct RequestBookTests {
         RequestID(slot: 0, serial: number)
     }
 
-    @Test func request_isOpen_untilItsAnswer() {
+    @Test func request_isOpen_untilItsResponse() {
         var book = RequestBook()
         book.accept(id(1))
         expectEqual(book.open, [id(1)])
@@ -33,7 +33,7 @@ struct RequestBookTests {
         expect(!book.isAwaiting(id(1)))
     }
 
-    @Test func answer_arrivesOnce() {
+    @Test func response_arrivesOnce() {
         var book = RequestBook()
         book.await(id(1), at: 0)
         let arrived = [book.arrived(id(1)), book.arrived(id(1))]

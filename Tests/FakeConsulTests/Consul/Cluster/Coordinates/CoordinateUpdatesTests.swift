@@ -19,7 +19,7 @@ struct CoordinateUpdatesTests {
         expectEqual(known.count, 5)
         expect(known.values.allSatisfy { $0.height == 0.0002 })
 
-        // The last client is slow from now on, and nobody else.
+        // From now on, only the last client is slow.
         let slow = lab.cluster.agents[4]
         lab.act { cluster in
             let others = cluster.agents.filter { $0 !== slow }.map(\.machine)

@@ -64,7 +64,7 @@ struct DurableStateTests {
         expectNil(state.raft.votedFor)
     }
 
-    @Test func missingEntries_areRefused() throws {
+    @Test func missingEntries_areRejected() throws {
         #expect(throws: FormatError("entry 3 follows entry 1")) { try made(of: [entry(1), entry(3)]) }
         #expect(throws: FormatError("the entries from 1 to 1 are missing")) { try made(of: [entry(2)]) }
         #expect(throws: FormatError("the entries from 6 to 7 are missing")) {

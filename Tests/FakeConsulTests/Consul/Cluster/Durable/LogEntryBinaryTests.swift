@@ -45,7 +45,7 @@ struct LogEntryBinaryTests {
         }
     }
 
-    @Test func indexesAndTermsNearTheLimit_areRefused() {
+    @Test func indexesAndTermsNearTheLimit_areRejected() {
         for index: LogIndex in [0, 1 << 62, .max] {
             let bytes = DurableRecord.entry(Self.entry(index)).binaryForm
             #expect(throws: FormatError.self) { try DurableRecord(binaryForm: bytes) }

@@ -30,7 +30,7 @@ struct RestartTests {
         text((consul ?? self.consul).send("PUT", target, body: Array(body.utf8)))
     }
 
-    @Test func restartedServer_leadsAtOnce_andIndexesContinue() throws {
+    @Test func restartedServer_leadsImmediately_andIndexesContinue() throws {
         expectEqual(put("/v1/kv/a", "1"), "true")
         let before = consul.send("GET", "/v1/kv/a")
         let term = consul.world.cluster.agents[0].server!.raft.term
@@ -94,7 +94,7 @@ struct RestartTests {
         }
     }
 
-    @Test func session_getsTwiceItsTTLAnew_andHoldsItsLock() throws {
+    @Test func session_getsTwiceItsTTLAgain_andHoldsItsLock() throws {
         let created = put("/v1/session/create", #"{"TTL":"10s","LockDelay":"0s"}"#)
         let id = String(created.split(separator: "\"").last { $0.count == 36 } ?? "")
         expectEqual(put("/v1/kv/lock?acquire=\(id)", "me"), "true")
@@ -151,7 +151,7 @@ struct RestartTests {
         expectEqual(third.send("GET", "/v1/kv/k?recurse").body, before.body)
     }
 
-    /// Wherever the process ends, the state is that of a moment, and every answered write is in it.
+    /// Wherever the process crashes, the recovered state is consistent and contains every acknowledged write.
     @Test func server_starts_fromEveryPrefixOfItsLog() throws {
         for number in 0..<5 {
             _ = put("/v1/kv/k\(number)", "v")

@@ -210,9 +210,9 @@ struct ClusterFaultsTests {
         #expect(throws: FaultRefusal.self) { try world.cluster.forceElection(of: "c1") }
     }
 
-    // MARK: Refusals
+    // MARK: Errors
 
-    @Test func refusedFaults_changeNothing() throws {
+    @Test func rejectedFaults_changeNothing() throws {
         try world.inject(.crash("s3"))
         let before = world.cluster.state
         let stream = world.cluster.random.faults

@@ -13,7 +13,7 @@ struct FrozenServerTests {
 
     /// Real servers accepted writes within 0.9 s, and had committed the failed write, in 6 of 6 runs.
     @Test(arguments: 1...12 as ClosedRange<UInt64>)
-    func followers_reelectTheirLeaderAtOnce_andKeepItsWrite(_ seed: UInt64) throws {
+    func followers_reelectTheirLeaderImmediately_andKeepItsWrite(_ seed: UInt64) throws {
         let world = try Self.cluster(seed: seed)
         let leader = try require(world.leader)
         expect(world.put("a", "old", at: leader.name))
@@ -79,7 +79,7 @@ struct FrozenServerTests {
         return (!info.text.contains(id), world.answer(to: write)?.text ?? "")
     }
 
-    /// Real servers lost the session in 4 of 16 runs, and answered "leadership lost" in 0 of 15.
+    /// Real servers lost the session in 4 of 16 runs, and responded with "leadership lost" in 0 of 15.
     @Test(arguments: [Duration.zero, .milliseconds(400)])
     func wakingLeader_sometimesEndsAnOverdueSession(_ idle: Duration) throws {
         let runs = try Effort.seeds(48).map { try Self.wakeLeader(seed: $0, idle: idle) }

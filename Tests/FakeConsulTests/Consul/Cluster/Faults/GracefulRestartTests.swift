@@ -84,7 +84,7 @@ struct GracefulRestartTests {
         try expectEqual(world.json("GET", "/v1/catalog/service/web", at: "s1").elements.count, 1)
     }
 
-    @Test func server_exitsAtOnce_andKeepsItsVote() throws {
+    @Test func server_exitsImmediately_andKeepsItsVote() throws {
         let world = try TestWorld(servers: 3, json: Self.production)
         let name = world.follower.name
         try world.inject(.restart(.named(name), graceful: true))
@@ -225,7 +225,7 @@ struct GracefulRestartTests {
 
     // MARK: Starting empty
 
-    /// After a restored snapshot, the same write would end the query at once.
+    /// After a restored snapshot, the same write would end the query immediately.
     @Test(arguments: [1, 3])
     func startsEmpty_letsAQueryWithTheOldIndexMissAWrite(servers: Int) throws {
         let world = try TestWorld(servers: servers, clients: 1)

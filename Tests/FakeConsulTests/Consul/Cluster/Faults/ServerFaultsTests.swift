@@ -149,7 +149,7 @@ struct ServerFaultsTests {
         expectGreaterThan(time("GET", "/v1/kv/a?consistent"), .seconds(1))
 
         world.advance(by: .seconds(8))
-        // All that wait are written at once.
+        // All queued entries are written in one batch.
         expect(writes.allSatisfy { world.answer(to: $0) != nil })
 
         world.advance(by: .seconds(60))
@@ -189,7 +189,7 @@ struct ServerFaultsTests {
 
     // MARK: Gray servers
 
-    @Test func grayServer_answersErrors_toClientsAndAgents() throws {
+    @Test func grayServer_returnsErrors_toClientsAndAgents() throws {
         let gray = try world.inject(.gray(.servers, .error("boom")))
         expectEqual(world.send("GET", "/v1/status/leader", at: "s1").map { $0.status }, 500)
         expectEqual(world.send("GET", "/v1/status/leader", at: "s1")?.text, "boom")
@@ -213,7 +213,7 @@ struct ServerFaultsTests {
         expectNil(world.send("GET", "/v1/status/leader", at: "s1"))
     }
 
-    @Test func simulationAPI_answers_whenAllAgentsAreDown() throws {
+    @Test func simulationAPI_responds_whenAllAgentsAreDown() throws {
         try world.inject(.gray("s2", .stall(nil)))
         try world.inject(.pause("s1"))
         try world.inject(.crash(.all))

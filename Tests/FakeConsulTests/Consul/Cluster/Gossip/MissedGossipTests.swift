@@ -64,9 +64,9 @@ struct MissedGossipTests {
 
     // MARK: New tags
 
-    /// A real leader listed the new ID at once, and gave it a vote after 15 to 18 s.
+    /// A real leader listed the new ID immediately, and promoted it to a voter after 15 to 18 s.
     @Test(arguments: 1...4 as ClosedRange<UInt64>)
-    func serverWithANewID_isReplacedAtOnce(_ seed: UInt64) throws {
+    func serverWithANewID_isReplacedImmediately(_ seed: UInt64) throws {
         let world = try TestWorld(servers: 3, json: #"{"performance":{"raft_multiplier":5}}"#, seed: seed)
         let leader = try require(world.leader)
         let raft = try require(leader.server)

@@ -54,9 +54,9 @@ struct ReturningAgentTests {
         }
     }
 
-    /// An HTTP check is critical until its first run. 14 of 19 real agents told the others of that within 0.1 s.
+    /// An HTTP check is critical until its first run. 14 of 19 real agents reported that within 0.1 s.
     @Test func checks_areCritical_soonAfterARestart() throws {
-        // If the news is late, the first run can come before it.
+        // If that report is late, the first run can come before it.
         let times = try (1...10).map { (seed: UInt64) -> Duration? in
             let lab = try Lab(seed: seed)
             try lab.restart(after: .seconds(1))
@@ -66,7 +66,7 @@ struct ReturningAgentTests {
     }
 
     @Test(arguments: Effort.seeds(2))
-    func deadInstance_staysHealthy_whenItsMachineIsReplacedAtOnce(seed: UInt64) throws {
+    func deadInstance_staysHealthy_whenItsMachineIsReplacedImmediately(seed: UInt64) throws {
         let lab = try Lab(seed: seed)
         try lab.restart(after: .seconds(2), wipingData: true)
         expectEqual(lab.wait(for: "new", within: .seconds(120)), nil)

@@ -14,7 +14,7 @@ struct RateLimitRetryTests {
         return world
     }
 
-    @Test func write_failsAtOnceAtTheLeader_andWaitsAtAFollower() throws {
+    @Test func write_failsImmediatelyAtTheLeader_andWaitsAtAFollower() throws {
         let world = try cluster(#""write_rate":2"#)
         let leader = try require(world.leader)
         let follower = try require(world.cluster.serverAgents.first { $0 !== leader })
@@ -170,7 +170,7 @@ struct RateLimitRetryTests {
     }
 
     /// A server checks its own limit before it forwards a call, and only a client agent retries that error.
-    @Test func write_failsAtOnce_atAFollowerThatExceedsItsOwnLimit() throws {
+    @Test func write_failsImmediately_atAFollowerThatExceedsItsOwnLimit() throws {
         let world = try cluster(#""write_rate":2"#)
         let ids = (0..<21).map { _ in world.submit("PUT", "/v1/kv/a", at: world.follower.name) }
         expectEqual(ids.last.flatMap { world.answer(to: $0) }?.status, .tooManyRequests)

@@ -13,7 +13,7 @@ struct RequestLimitsTests {
     }
 
     /// The burst is ten seconds' worth.
-    @Test func reads_areRefused_whenTheBurstIsOver() throws {
+    @Test func reads_areRejected_whenTheBurstIsOver() throws {
         let world = try world("enforcing", writes: "1000")
         let all = (0..<12).map { _ in world.send("GET", "/v1/kv/absent") }
         expect(all.prefix(9).allSatisfy { $0.status == .notFound })
@@ -31,7 +31,7 @@ struct RequestLimitsTests {
         expectEqual(world.send("GET", "/v1/kv/absent").status, .notFound)
     }
 
-    @Test func writesAtTheLeader_areRefusedAs503() throws {
+    @Test func writesAtTheLeader_areRejectedAs503() throws {
         let world = try world("enforcing", reads: "1000")
         let refused = (0..<12).map { _ in world.send("PUT", "/v1/kv/a", body: [0x61]) }.last
         expectEqual(refused?.status.code, 503)

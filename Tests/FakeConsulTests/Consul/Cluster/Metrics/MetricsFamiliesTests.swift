@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// Holds the metrics of a cluster against those of a real one (`fixtures/facts/metrics.txt`).
+/// Compares the metrics of a simulated cluster with those of a real one (`fixtures/facts/metrics.txt`).
 struct MetricsFamiliesTests {
     private struct Recorded {
         let type: String

@@ -136,7 +136,7 @@ struct UnreadableMetricsTests {
     }
 
     @Test(arguments: ["1.16", "1.22"], 0..<10)
-    func metricsOfADevAgent_areReadableAtOnce(_ release: String, _ second: Int) throws {
+    func metricsOfADevAgent_areReadableImmediately(_ release: String, _ second: Int) throws {
         let world = try server(release, dev: true, at: second)
         expectEqual(world.send("GET", "/v1/agent/metrics").status, .ok)
     }

@@ -35,7 +35,7 @@ struct RPCNetworkTests {
         target = agents[1]
     }
 
-    /// Calls the target, which answers at once.
+    /// Calls the target, which responds immediately.
     private func call(timeout: Duration = .zero) {
         let id = RequestID(slot: RequestID.internalSlot, serial: 1)
         let caller = Caller.itself(source, id: id, purpose: "test", at: machines.now)
@@ -65,7 +65,7 @@ struct RPCNetworkTests {
         network.linksChanged(at: nil)
     }
 
-    @Test func call_isAnswered() {
+    @Test func call_getsAResponse() {
         call()
         expect(outcomes.texts.isEmpty)
         advance(by: .milliseconds(2))
@@ -119,7 +119,7 @@ struct RPCNetworkTests {
         expectEqual(outcomes.texts.last, "rpc error making call: EOF")
     }
 
-    @Test func lateAnswer_isATimeout() {
+    @Test func lateResponse_isATimeout() {
         call()
         advance(by: .seconds(1))
         cut(true)
@@ -132,7 +132,7 @@ struct RPCNetworkTests {
         expectEqual(outcomes.texts.count, 2)
     }
 
-    @Test func frozenCaller_getsTheAnswerOnce() {
+    @Test func frozenCaller_getsTheResponseOnce() {
         call(timeout: .seconds(5))
         machines.links[source.machine] = .frozen
         advance(by: .seconds(10))
@@ -144,7 +144,7 @@ struct RPCNetworkTests {
         expectEqual(outcomes.texts, ["answer"])
     }
 
-    @Test func answerAndTimeout_ofAFrozenCaller_areOneOutcome() {
+    @Test func responseAndTimeout_ofAFrozenCaller_areOneOutcome() {
         call()
         advance(by: .seconds(1))
         call(timeout: .seconds(5))

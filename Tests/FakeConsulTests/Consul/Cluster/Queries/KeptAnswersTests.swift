@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// Everything that is kept for the next client must be equal to a new answer, and no watcher may miss a change.
+/// Every cached response must equal a fresh one, and no watcher may miss a change.
 struct KeptAnswersTests {
     @Test func watcher_getsAnEmptyList_whenTheOnlyInstanceGetsAnotherName() throws {
         let world = try TestWorld()
@@ -19,7 +19,7 @@ struct KeptAnswersTests {
     }
 
     @Test(arguments: Effort.seeds(8))
-    func answersAndWatchers_areUpToDate_afterRandomChanges(seed: UInt64) throws {
+    func responsesAndWatchers_areUpToDate_afterRandomChanges(seed: UInt64) throws {
         let watches = try RandomCatalog(seed: seed)
         for round in 1...60 {
             watches.change()
@@ -36,7 +36,7 @@ private final class RandomCatalog {
         let target: String
         var request: RequestID?
         var index: UInt64 = 1
-        /// The last answer to the watcher, and the last one to everybody else.
+        /// The last response to the watcher, and the last one to all other clients.
         var told = "", latest = ""
     }
 
@@ -144,7 +144,7 @@ private final class RandomCatalog {
 
     // MARK: Watchers
 
-    /// Takes the answers of watchers, who then ask for the next.
+    /// Collects the watchers' responses. Each watcher then sends its next query.
     private func follow() {
         for number in watchers.indices {
             while true {
@@ -171,7 +171,7 @@ private final class RandomCatalog {
         }
     }
 
-    /// The first answer that differs from a new one.
+    /// The first response that differs from a fresh one.
     func findMistake() -> String? {
         let kept = watchers.map { world.text("GET", $0.target).text }
         let keptPassing = passing

@@ -39,7 +39,7 @@ struct StreamingHealthTests {
         return Answer(response, after: time - start)
     }
 
-    @Test func watcher_gets503AtOnce_whenItsServerIsKilled() throws {
+    @Test func watcher_gets503Immediately_whenItsServerIsKilled() throws {
         let world = try cluster()
         let id = watch(world)
         let killed = try streamServer(world)
@@ -191,7 +191,7 @@ struct StreamingHealthTests {
         )
     }
 
-    @Test func invalidFilter_isRejectedAtOnce() throws {
+    @Test func invalidFilter_isRejectedImmediately() throws {
         let world = try cluster()
         expectEqual(
             world.send("GET", path + "?index=1&filter=Nothing==1", at: "c1", within: .zero)?.status,

@@ -37,7 +37,7 @@ struct DNSTextTests {
         expectEqual(DNSText.complete(#"a\."#), #"a\.."#)
     }
 
-    @Test func fitNames_haveNoDotsAndNoUnderscores() {
+    @Test func validHostNames_haveNoDotsOrUnderscores() {
         expect(DNSText.isFit("node-1"))
         expect(!DNSText.isFit("a.b"))
         expect(!DNSText.isFit("a_b"))

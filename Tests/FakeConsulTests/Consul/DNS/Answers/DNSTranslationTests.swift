@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// Which address of several is told (consul agent/dns_test.go TestDNS_ServiceLookup_WanTranslation,
+/// The choice between several addresses (consul agent/dns_test.go TestDNS_ServiceLookup_WanTranslation,
 /// TestDNS_Lookup_TaggedIPAddresses).
 struct DNSTranslationTests {
     private static let node: Node = {
@@ -26,13 +26,13 @@ struct DNSTranslationTests {
         return DNSTranslation(settings, datacenter: datacenter, type: type)
     }
 
-    @Test func ownDatacenter_hasAddressesOfTheLAN() throws {
+    @Test func ownDatacenter_hasLANAddresses() throws {
         try expectEqual(translation(.a).address(of: Self.node), "10.0.0.1")
         try expectEqual(translation(.aaaa).address(of: Self.node), "2001:db8::1")
         try expectEqual(translation(.any).address(of: Self.node), "2001:db8::1")
     }
 
-    @Test func otherDatacenters_haveAddressesOfTheWAN_whereTheyAreTranslated() throws {
+    @Test func otherDatacenters_haveWANAddresses_whenTranslationIsEnabled() throws {
         try expectEqual(translation(.a, datacenter: "dc2").address(of: Self.node), "1.2.3.4")
         try expectEqual(translation(.aaaa, datacenter: "dc2").address(of: Self.node), "2001:db8::2")
         try expectEqual(

@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// What is left out of large answers (consul agent/dns_test.go TestDNS_trimUDPResponse_..., TestDNS_syncExtra).
+/// Trimming of large responses (consul agent/dns_test.go TestDNS_trimUDPResponse_..., TestDNS_syncExtra).
 struct DNSTrimmingTests {
     private func trimming(
         _ json: String = "{}",
@@ -86,7 +86,7 @@ struct DNSTrimmingTests {
         expect(reply.flags.contains(.truncated))
     }
 
-    @Test func authorities_goFirst() throws {
+    @Test func authorities_areRemovedFirst() throws {
         var reply = services(3)
         reply.authorities = (0..<30).map {
             DNSRecord(

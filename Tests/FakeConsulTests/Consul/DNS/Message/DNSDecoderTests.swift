@@ -5,11 +5,11 @@ import Testing
 
 @testable import FakeConsul
 
-/// Packets that somebody made with ill intent, or without care.
+/// Malicious and malformed packets.
 struct DNSDecoderTests {
     private static let header: [UInt8] = [0, 7, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0]
 
-    @Test func header_aloneIsWhole() throws {
+    @Test func headerAlone_isACompleteMessage() throws {
         try expect(DNSDecoder.decode(Self.header).questions.isEmpty)
         #expect(throws: FormatError.self) { try DNSDecoder.decode([UInt8](repeating: 0, count: 11)) }
     }
@@ -18,19 +18,19 @@ struct DNSDecoderTests {
         // A name that refers to itself, and two that refer to each other.
         [0xc0, 12, 0, 1, 0, 1],
         [0xc0, 14, 0xc0, 12, 0, 1, 0, 1],
-        // A reference beyond the end, a half one, a label of no known kind, one that is cut off.
+        // A pointer beyond the end, a truncated pointer, a label of an unknown kind, a truncated label.
         [0xff, 0xff, 0, 1, 0, 1],
         [0xc0],
         [0x80, 0, 0, 1],
         [63, 1, 2],
-        // No end.
+        // No terminating zero.
         [1, 0x61],
     ])
-    func name_thatCannotBe_isRefused(_ rest: [UInt8]) {
+    func invalidName_isRejected(_ rest: [UInt8]) {
         #expect(throws: FormatError.self) { try DNSDecoder.decode(Self.header + rest) }
     }
 
-    @Test func name_thatIsTooLong_isRefused() {
+    @Test func name_thatIsTooLong_isRejected() {
         let label = [UInt8(63)] + [UInt8](repeating: 0x61, count: 63)
         let name = label + label + label + label + [UInt8(0)]
         #expect(throws: FormatError("a name is too long")) {
@@ -50,7 +50,7 @@ struct DNSDecoderTests {
         #expect(throws: FormatError.self) { try DNSDecoder.decode(bytes) }
     }
 
-    @Test func data_ofAnotherLengthThanItSays_isRefused() {
+    @Test func dataWithAWrongLength_isRejected() {
         let question = Self.header.dropLast(5) + [1, 0, 0, 0, 0, 1, 0x61, 0, 0, 1, 0, 1]
         let good = [0, 0, 1, 0, 1, 0, 0, 0, 0, 0, 4, 1, 2, 3, 4] as [UInt8]
         #expect(throws: Never.self) { try DNSDecoder.decode(question + good) }
@@ -62,7 +62,7 @@ struct DNSDecoderTests {
         }
     }
 
-    @Test func clientSubnets_thatCannotBe_areRefused() {
+    @Test func invalidClientSubnets_areRejected() {
         func packet(_ option: [UInt8]) -> [UInt8] {
             let head: [UInt8] = [0, 7, 1, 0, 0, 1, 0, 0, 0, 0, 0, 1, 1, 0x61, 0, 0, 1, 0, 1]
             let size = UInt8(option.count)

@@ -18,7 +18,7 @@ struct DNSEncoderTests {
         expectEqual(bytes, [0x12, 0x34, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0, 1, 0x61, 1, 0x62, 0, 0, 1, 0, 1])
     }
 
-    @Test func names_areReferredTo_butNotTheTargetOfSRV() throws {
+    @Test func names_areCompressed_exceptSRVTargets() throws {
         var message = DNSMessage(answering: DNSSamples.question("web.service.consul", .srv))
         let service = DNSService(weight: 1, port: 80, target: DNSName("web.service.consul"))
         message.answers = [DNSRecord(DNSName("web.service.consul"), .srv, ttl: 0, .service(service))]
@@ -46,7 +46,7 @@ struct DNSEncoderTests {
         expectNil(DNSEncoder.encode(message, compresses: true))
     }
 
-    @Test func namesFarBehind_areNotReferredTo() throws {
+    @Test func namesBeyondThePointerRange_areNotCompressionTargets() throws {
         var message = DNSSamples.question("a.consul")
         message.answers = (0..<3000).map { number in
             DNSRecord(DNSName("n\(number).consul"), address: IPAddress(v4: UInt32(number)), ttl: 0)
@@ -55,7 +55,7 @@ struct DNSEncoderTests {
         try expectEqual(DNSDecoder.decode(bytes), message)
     }
 
-    @Test func clientSubnet_isCutToItsLength() throws {
+    @Test func clientSubnet_isTruncatedToItsLength() throws {
         var message = DNSSamples.question("a.consul")
         let subnet = DNSClientSubnet(
             family: 1,

@@ -33,13 +33,13 @@ struct DNSNameTests {
         expectEqual(DNSName(name.text), name)
     }
 
-    @Test func case_isKept_andIgnoredWhereAsked() {
+    @Test func case_isKept_andIgnoredOnRequest() {
         expectEqual(DNSName("WEB.Consul").text, "WEB.Consul.")
         expectEqual(DNSName("WEB.Consul").lowercased, DNSName("web.consul"))
     }
 
     @Test(arguments: ["a..b", ".a", String(repeating: "x", count: 64) + ".consul"])
-    func name_isNotSound_whereALabelIsEmptyOrTooLong(_ text: String) {
+    func name_isInvalid_whenALabelIsEmptyOrTooLong(_ text: String) {
         expect(!DNSName(text).isSound)
     }
 

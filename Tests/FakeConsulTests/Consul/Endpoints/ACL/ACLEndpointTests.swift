@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// What the recorded cases of the area acl do not say.
+/// Behavior that the contract cases in `acl` don't cover.
 struct ACLEndpointTests {
     private let acl: ACLWorld
 
@@ -15,7 +15,7 @@ struct ACLEndpointTests {
 
     // MARK: Bootstrap
 
-    @Test func bootstrap_takesTheSecretThatIsAskedFor() throws {
+    @Test func bootstrap_usesTheRequestedSecret() throws {
         let world = try TestWorld(json: #"{"acl":{"enabled":true}}"#)
         let secret = "2b778dd9-f5f1-6f29-b4b4-9a5fa948757a"
         let answer = world.text("PUT", "/v1/acl/bootstrap", #"{"BootstrapSecret":"\#(secret)"}"#)
@@ -23,13 +23,13 @@ struct ACLEndpointTests {
         expect(answer.text, contains: #""SecretID": "\#(secret)""#)
     }
 
-    @Test func bootstrap_refusesSecretsThatAreNone() throws {
+    @Test func bootstrap_rejectsInvalidSecrets() throws {
         let world = try TestWorld(json: #"{"acl":{"enabled":true}}"#)
         let answer = world.text("PUT", "/v1/acl/bootstrap", #"{"BootstrapSecret":"x"}"#)
         expect(answer == (500, "uuid string is wrong length"))
     }
 
-    @Test func bootstrap_isPossibleAgain_byTheFileOfTheAdministrator() throws {
+    @Test func bootstrap_isPossibleAgain_withAResetFile() throws {
         let index = acl.world.world.cluster.agents[0].server?.store.acl.bootstrapIndex ?? 0
         let agent = acl.world.world.cluster.agents[0]
         agent.disk.carryOut(.write(.data, id: "acl-bootstrap-reset", Array("\(index + 1)\n".utf8)))
@@ -48,7 +48,7 @@ struct ACLEndpointTests {
 
     // MARK: Tokens
 
-    @Test func token_endsInItsTime_andIsRemovedByTheLeader() {
+    @Test func token_expires_andIsRemovedByTheLeader() {
         let secret = acl.member("SecretID", of: "PUT", "/v1/acl/token", #"{"ExpirationTTL":"1m"}"#)
         expectEqual(acl.ask("GET", "/v1/acl/token/self", token: secret).status, 200)
         acl.world.advance(by: .seconds(62))
@@ -56,7 +56,7 @@ struct ACLEndpointTests {
         expectNil(acl.world.world.cluster.agents[0].server?.store.acl.token(secret: secret))
     }
 
-    @Test func secrets_areHidden_fromThoseWhoMayOnlyRead() {
+    @Test func secrets_areRedacted_forReadOnlyTokens() {
         let reader = acl.token(rules: "acl = \"read\"")
         let answer = acl.ask("GET", "/v1/acl/tokens", token: reader)
         expectEqual(answer.status, 200)
@@ -78,7 +78,7 @@ struct ACLEndpointTests {
         )
     }
 
-    @Test func token_mayNotBeMadeTwice() {
+    @Test func token_cannotBeCreatedTwice() {
         let id = "6a1253d2-1785-24fd-91c2-f8e78c745511"
         expectEqual(acl.ask("PUT", "/v1/acl/token", #"{"AccessorID":"\#(id)"}"#).status, 200)
         expect(
@@ -95,7 +95,7 @@ struct ACLEndpointTests {
         )
     }
 
-    @Test func token_keepsWhatIsImmutable() {
+    @Test func token_keepsItsImmutableFields() {
         let made = acl.member("AccessorID", of: "PUT", "/v1/acl/token", #"{"Description":"a"}"#)
         let target = "/v1/acl/token/" + made
         expectEqual(
@@ -125,13 +125,13 @@ struct ACLEndpointTests {
         )
     }
 
-    @Test func policyWords_areRefusedAsTokens() {
+    @Test func rootPolicyNames_areRejectedAsTokens() {
         for word in ["allow", "deny", "manage"] {
             expect(acl.ask("GET", "/v1/kv/a", token: word) == (500, "Cannot resolve root ACL"))
         }
     }
 
-    @Test func token_losesItsRights_whenItsPolicyIsDeleted() {
+    @Test func token_losesItsPermissions_whenItsPolicyIsDeleted() {
         let secret = acl.token(rules: "key_prefix \"\" { policy = \"write\" }")
         expectEqual(acl.ask("PUT", "/v1/kv/a", "1", token: secret).status, 200)
         let id = acl.world.world.cluster.agents[0].server?.store.acl.token(secret: secret)?.policies.first?.id ?? ""
@@ -148,7 +148,7 @@ struct ACLEndpointTests {
         expect(answer.text, contains: #""LastSuccess": "0001-01-01T00:00:00Z""#)
     }
 
-    @Test func authorize_answersEachQuestion() {
+    @Test func authorize_decidesEachRequest() {
         let secret = acl.token(rules: "key_prefix \"a/\" { policy = \"write\" } key \"a/b\" { policy = \"read\" }")
         let body = """
             [{"Resource":"key","Segment":"a/c","Access":"write"},
@@ -173,7 +173,7 @@ struct ACLEndpointTests {
         expectEqual(acl.ask("POST", "/v1/internal/acl/authorize", "[]").text, "[]")
     }
 
-    @Test func agentTokens_areKept_whereThatIsWanted() throws {
+    @Test func agentTokens_arePersisted_whenConfigured() throws {
         let acl = try ACLWorld(#""enable_token_persistence":true"#)
         expectEqual(
             acl.ask("PUT", "/v1/agent/token/default", #"{"Token":"\#(ACLWorld.management)"}"#).status,

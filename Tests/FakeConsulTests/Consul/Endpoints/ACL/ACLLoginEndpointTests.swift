@@ -67,7 +67,7 @@ struct ACLLoginEndpointTests {
         return acl.ask("POST", "/v1/acl/login", body, token: "")
     }
 
-    @Test func login_grantsWhatTheRulesSay() throws {
+    @Test func login_appliesTheBindingRules() throws {
         expectEqual(makeMethod().status, 200)
         expectEqual(bind("service", "${value.user}-${value.team}", #""dev" in list.groups"#).status, 200)
         expectEqual(bind("node", "n-${value.user}").status, 200)
@@ -88,7 +88,7 @@ struct ACLLoginEndpointTests {
         ("2.0", " CI ${auth_method_name}", " CI jwt-"),
         ("2.1", " ${value.user} ", "Ann-"),
     ])
-    func login_namesTheToken_asTheMethodSays(release: String, format: String, start: String) throws {
+    func login_namesTheToken_withTheMethodsFormat(release: String, format: String, start: String) throws {
         let test = try Self(release: release)
         expectEqual(test.makeMethod(#","TokenNameFormat":"\#(format)""#).status, 200)
         expectEqual(test.bind("service", "web").status, 200)
@@ -112,12 +112,12 @@ struct ACLLoginEndpointTests {
         expect(answer.text, contains: #""name": "ann""#, "\(answer.text)")
     }
 
-    @Test func login_isRefused_whereNoRuleTakesItIn() {
+    @Test func login_isRejected_whenNoRuleMatches() {
         expectEqual(makeMethod().status, 200)
         expect(login(claims()) == (403, "Permission denied"))
     }
 
-    @Test func login_isRefused_inConsulsWords() {
+    @Test func login_isRejected_withConsulsMessages() {
         _ = makeMethod()
         _ = bind("service", "web")
         expectEqual(
@@ -141,7 +141,7 @@ struct ACLLoginEndpointTests {
         expectEqual(acl.ask("POST", "/v1/acl/login", #"{"AuthMethod":"jwt"}"#).text, "missing jwt")
     }
 
-    @Test func loginToken_endsWithTheMethodsTime_andByLogout() {
+    @Test func loginToken_isInvalid_afterItsTTLOrLogout() {
         _ = makeMethod(#","MaxTokenTTL":"2m""#)
         _ = bind("service", "web")
         let first = JSONValue.reading(Array(login(claims()).text.utf8))?["SecretID"]?.text ?? ""
@@ -205,11 +205,11 @@ struct ACLLoginEndpointTests {
             "Invalid Auth Method: STSEndpoint is invalid: url is invalid: \"x\""
         ),
     ])
-    func methods_areRefused_inConsulsWords(body: String, message: String) {
+    func methods_areRejected_withConsulsMessages(body: String, message: String) {
         expect(acl.ask("PUT", "/v1/acl/auth-method", body) == (500, message))
     }
 
-    @Test func rules_areRefused_inConsulsWords() {
+    @Test func rules_areRejected_withConsulsMessages() {
         _ = makeMethod()
         expectEqual(bind("", "x").text, "Invalid Binding Rule: no BindType is set")
         expectEqual(bind("service", "").text, "Invalid Binding Rule: no BindName is set")
@@ -252,7 +252,7 @@ struct ACLLoginEndpointTests {
             ("x", "a", nil, "invalid Binding Rule: unknown BindType \"x\""),
         ] as [(String, String, String?, String)]
     )
-    func rules_areRefused_inNewerWords(
+    func rules_areRejected_withNewerMessages(
         type: String,
         name: String,
         variable: String?,

@@ -2,7 +2,7 @@
 
 @testable import FakeConsul
 
-/// A world with access control, whose management token is known.
+/// A world with ACLs enabled and a known management token.
 struct ACLWorld {
     let world: TestWorld
     static let management = "e95b599e-166e-7d80-08ad-aee76e7ddf19"
@@ -13,7 +13,7 @@ struct ACLWorld {
         world = try TestWorld(flags: flags, json: json, disk: disk)
     }
 
-    /// The status and the body of an answer.
+    /// Sends a request, and returns the response's status and body.
     func ask(
         _ method: String,
         _ target: String,
@@ -25,7 +25,7 @@ struct ACLWorld {
         return (response.status.code, response.text)
     }
 
-    /// A member of the JSON object that is answered.
+    /// Returns a field of the JSON object in the response.
     func member(
         _ name: String,
         of method: String,
@@ -36,7 +36,7 @@ struct ACLWorld {
         JSONValue.reading(Array(ask(method, target, body, token: token).text.utf8))?[name]?.text ?? ""
     }
 
-    /// The secret of a new token with the rules.
+    /// Creates a token with these rules, and returns its secret.
     func token(rules: String) -> String {
         var policy = JSONWriter()
         policy.object { json in

@@ -2,7 +2,7 @@
 
 @testable import FakeConsul
 
-/// Somebody who vouches for others with JSON web tokens.
+/// An identity provider that signs JSON web tokens.
 struct TokenSigner {
     private let scalar: [UInt8]
 
@@ -19,12 +19,12 @@ struct TokenSigner {
         return #"{"kty":"EC","crv":"P-256","kid":"\#(id)","x":"\#(x)","y":"\#(y)"}"#
     }
 
-    /// The key by which the tokens are verified.
+    /// The public key that verifies the tokens.
     var publicKey: String {
         PEMBlock(type: "PUBLIC KEY", bytes: PrivateKey.ec(.p256, scalar: scalar).publicKey.info).text
     }
 
-    /// The key as it stands in JSON.
+    /// The key, escaped for JSON.
     var publicKeyJSON: String {
         var json = JSONWriter()
         json.string(publicKey)

@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: MIT
 
-/// Whose token it is, and what its policy says: by the words of Consul's documentation, not by our own code.
+/// A test token and the permissions that its policy grants. They follow Consul's documentation, not our own code.
 struct ACLBearer: Sendable {
     let name: String
     let rules: String
-    /// The access that each kind of resource is given, for all names.
+    /// The access level for each kind of resource, for all names.
     let levels: [String: String]
 
     static let secret = "e95b599e-166e-7d80-08ad-aee76e7ddf19"
     static let unknownSecret = "11111111-0000-0000-0000-000000000009"
 
-    /// Returns the configuration of an agent with access control, whose management token has the secret.
+    /// Returns the configuration of an agent with ACLs enabled and `secret` as its management token.
     static func configuration(defaultPolicy: String) -> String {
         let tokens = #"{"initial_management":"\#(secret)","agent":"\#(secret)"}"#
         return #"{"acl":{"enabled":true,"default_policy":"\#(defaultPolicy)","tokens":\#(tokens)}}"#
@@ -19,7 +19,7 @@ struct ACLBearer: Sendable {
     static let management = ACLBearer("management", "", [:])
     static let anonymous = ACLBearer("anonymous", "", [:])
 
-    /// A policy for each kind of resource, and some of two.
+    /// A policy for each kind of resource, and some that combine two kinds.
     static let policies: [ACLBearer] = [
         named("key", "read"),
         named("key", "list"),
@@ -81,7 +81,7 @@ struct ACLBearer: Sendable {
         #"\#(kind)_prefix "" { policy = "\#(level)" }"#
     }
 
-    /// Who may read a service may read its intentions; who operates may do so with the mesh and with peerings.
+    /// Service access implies read access to intentions. Operator access implies the same access to mesh and peering.
     private static func levels(_ kind: String, _ level: String) -> [String: String] {
         switch kind {
         case "service": ["service": level, "intention": "read"]
@@ -90,7 +90,8 @@ struct ACLBearer: Sendable {
         }
     }
 
-    /// Whether the bearer has the permission, for instance `key:read`, or one of several, as `acl:write|query:read`.
+    /// Returns true if the token has the permission, such as `key:read`, or any of several, such as
+    /// `acl:write|query:read`.
     func has(_ permissions: String, defaultPolicy: String) -> Bool {
         permissions.split(separator: "|").contains { hasOne(String($0), defaultPolicy: defaultPolicy) }
     }

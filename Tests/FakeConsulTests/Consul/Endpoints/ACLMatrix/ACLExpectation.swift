@@ -2,14 +2,14 @@
 
 @testable import FakeConsul
 
-/// What a token is to be answered.
+/// The expected response for a token.
 enum ACLExpectation {
     case status(Int)
     case anythingButRefusal
     case refusal(status: Int, text: String)
     /// The error of a transaction.
     case transactionError(String)
-    /// Whether the text is there, and the header.
+    /// Whether the body contains the text, and whether the header reports filtered results.
     case list(status: Int, text: String, isThere: Bool, saysFiltered: Bool)
 
     static func ofUnknownToken(_ row: ACLRow) -> ACLExpectation {
@@ -20,7 +20,7 @@ enum ACLExpectation {
         return .refusal(status: unknown.status, text: unknown.text)
     }
 
-    /// - Parameter accessor: nil for who brings no token.
+    /// - Parameter accessor: nil for a request without a token.
     static func of(
         _ row: ACLRow,
         _ bearer: ACLBearer,
@@ -86,7 +86,7 @@ enum ACLExpectation {
         }
     }
 
-    /// What is wrong with an answer; nil where all is as it should be.
+    /// Returns what is wrong with a response, or nil if it meets the expectation.
     func problem(with answer: Response) -> String? {
         let body = answer.text
         let got = "got \(answer.status.code) \(body.prefix(300))"

@@ -4,7 +4,7 @@ import Foundation
 
 @testable import FakeConsul
 
-/// A world with tokens of every kind, in which the rows of the matrix are tried.
+/// A world with tokens of every kind, in which the rows of the matrix are tested.
 final class ACLMatrix {
     let world: TestWorld
     let defaultPolicy: String
@@ -28,13 +28,13 @@ final class ACLMatrix {
         world.advance(by: .seconds(1))
     }
 
-    /// Where all is allowed that no rule is about, a third of the policies shows what rules take away.
+    /// With the default policy `allow`, a third of the policies is enough to show what rules restrict.
     private var bearers: [ACLBearer] {
         let all = ACLBearer.policies
         return defaultPolicy == "deny" ? all : stride(from: 0, to: all.count, by: 3).map { all[$0] }
     }
 
-    /// What there is to be seen and changed.
+    /// The objects that the requests read and change.
     private static let objects = [
         ACLStep(
             "PUT",
@@ -61,9 +61,9 @@ final class ACLMatrix {
         return (bearer, token.at("/SecretID")?.text ?? "", token.at("/AccessorID")?.text ?? "")
     }
 
-    // MARK: Trying
+    // MARK: Testing rows
 
-    /// The route and method that a row is about, as one text.
+    /// Returns the route and method that a row tests, as one string.
     func route(of row: ACLRow) -> String? {
         let path = Array(row.path.split(separator: "?")[0].utf8)
         guard case .route(let route, _) = router.match(path) else { return nil }
@@ -71,11 +71,11 @@ final class ACLMatrix {
         return takes ? row.method + " " + route.pattern : nil
     }
 
-    /// Tries a row with every token; what is not as it should be.
+    /// Tests a row with every token, and returns the problems.
     func problems(of row: ACLRow) -> [String] {
         var problems: [String] = []
         func expect(_ who: String, _ secret: String, _ expectation: ACLExpectation) {
-            // An agent that leaves answers no more.
+            // An agent that has left no longer responds.
             if row.path == "/v1/agent/leave" && !expectation.isRefusal {
                 return
             }
@@ -132,7 +132,8 @@ final class ACLMatrix {
 }
 
 extension Route {
-    /// What it takes; a route that looks at the method itself is asked for what such routes take in Consul.
+    /// The route's methods. A route that checks the method itself is tested with those that such routes accept in
+    /// Consul.
     var methods: [String] { handlers.isEmpty ? ["GET", "PUT", "DELETE"] : handlers.map(\.method.name) }
 }
 

@@ -35,14 +35,14 @@ struct ACLMatrixTests {
     static let rows = areas.flatMap(\.rows) + [ACLRow.logout]
 
     @Test(arguments: areas.map(\.name), ["deny", "allow"])
-    func endpoints_answerAsTheRulesSay(area: String, defaultPolicy: String) throws {
+    func endpoints_enforceTheirPermissions(area: String, defaultPolicy: String) throws {
         let matrix = try ACLMatrix(defaultPolicy: defaultPolicy)
         let rows = Self.areas.first { $0.name == area }?.rows ?? []
         let problems = rows.flatMap(matrix.problems)
         expect(problems.isEmpty, "\(problems.joined(separator: "\n"))")
     }
 
-    /// A new endpoint, or a new method of one, without a row above fails here: whoever adds it says what it checks.
+    /// Fails if a new endpoint or method has no row above, so that its required permissions must be declared.
     @Test func everyEndpoint_hasItsRow() throws {
         let matrix = try ACLMatrix(defaultPolicy: "deny")
         let covered = Set(Self.rows.compactMap(matrix.route))
@@ -52,7 +52,7 @@ struct ACLMatrixTests {
         expect(forgotten.isEmpty, "no row in the matrix: \(forgotten)")
     }
 
-    /// What asks for no token at all is listed here and nowhere else.
+    /// The complete list of endpoints that require no token.
     @Test func openEndpoints_areThese() throws {
         let matrix = try ACLMatrix(defaultPolicy: "deny")
         let guarded = Set(Self.rows.filter { !$0.isOpen }.compactMap(matrix.route))
@@ -77,7 +77,7 @@ struct ACLMatrixTests {
         "POST /v1/acl/logout",
         "GET /v1/internal/ui/metrics-proxy/",
         "GET /v1/operator/utilization",
-        // A leaf that the agent holds already; its row says how it got it.
+        // A leaf certificate that the agent has already cached. Its row shows how it was fetched.
         "GET /v1/agent/connect/ca/leaf/",
     ]
 }

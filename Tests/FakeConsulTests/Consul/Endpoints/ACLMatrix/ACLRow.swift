@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: MIT
 
-/// One request of the matrix of endpoints and tokens, and what it needs.
+/// One request in the matrix of endpoints and tokens, with the permissions that it requires.
 struct ACLRow: Sendable {
     let method: String
     let path: String
     let rule: ACLRowRule
     var body = ""
-    /// The status of the answer to those who may; 0 for any that is no refusal.
+    /// The response status for authorized tokens, or 0 for any status that is not a denial.
     var status = 200
-    /// What the bearer of the management token does each time before.
+    /// The setup requests, which are sent with the management token before each attempt.
     var before: [ACLStep] = []
-    /// What an unknown token is answered, where that is not 403 and `ACL not found`.
+    /// The response to an unknown token, if it is not 403 with `ACL not found`.
     var unknown: (status: Int, text: String)?
-    /// What is answered to those who bring no token, where that is special.
+    /// The response to a request without a token, if it is a special case.
     var nobody: (status: Int, text: String)?
 
     init(
@@ -36,12 +36,12 @@ struct ACLRow: Sendable {
     }
 }
 
-/// A request that prepares another.
+/// A setup request.
 struct ACLStep: Sendable {
     let method: String
     let path: String
     var body = ""
-    /// Keeps the text at a JSON pointer of the answer under a name, for `${name}`.
+    /// Saves the string at a JSON pointer in the response, for later use as `${name}`.
     var saves: (name: String, pointer: String)?
 
     init(_ method: String, _ path: String, _ body: String = "", saving: (String, String)? = nil) {
@@ -52,29 +52,29 @@ struct ACLStep: Sendable {
     }
 }
 
-/// What a request needs.
+/// The permissions that a request requires.
 enum ACLRowRule: Sendable {
-    /// Nothing: every token, known or not, gets the same answer.
+    /// None: every token, valid or not, gets the same response.
     case open
-    /// A token that there is, or none.
+    /// Any existing token, or no token.
     case known
-    /// All of these; the refusal names the first that is missing.
+    /// All of these. The error names the first missing one.
     case needs([ACLNeed])
-    /// All of these; the refusal names none.
+    /// All of these. The error names none of them.
     case needsSilently([ACLNeed])
-    /// This; the refusal has no words at all.
+    /// This permission. The error has an empty body.
     case needsWithoutWords(String)
-    /// This; the refusal names it, but of a token without accessor ID, whoever asks.
+    /// This permission. The error names it, but always with an empty accessor ID.
     case needsOfNobody(String)
     /// The first, or else all of the others.
     case needsEither(String, else: [ACLNeed])
-    /// The same as `needs`, in a transaction: the refusal is one of its errors.
+    /// The same as `needs`, but the denial is one of a transaction's errors.
     case needsInTransaction([ACLNeed])
-    /// To see the text in the answer, all of these. The answer says that something is left out unless all of
-    /// `complete` is allowed; nil where it never says so.
+    /// All of these are required for the text to appear in the response. The response reports filtered results unless
+    /// all of `complete` are granted. If `complete` is nil, it never does.
     case shows(String, [String], complete: [String]?, hiddenStatus: Int)
 
-    /// The same of a single thing, which without the permission is not there at all.
+    /// The same for a single object, which is not found without the permission.
     case finds(String, String, complete: [String])
 
     static func needs(_ permission: String, _ name: String = "") -> ACLRowRule {
@@ -94,7 +94,7 @@ enum ACLRowRule: Sendable {
     }
 }
 
-/// A permission as refusals name it, and on what.
+/// A permission as errors name it, and the resource that it applies to.
 struct ACLNeed: Sendable {
     /// For instance `key:read`.
     let permission: String
@@ -105,6 +105,6 @@ struct ACLNeed: Sendable {
         self.name = name
     }
 
-    /// What follows the bearer in a refusal.
+    /// The part of the error message that follows the token.
     var words: String { "lacks permission '\(permission)'" + (name.isEmpty ? "" : " on \"\(name)\"") }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// What the asked agent answers by itself (`consul agent/agent_endpoint.go`, `agent/acl.go`).
+/// The endpoints that an agent serves locally (`consul agent/agent_endpoint.go`, `agent/acl.go`).
 extension ACLRow {
     /// Go's profiler takes any method.
     static let profiler = ["heap", "cmdline", "profile", "symbol", "trace"].flatMap { name in
@@ -132,7 +132,8 @@ extension ACLRow {
 
     static let agentConnect: [ACLRow] = [
         ACLRow("GET", "/v1/agent/connect/ca/roots", .open),
-        // Who has the agent fetch a leaf must be able to write the service; what it holds then, it gives to all.
+        // Fetching a leaf certificate requires write access to the service. Once it is cached, the agent serves it to
+        // any token.
         ACLRow(
             "GET",
             "/v1/agent/connect/ca/leaf/web",

@@ -180,7 +180,7 @@ extension ACLStep {
         #"{"Action": "allow"}"#
     )
 
-    /// An intention as they were made once, with an ID; refused where there is one already.
+    /// Creates a legacy intention with an ID. The request is rejected if the intention already exists.
     static let oldIntention = ACLStep(
         "POST",
         "/v1/connect/intentions",

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// What operators ask, and what anybody may.
+/// The operator endpoints, and the endpoints that require no permission.
 extension ACLRow {
     static let operators: [ACLRow] = [
         ACLRow("GET", "/v1/status/leader", .open),
@@ -95,7 +95,8 @@ extension ACLRow {
 }
 
 extension ACLStep {
-    /// A prepared query, where there is none of the name; else it is refused, and the next step finds it.
+    /// Creates a prepared query. If the name already exists, the request is rejected, and the next step finds that
+    /// query.
     static let query = ACLStep("POST", "/v1/query", #"{"Name": "q", "Service": {"Service": "web"}}"#)
     static let madeQuery = ACLStep("GET", "/v1/query", saving: ("q", "/0/ID"))
 }

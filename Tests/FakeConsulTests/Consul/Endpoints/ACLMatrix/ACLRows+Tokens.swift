@@ -126,7 +126,7 @@ extension ACLRow {
         ),
     ]
 
-    /// Ends the tokens that it is tried with.
+    /// Deletes the tokens that it is tested with.
     static let logout = ACLRow(
         "POST",
         "/v1/acl/logout",

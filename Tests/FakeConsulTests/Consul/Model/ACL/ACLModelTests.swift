@@ -6,7 +6,7 @@ import Testing
 @testable import FakeConsul
 
 struct ACLModelTests {
-    @Test func identities_standForPolicies_underConsulsIDs() {
+    @Test func identities_generatePolicies_withConsulsIDs() {
         let policy = ACLNodeIdentity(nodeName: "n1", datacenter: "dc1").policy()
         expectEqual(
             policy.id,
@@ -33,7 +33,7 @@ struct ACLModelTests {
         }
     }
 
-    @Test func decoding_refusesWhatConsulRefuses() {
+    @Test func decoding_rejectsWhatConsulRejects() {
         #expect(throws: JSONError("json: unknown field \"Foo\"")) {
             try ACLToken(json: Array(#"{"Foo":1}"#.utf8))
         }

@@ -20,7 +20,7 @@ struct ACLNamesTests {
         expectNil(refusal(name))
     }
 
-    @Test func policyNames_areRefused_inConsulsWords() {
+    @Test func policyNames_areRejected_withConsulsError() {
         let tooLong = String(repeating: "x", count: 129)
         expectEqual(
             refusal(tooLong),
@@ -39,7 +39,7 @@ struct ACLNamesTests {
         }
     }
 
-    @Test func identities_beginAndEnd_withALetterOrDigit() {
+    @Test func identities_startAndEnd_withALetterOrDigit() {
         for name in ["a", "web-1", "a_b"] {
             expect(ACLNames.isIdentity(name))
         }
@@ -48,7 +48,7 @@ struct ACLNamesTests {
         }
     }
 
-    @Test func rolesAndMethods_areWords() {
+    @Test func roleAndMethodNames_allowOnlyNameCharacters() {
         expect(ACLNames.isRole("A-1_"))
         expect(!ACLNames.isRole("a/b"))
         expect(!ACLNames.isAuthMethod(String(repeating: "x", count: 129)))

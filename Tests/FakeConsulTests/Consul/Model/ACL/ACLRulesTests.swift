@@ -24,7 +24,7 @@ struct ACLRulesTests {
         }
     }
 
-    @Test func parsing_readsWhatHasNoName() throws {
+    @Test func parsing_readsGlobalRules() throws {
         let text = ACLRules.Whole.allCases.map { "\($0.rawValue) = \"write\"" }.joined(separator: "\n")
         let rules = try ACLRules(parsing: text)
         for whole in ACLRules.Whole.allCases {
@@ -44,12 +44,12 @@ struct ACLRulesTests {
         expectEqual(rules[.keyPrefix], [ACLRules.Rule(name: "", policy: "list")])
     }
 
-    @Test func parsing_ignoresWhatItDoesNotKnow() throws {
+    @Test func parsing_ignoresUnknownFields() throws {
         try expectEqual(ACLRules(parsing: "nonsense \"a\" { policy = \"read\" }"), ACLRules())
         try expectEqual(ACLRules(parsing: ""), ACLRules())
     }
 
-    @Test func parsing_refusesBrokenText_inConsulsWords() {
+    @Test func parsing_rejectsInvalidSyntax_withConsulsError() {
         expectEqual(
             refusal("key {"),
             "Failed to parse ACL rules: At 1:7: object expected closing RBRACE got: EOF"
@@ -78,7 +78,7 @@ struct ACLRulesTests {
         ),
         ("operator = \"list\"", "Invalid operator policy: \"list\""),
     ])
-    func parsing_refusesRulesWithoutSense_inConsulsWords(text: String, message: String) {
+    func parsing_rejectsInvalidRules_withConsulsError(text: String, message: String) {
         expectEqual(refusal(text), message)
     }
 }

@@ -21,7 +21,7 @@ struct ACLUUIDTests {
         try expectEqual(UUIDText.tableKey(lower).count, 16)
     }
 
-    @Test func others_areRefused_inTheWordsOfTheTables() {
+    @Test func invalidIDs_areRejected_withTheStateStoresError() {
         expectEqual(refusal("x"), "UUID must be 36 characters")
         expectEqual(
             refusal("6a-253d2-1785-24fd-91c2-f8e78c745511"),
@@ -37,7 +37,7 @@ struct ACLUUIDTests {
         )
     }
 
-    @Test func reserved_areThoseOfConsulsOwn() {
+    @Test func builtinIDs_areReserved() {
         expect(ACLUUID.isReserved(ACLPolicy.globalManagementID))
         expect(!ACLUUID.isReserved("10000000-0000-0000-0000-000000000001"))
     }

@@ -13,7 +13,7 @@ struct BindNameTemplateTests {
         ("a-${value.user}", "a-ann"),
         ("${ serviceaccount.name }-$${x}", "web-${x}"),
     ])
-    func text_isFilledIn(text: String, filled: String) throws {
+    func variables_areInterpolated(text: String, filled: String) throws {
         try expectEqual(BindNameTemplate.filled(text, with: variables), filled)
     }
 
@@ -22,7 +22,7 @@ struct BindNameTemplateTests {
         ("${}", "parse error at 1:3: expected expression but found \"}\""),
         ("${value.user", "parse error at 1:13: expected \"}\" but found end of string"),
     ])
-    func brokenText_isRefused(text: String, message: String) {
+    func invalidTemplate_isRejected(text: String, message: String) {
         #expect(throws: FormatError(message)) { try BindNameTemplate.filled(text, with: variables) }
     }
 }

@@ -10,7 +10,7 @@ struct CompiledACLRulesTests {
         CompiledACLRules(try texts.map { try ACLRules(parsing: $0) })
     }
 
-    @Test func exactRule_countsBeforePrefixes() throws {
+    @Test func exactRule_takesPrecedenceOverPrefixes() throws {
         let rules = try compiled(
             "key \"a\" { policy = \"deny\" } key_prefix \"\" { policy = \"write\" } key_prefix \"a/\" { policy = \"read\" }"
         )
@@ -73,7 +73,7 @@ struct CompiledACLRulesTests {
         expectEqual(rules.decision(.read, .keyring), .undecided)
     }
 
-    @Test func wholeKinds_areAskedRuleByRule() throws {
+    @Test func accessToAllResources_checksEveryRule() throws {
         let some = try compiled("service \"a\" { policy = \"write\" } node \"n\" { policy = \"read\" }")
         expectEqual(some.decision(.write, .anyService), .allow)
         expectEqual(some.decision(.read, .allServices), .undecided)
@@ -84,7 +84,7 @@ struct CompiledACLRulesTests {
         expectEqual(most.decision(.write, .anyService), .deny)
     }
 
-    @Test func snapshot_needsToChangeACLs() throws {
+    @Test func snapshot_requiresACLWrite() throws {
         try expectEqual(compiled("acl = \"read\"").decision(.read, .snapshot), .deny)
         try expectEqual(compiled("acl = \"write\"").decision(.read, .snapshot), .allow)
     }

@@ -71,7 +71,7 @@ struct ConfigEntryTests {
             ),
         ] as [(String, UInt64)]
     )
-    func hash_isConsuls(json: String, hash: UInt64) throws {
+    func hash_matchesConsul(json: String, hash: UInt64) throws {
         var entry = try decode(json, .v1_16)
         try entry.normalize(.v1_16)
         expectEqual(entry.hash, hash)
@@ -132,11 +132,11 @@ struct ConfigEntryTests {
             "Services[0]: must have at least one consumer"
         ),
     ])
-    func rules_refuseInConsulsWords(json: String, refusal: String) throws {
+    func invalidEntry_isRejectedWithConsulsError(json: String, refusal: String) throws {
         try expectEqual(self.refusal(of: json), refusal)
     }
 
-    @Test func binaryForm_readsBackAsWritten() throws {
+    @Test func binaryEncoding_roundTrips() throws {
         for json in [
             #"{"Kind":"service-router","Name":"a","Meta":{"x":"y"},"Routes":[{"Match":{"HTTP":{"Methods":["get"]}}}]}"#,
             #"{"Kind":"service-splitter","Name":"a","Splits":[{"Weight":33.3},{"Weight":66.7,"Service":"b"}]}"#,
@@ -151,7 +151,7 @@ struct ConfigEntryTests {
         }
     }
 
-    @Test func cutOffBinaryForm_isRefused() throws {
+    @Test func truncatedBinaryEncoding_isRejected() throws {
         let bytes = try decode(#"{"Kind":"service-resolver","Name":"a","Subsets":{"v1":{"Filter":"x==y"}}}"#).binaryForm
         for length in 0..<bytes.count {
             #expect(throws: FormatError.self) { _ = try ConfigEntry(binaryForm: Array(bytes[..<length])) }

@@ -5,9 +5,9 @@ import Testing
 
 @testable import FakeConsul
 
-/// What the recorded case config/extensions does not say, from `consul agent/envoyextensions`.
+/// Cases from `consul agent/envoyextensions` that the recorded case config/extensions does not cover.
 struct EnvoyExtensionRuleTests {
-    /// The refusal of a service whose one extension has these members; nil if Consul would accept it.
+    /// Returns the error for a service whose only extension has these members, or nil if Consul would accept it.
     private func refusal(of name: String, _ arguments: String, more: String = "") throws -> String? {
         let json = """
             {"Kind": "service-defaults", "Name": "web",

@@ -47,16 +47,16 @@ struct CAProviderSettingsTests {
         (#"{"PrivateKeyType":"dsa"}"#, "private key type must be either 'ec' or 'rsa'"),
         (#"{"RootCert":"x"}"#, "must provide a private key when providing a root cert"),
     ])
-    func nonsense_isRefusedInConsulsWords(_ json: String, _ message: String) {
+    func invalidSettings_areRejectedWithConsulsError(_ json: String, _ message: String) {
         #expect(throws: CryptoError(message)) { try settings(json) }
     }
 
-    @Test func invalidDuration_isRefused() {
+    @Test func invalidDuration_isRejected() {
         #expect(throws: CryptoError.self) { try settings(#"{"LeafCertTTL":"soon"}"#) }
     }
 
     @Test(arguments: [("ec", 224), ("ec", 256), ("ec", 384), ("ec", 521)])
-    func newKey_isOfTheKindAskedFor(_ type: String, _ bits: Int) throws {
+    func newKey_hasTheRequestedType(_ type: String, _ bits: Int) throws {
         var random = SeededRandom(seed: 3)
         let settings = try settings(#"{"PrivateKeyType":"\#(type)","PrivateKeyBits":\#(bits)}"#)
         let key = try settings.newPrivateKey(&random)

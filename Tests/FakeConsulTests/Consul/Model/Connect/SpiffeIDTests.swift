@@ -59,7 +59,7 @@ struct SpiffeIDTests {
         ("spiffe:x", "SPIFFE ID is not in the expected format: spiffe:x"),
         ("spiffe://x/ns/%zz/dc/b/svc/c", "SPIFFE ID is not in the expected format: spiffe://x/ns/%zz/dc/b/svc/c"),
     ])
-    func whatIsNone_isRefused(_ uri: String, _ message: String) {
+    func invalidURI_isRejected(_ uri: String, _ message: String) {
         #expect(throws: CryptoError(message)) { try SpiffeID(uri: uri) }
     }
 

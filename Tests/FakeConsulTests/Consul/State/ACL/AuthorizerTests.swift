@@ -18,7 +18,7 @@ struct AuthorizerTests {
         )
     }
 
-    @Test func denial_namesNoResource_whereThereIsButOne() {
+    @Test func denial_namesNoResource_whenItHasNoName() {
         expectEqual(
             holder.denial(.write, .operator).message,
             "Permission denied: token with AccessorID '6c7bdcb8-0a46-4c53-9f7f-0d9d0e0a5b11' "
@@ -45,7 +45,7 @@ extension AuthorizerTests {
         expect(!bearer.allows(.read, .snapshot))
     }
 
-    @Test func rules_countBeforeTheFallback() throws {
+    @Test func rules_takePrecedenceOverTheFallback() throws {
         let rules = CompiledACLRules([
             try ACLRules(parsing: "key \"a\" { policy = \"deny\" } acl = \"read\"")
         ])

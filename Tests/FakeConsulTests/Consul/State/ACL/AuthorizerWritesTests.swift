@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// What registrations need beyond what the matrix of endpoints asks (`vetRegisterWithACL`, `vetDeregisterWithACL`).
+/// Permissions for registrations that the ACL matrix doesn't cover (`vetRegisterWithACL`, `vetDeregisterWithACL`).
 struct AuthorizerWritesTests {
     private let store = StateStore()
 
@@ -38,7 +38,7 @@ struct AuthorizerWritesTests {
 
     private var known: Node { store.catalog.node(named: "n1")?.value ?? Node(name: "n1") }
 
-    @Test func service_bringsAnUnchangedNodeAlong() throws {
+    @Test func service_needsNoNodeAccess_whenTheNodeIsUnchanged() throws {
         let rules = #"service "web" { policy = "write" }"#
         let service = NodeService(id: "web1", name: "web")
         let command = RegisterCommand(node: known, service: service)
@@ -63,7 +63,7 @@ struct AuthorizerWritesTests {
         )
     }
 
-    @Test func service_underAnothersID_isDeniedWithoutAWordMore() throws {
+    @Test func service_withAnotherServicesID_isDeniedWithoutDetails() throws {
         let command = RegisterCommand(node: known, service: NodeService(id: "web1", name: "other"))
         let text = try refusal(#"service "other" { policy = "write" }"#) { (a) throws(ConsulError) in
             try a.vet(command, against: store.catalog)
@@ -94,7 +94,7 @@ struct AuthorizerWritesTests {
         )
     }
 
-    @Test func deregistration_ofWhatIsNotThere_isAnErrorForWhoMayNotWriteTheNode() throws {
+    @Test func deregistration_ofAMissingObject_failsWithoutNodeWrite() throws {
         let service = DeregisterCommand(node: "n1", serviceID: "none")
         let check = DeregisterCommand(node: "n1", checkID: "none")
         try expectEqual(

@@ -14,7 +14,7 @@ struct GuardedTests {
         )
     }
 
-    @Test func check_isSeen_byWhoMayReadItsNodeAndItsService() throws {
+    @Test func check_isVisible_withNodeAndServiceRead() throws {
         var check = HealthCheck(node: "n", id: "c")
         let both = try Self.bearer(#"node "n" { policy = "read" } service "s" { policy = "read" }"#)
         let node = try Self.bearer(#"node "n" { policy = "read" }"#)
@@ -25,7 +25,7 @@ struct GuardedTests {
         expect(check.isVisible(to: both))
     }
 
-    @Test func list_saysThatItHidesSome() throws {
+    @Test func list_reportsThatItIsFiltered() throws {
         let nodes = [Node(name: "a"), Node(name: "b")]
         let some = try Self.bearer(#"node "a" { policy = "read" }"#).visible(nodes)
         expectEqual(some.elements.map(\.name), ["a"])
@@ -42,7 +42,7 @@ struct GuardedTests {
         expect(!seen.hidesSome)
     }
 
-    @Test func transactionItem_ofACheck_countsByItsServiceAlone() throws {
+    @Test func transactionItem_ofACheck_needsOnlyServiceRead() throws {
         var check = HealthCheck(node: "n", id: "c")
         check.serviceName = "s"
         let service = try Self.bearer(#"service "s" { policy = "read" }"#)

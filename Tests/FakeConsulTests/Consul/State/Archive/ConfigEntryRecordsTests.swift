@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// Configuration entries of each kind in which no field is at its default, so that one that is forgotten shows.
+/// Uses an entry of each kind in which no field has its default value, so that an omitted field is detected.
 struct ConfigEntryRecordsTests {
     private static func entry(_ kind: ConfigKind) -> ConfigEntry {
         var entry = ConfigEntry(kind, body: kind.schema.sample)
@@ -36,7 +36,8 @@ struct ConfigEntryRecordsTests {
         try expectEqual(ConfigEntry(record: entry.record).body, entry.body)
     }
 
-    /// The kind, then the request that would write the entry, as bytes; `proxy-defaults` has a form of its own besides.
+    /// A record encodes the kind, then the request that would write the entry. `proxy-defaults` has its own nested
+    /// format.
     @Test(arguments: ConfigKind.allCases)
     func record_isAsConsulReadsIt(_ kind: ConfigKind) throws {
         guard case .bytes(let bytes) = Self.entry(kind).record else {
@@ -73,8 +74,8 @@ struct ConfigEntryRecordsTests {
         expectEqual(Set(members.map(\.name)), Set(names + ["Hash", "CreateIndex", "ModifyIndex"]))
     }
 
-    /// The keys of its services are structs in Go; Consul panics where they are texts.
-    @Test func boundGateway_hasItsServicesByStructs() throws {
+    /// In Go, the keys of its services are structs. Consul panics if they are strings.
+    @Test func boundGateway_keysItsServicesByStructs() throws {
         var entry = ConfigEntry(.boundAPIGateway, name: "gw")
         entry.body["Services"] = .map(["web": .list([])])
         guard case .bytes(let bytes) = entry.record else { return }
@@ -85,7 +86,7 @@ struct ConfigEntryRecordsTests {
         expectEqual(services, .keyed([.init(key: .record(["Name": .text("web")]), value: .array([]))]))
     }
 
-    @Test func unknownKinds_areRefused() {
+    @Test func unknownKinds_areRejected() {
         var writer = MessagePackWriter()
         writer.value(.text("bogus"))
         let record = MessagePack.bytes(writer.bytes)
@@ -99,7 +100,7 @@ struct ConfigEntryRecordsTests {
 }
 
 extension ConfigSchema {
-    /// A struct with something in each field.
+    /// A struct with a value in every field.
     fileprivate var sample: ConfigRecord {
         ConfigRecord(schema: self, values: fields.enumerated().map { $1.type.sample($0 + 1) })
     }

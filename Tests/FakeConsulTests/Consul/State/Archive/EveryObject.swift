@@ -5,14 +5,13 @@ import Testing
 
 @testable import FakeConsul
 
-/// An agent whose state has an object of every kind that snapshots hold, written through the operations that clients
-/// have. Two things no client can write: the entry of a kind that Consul's free edition refuses, and what a peer says
-/// over its stream.
+/// An agent whose state has an object of every kind that snapshots contain, written through the client API. There are
+/// two exceptions that clients can't write: an entry of a kind that Consul CE rejects, and data from a peering stream.
 struct EveryObject {
     let world: TestWorld
     private static let secret = "e95b599e-166e-7d80-08ad-aee76e7ddf19"
 
-    /// An agent of the same configuration with nothing in it.
+    /// Returns an agent with the same configuration and no data.
     static func emptyWorld() throws -> TestWorld {
         let acl = #"{"enabled":true,"default_policy":"allow","tokens":{"initial_management":"\#(secret)"}}"#
         let world = try TestWorld(json: #"{"acl":\#(acl),"ports":{"grpc_tls":8503}}"#)

@@ -30,8 +30,8 @@ struct PeeringRecordsTests {
         }
     }
 
-    /// The bytes that Go's library makes of the same message: fields by number, nothing of what is empty but in lists
-    /// and pairs.
+    /// Matches the bytes that Go's library produces for the same message: fields are ordered by number, and empty
+    /// values are omitted except in lists and map entries.
     @Test func peering_isAMessage() {
         expectEqual(
             hex(peering.record),
@@ -67,7 +67,7 @@ struct PeeringRecordsTests {
         try expectEqual(PeeringSecrets(record: none.record), none)
     }
 
-    @Test func bundle_comesBack() throws {
+    @Test func bundle_roundTrips() throws {
         var bundle = PeeringTrustBundle(peerName: "n")
         bundle.trustDomain = "t"
         bundle.partition = "p"
@@ -82,8 +82,8 @@ struct PeeringRecordsTests {
         try expectEqual(PeeringTrustBundle(record: bundle.record), bundle)
     }
 
-    /// Fields of later versions, and what a leader knows of the stream (field 13), are passed over.
-    @Test func unknownFields_arePassedOver() throws {
+    /// Fields from later versions and the leader's stream status (field 13) are skipped.
+    @Test func unknownFields_areSkipped() throws {
         let fixed: [UInt8] = [0xfd, 0x3f, 0, 0, 0, 0] + [0xf9, 0x3f, 0, 0, 0, 0, 0, 0, 0, 0]
         let more: [UInt8] = [0x6a, 2, 8, 1] + [0xf8, 0x3f, 7] + fixed
         guard case .bytes(let bytes) = peering.record else { return }
@@ -102,12 +102,12 @@ struct PeeringRecordsTests {
         "0a016912016e2201ff",
         "0a016912016e30ffffffffffffffffff7f",
     ])
-    func brokenPeerings_areRefused(_ text: String) {
+    func brokenPeerings_areRejected(_ text: String) {
         let bytes = (try? Hex.decode(text)) ?? [0xff]
         #expect(throws: FormatError.self) { try Peering(record: .bytes(bytes)) }
     }
 
-    @Test func wildTimes_areHeld() throws {
+    @Test func outOfRangeTimes_areClamped() throws {
         let names: [UInt8] = [0x0a, 1, 0x69, 0x12, 1, 0x6e]
         let seconds = [8] + [UInt8](repeating: 0xff, count: 8) + [0x7f]
         #expect(throws: FormatError.self) {
@@ -143,8 +143,8 @@ struct PeeringRecordsTests {
         expectEqual(again.peerings.trustBundles.all, state.peerings.trustBundles.all)
     }
 
-    /// What a peer has exported is not the cluster's own. Addresses of its services are passed over.
-    @Test func importedObjects_stayApart() throws {
+    /// A peer's exported objects stay out of the local catalog. The virtual IPs of its services are skipped.
+    @Test func importedObjects_staySeparate() throws {
         var records = StateRecordWriter(lastIndex: 9)
         records.add(.registration, .record(["Node": .text("far"), "PeerName": .text("other")]))
         records.index("peer.other:nodes", 7)

@@ -17,7 +17,7 @@ struct SnapshotArchiveTests {
         state: Array("state".utf8)
     )
 
-    /// The archive with its files changed, and the sums made anew.
+    /// Returns the archive with modified files and recomputed checksums.
     private func file(_ change: (inout [(String, [UInt8])]) -> Void) throws -> [UInt8] {
         var reader = TarReader(try Gzip.decompress(archive.bytes(modified: 0), limit: 1 << 20))
         var files: [(String, [UInt8])] = []
@@ -62,7 +62,7 @@ struct SnapshotArchiveTests {
         )
     }
 
-    @Test func invalidArchive_isRefusedInConsulsWords() throws {
+    @Test func invalidArchive_isRejectedWithConsulsMessages() throws {
         expectEqual(refusal([]), "failed to decompress snapshot: EOF")
         expectEqual(refusal(Array("junk".utf8)), "failed to decompress snapshot: unexpected EOF")
         expectEqual(
@@ -101,8 +101,8 @@ struct SnapshotArchiveTests {
         )
     }
 
-    /// As Consul does, which reads no further than the empty blocks that end an archive.
-    @Test func archiveBomb_isRefused_withoutBeingExpanded() {
+    /// Like Consul, the reader stops at the empty blocks that end an archive.
+    @Test func archiveBomb_isRejected_withoutBeingExpanded() {
         let zeros = GzipTests.compressedZeros
         expect(
             refusal(Array(repeatElement(zeros, count: 20_000).joined())),
@@ -113,7 +113,7 @@ struct SnapshotArchiveTests {
         tar.add(name: "state.bin", content: [], modified: 0)
         var header = Array(tar.bytes.prefix(512))
 
-        // 64 GiB are announced.
+        // The header declares 64 GiB.
         header.replaceSubrange(124..<136, with: Array("777777777777".utf8))
         let sum = String(TarReader.checksum(header), radix: 8)
         header.replaceSubrange(
@@ -123,7 +123,7 @@ struct SnapshotArchiveTests {
         expect(refusal(Gzip.store(header)), contains: "decompressed data exceeds")
     }
 
-    @Test func whatFollowsTheEnd_isRefused() throws {
+    @Test func trailingData_isRejected() throws {
         let tar = try Gzip.decompress(archive.bytes(modified: 0), limit: 1 << 20)
         expectEqual(refusal(Gzip.store(tar + [0, 0, 0])), "3 unread uncompressed bytes remain")
     }

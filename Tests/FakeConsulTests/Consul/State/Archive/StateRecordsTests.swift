@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// The state goes out as Consul's records, and comes back as it was.
+/// The state round-trips through Consul's snapshot records.
 struct StateRecordsTests {
     private let test = TestStore()
 
@@ -35,7 +35,7 @@ struct StateRecordsTests {
         let before = test.store.snapshot
         let after = try StateSnapshot(records: before.records, index: 7, at: before.entryTime)
         expectEqual(after.records, before.records)
-        // The sample has a number that is not written as Go writes it: `1.50` comes back as `1.5`.
+        // The sample has a number that Go formats differently: `1.50` is read back as `1.5`.
         let again = try StateSnapshot(records: after.records, index: 7, at: before.entryTime)
         expectEqual(bytes(again), bytes(after))
     }
@@ -74,7 +74,7 @@ struct StateRecordsTests {
             "Check": .record(["CheckID": .text("c"), "ServiceID": .text("none")]),
         ]),
     ])
-    func brokenRegistrations_areRefused(value: MessagePack) {
+    func brokenRegistrations_areRejected(value: MessagePack) {
         var records = StateRecordWriter(lastIndex: 3)
         records.add(.registration, value)
         let bytes = records.bytes
@@ -83,7 +83,7 @@ struct StateRecordsTests {
         }
     }
 
-    @Test func unknownKinds_areRefused() {
+    @Test func unknownKinds_areRejected() {
         let bytes = StateRecordWriter(lastIndex: 3).bytes + [0x63, 0xc0]
         do throws(FormatError) {
             _ = try StateSnapshot(records: bytes, index: 3, at: Instant(nanoseconds: 0))

@@ -15,7 +15,8 @@ struct WholeSnapshotTests {
         file = EveryObject.get("/v1/snapshot", from: every.world).body
     }
 
-    /// What Consul checks of an archive: the files and no others, their sums, the size, the version, the header.
+    /// Consul checks that an archive has exactly the expected files, and verifies their checksums, the size, the
+    /// version and the header.
     @Test func archive_hasTheFormThatConsulChecks() throws {
         var reader = TarReader(try Gzip.decompress(file, limit: 1 << 24))
         var files: [TarFile] = []
@@ -126,8 +127,8 @@ struct WholeSnapshotTests {
         ]
     }
 
-    /// Another cluster answers as the first did, bodies and indexes.
-    @Test func freshCluster_answersTheSame() throws {
+    /// Another cluster returns the same bodies and indexes as the first.
+    @Test func freshCluster_returnsTheSameResponses() throws {
         let fresh = try EveryObject.emptyWorld()
         expectEqual(EveryObject.restore(file, in: fresh).status, .ok)
 

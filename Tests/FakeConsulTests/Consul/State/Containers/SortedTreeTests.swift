@@ -12,7 +12,7 @@ struct SortedTreeTests {
 
     private typealias Tree = SortedTree<KVKey, Stamp>
 
-    /// The obvious thing: a dictionary, sorted when asked.
+    /// The reference implementation: a dictionary that is sorted on demand.
     private struct Model {
         var values: [KVKey: UInt64] = [:]
 
@@ -85,13 +85,13 @@ struct SortedTreeTests {
         }
 
         expectSame(tree, model, .empty)
-        // What was copied before has not moved.
+        // Earlier copies are unchanged.
         for (tree, model) in kept.suffix(5) {
             expectSame(tree, model, .empty)
         }
     }
 
-    @Test func manyKeys_inOrderAndInDisorder_areAllFound() {
+    @Test func manyKeys_areAllFound_inAnyInsertionOrder() {
         var inOrder = Tree()
         var inDisorder = Tree()
         let count: UInt64 = 6_000
@@ -123,7 +123,7 @@ struct SortedTreeTests {
         return KVKey("key/" + String(repeating: "0", count: 6 - digits.count) + digits)
     }
 
-    @Test func copy_keepsWhatItHad_whenTheOriginalChanges() {
+    @Test func copy_isUnchanged_whenTheOriginalChanges() {
         var tree = Tree()
         for number in 1...1_000 as ClosedRange<UInt64> {
             tree.insert(Stamp(stamp: number), for: key(number))

@@ -37,7 +37,7 @@ struct ConnectCommandTests {
         expectEqual(test.store.connect.roots.map(\.modifyIndex), [5, 5])
     }
 
-    @Test func oneRoot_mustBeActive_elseNothingIsDone() throws {
+    @Test func roots_areRejected_unlessExactlyOneIsActive() throws {
         let result = apply(
             .useSerial(9),
             .setRoots([try root("a"), try root("b")], expectedIndex: 0),
@@ -51,7 +51,7 @@ struct ConnectCommandTests {
         expectEqual(test.store.connect.lastSerial, 0)
     }
 
-    @Test func configuration_keepsClusterID_andIndexOfCreation() {
+    @Test func configuration_keepsClusterIDAndCreateIndex() {
         var configuration = CAConfiguration(provider: "", settings: [])
         configuration.clusterID = "c"
         _ = apply(.setConfiguration(configuration), at: 2)

@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// What is behind gateways, as services and configuration entries come and go.
+/// The services behind gateways, as services and configuration entries are added and removed.
 struct GatewayMappingsTests {
     let world: TestWorld
 
@@ -29,7 +29,7 @@ struct GatewayMappingsTests {
         }
     }
 
-    @Test func terminatingWildcard_takesWhatIsOutsideTheMesh() throws {
+    @Test func terminatingWildcard_matchesServicesOutsideTheMesh() throws {
         register(#"{"Service":"web"}"#)
         register(#"{"Service":"nat","Port":1,"Connect":{"Native":true}}"#)
         world.write(
@@ -48,7 +48,7 @@ struct GatewayMappingsTests {
         try expectEqual(mappings("tgw").first, "db service wildcard")
     }
 
-    @Test func ingressWildcard_takesWhatIsInTheMesh_andSpeaksItsProtocol() throws {
+    @Test func ingressWildcard_matchesMeshServices_withItsProtocol() throws {
         world.write(
             "/v1/config",
             #"{"Kind":"ingress-gateway","Name":"igw","#

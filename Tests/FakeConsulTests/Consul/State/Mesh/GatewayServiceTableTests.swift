@@ -20,7 +20,7 @@ struct GatewayServiceTableTests {
         expectNil(table["gw", "web", 443])
     }
 
-    @Test func addresses_loseTheDotsAtTheirEnds() {
+    @Test func addresses_loseTheirTrailingDots() {
         var record = GatewayService.sample(port: 80)
         expectEqual(record.addresses(defaultHosts: ["web.ingress.consul."]), ["web.ingress.consul:80"])
         record.hosts = ["a.example"]

@@ -10,7 +10,7 @@ struct ImportedCatalogsTests {
 
     @discardableResult
     private func apply(_ command: Command, index: UInt64) throws -> CommandResult {
-        // As a follower gets it: through the log's bytes.
+        // Round-trips the command through the log's encoding, as a follower receives it.
         store.apply(
             try Command(binaryForm: command.binaryForm),
             index: index,
@@ -59,7 +59,7 @@ struct ImportedCatalogsTests {
         expectEqual(store.checkServiceNodes("web", ofPeer: "dc2", watch: &watch).index, 1)
     }
 
-    @Test func deregistration_leavesTheIndexOfExtinction() throws {
+    @Test func deregistration_setsTheExtinctionIndex() throws {
         try register("web", index: 1)
         try register("api", index: 2)
         try apply(.deregister(DeregisterCommand(node: "n", serviceID: "web", peer: "dc2")), index: 3)

@@ -6,7 +6,7 @@ import Testing
 @testable import FakeConsul
 
 struct IntentionCommandTests {
-    @Test func precedence_ordersByNames_whereItIsTheSame() {
+    @Test func precedence_ordersByNames_whenItIsTheSame() {
         let all = [("b", "db"), ("a", "db"), ("a", "cache")].map { pair in
             var intention = Intention(sourceName: pair.0, destinationName: pair.1)
             intention.precedence = 9

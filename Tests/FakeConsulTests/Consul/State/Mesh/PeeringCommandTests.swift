@@ -80,7 +80,7 @@ struct PeeringCommandTests {
         )
     }
 
-    @Test func write_isRefused_whenItChangesAnotherPeering() {
+    @Test func write_isRejected_whenItChangesAnotherPeering() {
         expectNil(refusal(.write(dialing, nil), at: 2))
         expectEqual(
             refusal(.write(Peering(id: "id", name: "other"), nil), at: 3),
@@ -100,7 +100,7 @@ struct PeeringCommandTests {
         expectEqual(test.store.peerings.index, 2)
     }
 
-    @Test func markedPeering_losesItsSecrets_andIsWrittenNoMore() {
+    @Test func markedPeering_losesItsSecrets_andRejectsWrites() {
         expectNil(refusal(.write(dialing, nil), at: 2))
         let secret = PeeringSecretsChange(
             kind: .establish,

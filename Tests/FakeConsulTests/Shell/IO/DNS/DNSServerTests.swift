@@ -19,7 +19,7 @@ struct DNSServerTests {
         try await FakeConsul.start(servers: servers, configuration: configuration, seed: 1)
     }
 
-    @Test func datagrams_areAnswered() async throws {
+    @Test func datagrams_getResponses() async throws {
         let consul = try await Self.start()
         let client = try DNSTestClient(port: try TestClient.port(of: consul.first.dnsAddress))
         for id: UInt16 in 1...50 {
@@ -32,7 +32,7 @@ struct DNSServerTests {
         await consul.stop()
     }
 
-    @Test func streams_takeMessagesInPieces_andInARow() async throws {
+    @Test func streams_takeMessagesInChunks_andInARow() async throws {
         let consul = try await Self.start()
         let client = try DNSTestClient(
             port: try TestClient.port(of: consul.first.dnsAddress),
@@ -171,7 +171,7 @@ private final class DNSTestClient {
         socket.endOutput()
     }
 
-    /// Nil at the end, after an error, and when nothing comes.
+    /// Returns nil at EOF, after an error, or on timeout.
     func receive(waiting time: Int32 = 5000) -> [UInt8]? {
         socket.readSome(waiting: time)
     }

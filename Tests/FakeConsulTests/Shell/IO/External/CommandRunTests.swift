@@ -7,9 +7,9 @@ import Testing
 
 @Suite(.live)
 struct CommandRunTests {
-    /// Runs a command, and takes each of its outputs at once.
+    /// Runs a command, and consumes each chunk of its output immediately.
     ///
-    /// - Parameter limit: the output that is not taken any more.
+    /// - Parameter limit: the amount of output after which nothing more is consumed.
     private func news(of command: RemoteCommand, until limit: Int = .max) -> [CommandNews] {
         let loop = EventLoop()
         var news: [CommandNews] = []
@@ -40,7 +40,7 @@ struct CommandRunTests {
         expectEqual(news(of: command), [.output(Array("out\nerr\n".utf8)), .exit(3)])
     }
 
-    @Test func longOutput_comesInPieces() {
+    @Test func longOutput_comesInChunks() {
         let news = news(of: .line("head -c 10000 /dev/zero"))
         let sizes = news.map {
             if case .output(let piece) = $0 {
@@ -52,12 +52,12 @@ struct CommandRunTests {
         expectEqual(sizes, [4096, 4096, 1808, 0])
     }
 
-    /// A command that writes without end waits until its output is taken.
+    /// A command with endless output blocks until its output is consumed.
     @Test func output_isHeldBack_untilItIsTaken() {
         expectEqual(news(of: .line("yes"), until: 3).count, 3)
     }
 
-    @Test func failure_isReportedInGosWords() {
+    @Test func failure_isReportedWithGosMessage() {
         expectEqual(
             news(of: .program(["/no/such"])),
             [.failed("fork/exec /no/such: no such file or directory")]

@@ -17,7 +17,7 @@ struct HPACKDecoderTests {
 
     @Test func fields_areRemembered() throws {
         var decoder = HPACKDecoder()
-        // custom-key: custom-header, to be remembered (C.2.1), and then by its place.
+        // custom-key: custom-header, with indexing (C.2.1), and then by its index.
         let literal: [UInt8] = [0x40, 0x0a] + Array("custom-key".utf8) + [0x0d] + Array("custom-header".utf8)
         let first = try decoder.decode(literal)
         expectEqual(first.map(\.name), ["custom-key"])
@@ -35,7 +35,7 @@ struct HPACKDecoderTests {
         [0xff, 0xff, 0xff, 0xff, 0xff, 0xff],
         [0x00, 0x81, 0xfc],
     ])
-    func block_isRefused_whenMalformed(_ block: [UInt8]) {
+    func block_isRejected_whenMalformed(_ block: [UInt8]) {
         var decoder = HPACKDecoder()
         #expect(throws: FormatError.self) { try decoder.decode(block) }
     }

@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// An HTTP/2 server of a few frames: enough to be pinged and to answer one health question.
+/// A minimal HTTP/2 server: enough to respond to a ping and to one health check.
 private final class FrameServer: ReadinessHandler {
     let port: UInt16
     private let loop: EventLoop
@@ -13,7 +13,7 @@ private final class FrameServer: ReadinessHandler {
     private let answer: [UInt8]
     private var streams: [SocketStream] = []
 
-    /// Whoever connects gets the settings, the answer, and an echo of its PING.
+    /// Each client gets the settings, the response, and an echo of its PING.
     init(loop: EventLoop, answer: [UInt8]) throws {
         self.loop = loop
         self.answer = answer
@@ -57,7 +57,7 @@ struct HTTP2ProbeTests {
         ).bytes
     }
 
-    /// Trailers as literals that are remembered, the way Go's server sends them.
+    /// Returns trailers as literals with incremental indexing, the way Go's server sends them.
     private func trailers(_ fields: [(String, String)]) -> [UInt8] {
         var block: [UInt8] = []
         for (name, value) in fields {
@@ -76,7 +76,7 @@ struct HTTP2ProbeTests {
         )
     }
 
-    @Test func ping_isCritical_whenNobodyIsThere() throws {
+    @Test func ping_isCritical_whenNothingListens() throws {
         let result = try ProbeBench().result(of: ProbeRequest(kind: .h2Ping(address: "127.0.0.1:1")))
         let words = "Failed to dial to 127.0.0.1:1: dial tcp 127.0.0.1:1: connect: connection refused"
         expectEqual(result, ProbeResult(status: .critical, output: words))
@@ -105,7 +105,7 @@ struct HTTP2ProbeTests {
         )
     }
 
-    @Test func grpc_isCritical_withTheServersWords() throws {
+    @Test func grpc_isCritical_withTheServersMessage() throws {
         let answer = trailers([("grpc-status", "5"), ("grpc-message", "unknown%20service")])
         try expectEqual(
             result(answer) { .grpc(target: $0) },
@@ -113,7 +113,7 @@ struct HTTP2ProbeTests {
         )
     }
 
-    @Test func grpc_isCritical_whenNobodyIsThere() throws {
+    @Test func grpc_isCritical_whenNothingListens() throws {
         let result = try ProbeBench().result(of: ProbeRequest(kind: .grpc(target: "127.0.0.1:1")))
         let cause = "transport: Error while dialing: dial tcp 127.0.0.1:1: connect: connection refused"
         expectEqual(

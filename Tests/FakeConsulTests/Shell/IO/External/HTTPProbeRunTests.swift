@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// Texts are those of the recorded case agent/http-check and of Go 1.20's HTTP client.
+/// The messages are those of the recorded case agent/http-check and of Go 1.20's HTTP client.
 @Suite(.live)
 struct HTTPProbeRunTests {
     @Test(arguments: [
@@ -102,7 +102,7 @@ struct HTTPProbeRunTests {
         )
     }
 
-    @Test func silence_isCritical_whenTheTimeIsOver() throws {
+    @Test func silence_isCritical_onTimeout() throws {
         let bench = try ProbeBench()
         var request = bench.http("/silent")
         request.timeout = .milliseconds(5)
@@ -113,7 +113,7 @@ struct HTTPProbeRunTests {
         )
     }
 
-    @Test func bodyThatDoesNotEnd_isWhatCameOfIt() throws {
+    @Test func unfinishedBody_isReportedAsReceived() throws {
         let bench = try ProbeBench()
         var request = bench.http("/stream")
         request.timeout = .milliseconds(20)
@@ -140,7 +140,7 @@ struct HTTPProbeRunTests {
         ("http://h/%zz", "", "parse \"http://h/%zz\": invalid URL escape \"%zz\""),
         ("http://h/", "G T", "net/http: invalid method \"G T\""),
     ])
-    func failure_isInGosWords(_ url: String, _ method: String, _ words: String) throws {
+    func failure_hasGosMessage(_ url: String, _ method: String, _ words: String) throws {
         let bench = try ProbeBench()
         let result = bench.result(of: ProbeRequest(kind: .http(HTTPProbe(url: url, method: method))))
         expectEqual(result, ProbeResult(status: .critical, output: words))

@@ -4,11 +4,11 @@ import LibC
 
 @testable import FakeConsul
 
-/// A probe runner and a service to probe, both on one loop that runs on the test's thread until a result is there.
+/// A probe runner and a service to probe. Both share one loop, which runs on the test's thread until there is a result.
 final class ProbeBench: HTTPService {
     let loop = EventLoop()
     private(set) var port: UInt16 = 0
-    /// What the service was asked, as `METHOD path body` and the headers.
+    /// The requests that the service received, as `METHOD path body` and the headers.
     private(set) var asked: [Request] = []
     private var server: HTTPServer?
     private let tasks: ExternalTasks
@@ -23,7 +23,7 @@ final class ProbeBench: HTTPService {
         self.server = server
     }
 
-    /// The result of a probe, or nil where none comes within the time.
+    /// Returns the result of a probe, or nil on timeout.
     func result(of request: ProbeRequest, within limit: Duration = .seconds(5)) -> ProbeResult? {
         result = nil
         let guardian = loop.schedule(after: limit) { [loop] in loop.stop() }
@@ -39,7 +39,7 @@ final class ProbeBench: HTTPService {
         return result
     }
 
-    /// What the service answers to what is passed on to it; nil where it cannot be asked.
+    /// Returns the service's response to a relayed request, or nil if the service is unreachable.
     func answer(to path: String, of port: UInt16? = nil) throws -> Response? {
         let url = try ClientURL(parsing: "http://127.0.0.1:\(port ?? self.port)\(path)")
         let request = RelayRequest(

@@ -7,7 +7,7 @@ import Testing
 
 @Suite(.live)
 struct RelayRunTests {
-    @Test func answer_isTheServersOwn() throws {
+    @Test func response_isTheServersOwn() throws {
         let bench = try ProbeBench()
         let answer = try require(bench.answer(to: "/status/404?x=1"))
         expectEqual(answer.status, .notFound)
@@ -33,7 +33,7 @@ struct RelayRunTests {
         expectEqual(String(decoding: answer.body.suffix(3), as: UTF8.self), "end")
     }
 
-    @Test func portThatNobodyListensAt_hasNoAnswer() throws {
+    @Test func closedPort_givesNoResponse() throws {
         let bench = try ProbeBench()
         try expectNil(bench.answer(to: "/", of: 1))
     }

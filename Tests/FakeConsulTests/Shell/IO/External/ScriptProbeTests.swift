@@ -34,7 +34,7 @@ struct ScriptProbeTests {
         expectEqual(result?.output, "Captured 5 of 13 bytes\n...\n89abc")
     }
 
-    @Test func script_isKilledWithItsChildren_whenTheTimeIsOver() throws {
+    @Test func script_isKilledWithItsChildren_onTimeout() throws {
         let result = try result(["sh", "-c", "echo begun; sleep 60 & wait"], timeout: .milliseconds(100))
         expectEqual(
             result,
@@ -54,7 +54,7 @@ struct ScriptProbeTests {
         (["no-such-command"], "exec: \"no-such-command\": executable file not found in $PATH"),
         ([], "need an executable to run"),
     ])
-    func failure_isInGosWords(_ arguments: [String], _ words: String) throws {
+    func failure_hasGosMessage(_ arguments: [String], _ words: String) throws {
         try expectEqual(result(arguments), ProbeResult(status: .critical, output: words))
     }
 }

@@ -32,7 +32,7 @@ struct SocketProbeTests {
         ("127.0.0.1:99999", "dial tcp: address 99999: invalid port"),
         ("127.0.0.1:web", "dial tcp: lookup tcp/web: unknown port"),
     ])
-    func tcp_isCritical_inGosWords(_ address: String, _ words: String) throws {
+    func tcp_isCritical_withGosMessage(_ address: String, _ words: String) throws {
         let bench = try ProbeBench()
         let result = bench.result(of: ProbeRequest(kind: .tcp(address: address)))
         expectEqual(result, ProbeResult(status: .critical, output: words))
@@ -48,7 +48,7 @@ struct SocketProbeTests {
         )
     }
 
-    @Test func udp_isCritical_whenNobodyIsThere() throws {
+    @Test func udp_isCritical_whenNothingListens() throws {
         let bench = try ProbeBench()
         let result = try require(bench.result(of: ProbeRequest(kind: .udp(address: "127.0.0.1:1"))))
         expectEqual(result.status, .critical)
@@ -56,7 +56,7 @@ struct SocketProbeTests {
         expect(result.output, hasSuffix: "->127.0.0.1:1: read: connection refused")
     }
 
-    @Test func udp_waitsForEver_whenNothingComesBack() throws {
+    @Test func udp_waitsForever_whenNothingComesBack() throws {
         let bench = try ProbeBench()
         let echo = try EchoSocket(loop: bench.loop, answers: false)
         let request = ProbeRequest(
@@ -66,7 +66,7 @@ struct SocketProbeTests {
         expectNil(bench.result(of: request, within: .milliseconds(20)))
     }
 
-    /// Sends one byte back to whoever sends it anything.
+    /// Responds to every datagram with one byte.
     private final class EchoSocket: ReadinessHandler {
         let port: UInt16
         private let descriptor: Int32

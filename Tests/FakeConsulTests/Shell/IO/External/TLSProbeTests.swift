@@ -25,7 +25,7 @@ struct TLSProbeTests {
 
     private let agentTLS = ProbeTLS(usesAgentTLS: true)
 
-    @Test func https_passes_whenTheCertificateIsGood_orNobodyLooks() throws {
+    @Test func https_passes_whenTheCertificateIsValid_orNotVerified() throws {
         let named = ProbeTLS(serverName: "server.dc1.consul", usesAgentTLS: true)
         for tls in [agentTLS, ProbeTLS(skipsVerification: true), named] {
             let bench = try bench()
@@ -35,7 +35,7 @@ struct TLSProbeTests {
         }
     }
 
-    @Test func https_isCritical_inGosWords() throws {
+    @Test func https_isCritical_withGosMessage() throws {
         let first = try bench()
         let front = "Get \"https://127.0.0.1:\(first.port)/status/200\": "
         let unknown = "tls: failed to verify certificate: x509: certificate signed by unknown authority"
@@ -63,7 +63,7 @@ struct TLSProbeTests {
         expectEqual(result?.output.hasSuffix("http: server gave HTTP response to HTTPS client"), true)
     }
 
-    @Test func tcp_shakesHands() throws {
+    @Test func tcp_completesTheHandshake() throws {
         let good = try bench()
         let address = "127.0.0.1:\(good.port)"
         expectEqual(

@@ -112,7 +112,7 @@ struct AgentCertificateTests {
         try expectEqual(Certificate(pem: authority("Ours").certificate).subject.commonName, "Ours")
     }
 
-    // MARK: Refusals
+    // MARK: Errors
 
     @Test(arguments: [
         ("example.com", true),
@@ -160,7 +160,7 @@ struct AgentCertificateTests {
         )
     }
 
-    @Test func brokenInput_isRefused() throws {
+    @Test func brokenInput_isRejected() throws {
         let authority = try authority()
         expectEqual(
             refusal { () throws(CryptoError) in
@@ -188,7 +188,7 @@ struct AgentCertificateTests {
         }
     }
 
-    // MARK: OpenSSL's opinion
+    // MARK: Verification by OpenSSL
 
     /// Returns true if OpenSSL trusts the certificate on both sides of a connection.
     private func isTrusted(

@@ -32,7 +32,7 @@ struct HTTPSServerTests {
         expectGreaterThan(text.utf8.count, 8 << 20)
         expect(text, hasSuffix: "GET /last 0")
 
-        // Its end was said, not just there.
+        // The server sent `close_notify` instead of just closing the socket.
         expectNil(client.failure)
         server.stop()
     }
@@ -84,7 +84,7 @@ struct HTTPSServerTests {
         server.stop()
     }
 
-    @Test func plainHTTP_isAnsweredWithAnExplanation() throws {
+    @Test func plainHTTP_getsAnExplanation() throws {
         let server = try server()
         let client = try TestClient(port: server.port)
         try client.send(get)
@@ -118,13 +118,13 @@ struct HTTPSServerTests {
         server.stop()
     }
 
-    @Test func silentClient_isCutOff_whenItsTimeIsOver() throws {
+    @Test func silentClient_isCutOff_onTimeout() throws {
         let server = try server(timeout: .milliseconds(500))
         let client = try TLSTestClient(port: server.port)
         try client.send("GET /park HTTP/1.1\r\nHost: x\r\n\r\n")
         expect(server.eventually { owner, _ in owner.parkedCount == 1 })
 
-        // As in Go, the time runs until the first request.
+        // The timeout runs until the first request, as in Go.
         let silent = try TestClient(port: server.port)
         let idle = try TLSTestClient(port: server.port)
         expectEqual(silent.readToEnd(), "")
@@ -141,7 +141,7 @@ struct HTTPSServerTests {
         try first.send(get)
         expect(first.read(until: "GET /a 0"), hasSuffix: "GET /a 0")
 
-        // Only a quick client sees the answer 429 before the connection ends.
+        // Only a quick client sees the 429 response before the connection closes.
         let second = try? TLSTestClient(port: server.port)
         try? second?.send(get)
         expectEqual(second?.readToEnd().contains("GET /a 0") ?? false, false)

@@ -16,7 +16,7 @@ struct TLSContextTests {
         }
     }
 
-    @Test func keyOfAnotherCertificate_isRefused() throws {
+    @Test func keyOfAnotherCertificate_isRejected() throws {
         let front = "Failed to load cert/key pair: "
         var settings = TLSFixtures.settings()
         expectEqual(refusal(settings), "")

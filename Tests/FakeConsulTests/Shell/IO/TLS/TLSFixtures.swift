@@ -7,7 +7,7 @@ import Testing
 
 /// The certificates in `fixtures/tls`: a CA, a server and a client of it, a second server, a client of another CA.
 enum TLSFixtures {
-    /// Whether this machine has a library to speak TLS with.
+    /// True if this machine has a TLS library.
     static var hasLibrary: Bool { (try? OpenSSL.shared.get()) != nil }
 
     static func path(_ name: String) -> String {
@@ -29,7 +29,7 @@ enum TLSFixtures {
         return settings
     }
 
-    /// What an agent's configuration says to serve HTTPS with these.
+    /// Returns the agent configuration that serves HTTPS with these certificates.
     static func configuration(_ more: String = "") -> String {
         """
         ports { https = 0 grpc = -1 }
@@ -46,7 +46,7 @@ final class TLSTestClient {
     private var received: [UInt8] = []
     private(set) var failure: String?
 
-    /// - Parameter name: the fixture whose certificate is shown; nil for none.
+    /// - Parameter name: the fixture whose certificate is presented; nil for none.
     init(
         port: UInt16,
         as name: String? = nil,
@@ -81,7 +81,7 @@ final class TLSTestClient {
         while try !session.flush(to: socket.descriptor) {}
     }
 
-    /// What comes until the server ends the connection, or fails it.
+    /// Reads until the server closes the connection, or the connection fails.
     func readToEnd() -> String {
         while take() {}
         return String(decoding: received, as: UTF8.self)

@@ -38,7 +38,7 @@ struct TLSMaterialTests {
         try expect(TLSMaterial(AgentConfiguration.TLS.Listener()).chain.isEmpty)
     }
 
-    @Test func brokenFiles_areRefused_inConsulsWords() throws {
+    @Test func brokenFiles_areRejected_withConsulsMessage() throws {
         let front = "Failed to load cert/key pair: "
         let cert = TLSFixtures.path("server.pem")
         let key = TLSFixtures.path("server-key.pem")
@@ -90,7 +90,7 @@ struct TLSMaterialTests {
     }
 
     /// The deployment guide's configuration names files that are not there.
-    @Test func configuration_isRefusedByConsul_forEachMissingFileOnce() throws {
+    @Test func configuration_isRejectedByConsul_forEachMissingFileOnce() throws {
         var configuration = try load(["-dev"]).configuration
         expect(TLSMaterial.refusals(of: configuration).isEmpty)
 
@@ -109,8 +109,8 @@ struct TLSMaterialTests {
         )
     }
 
-    /// Where the servers hand out certificates, an agent needs none of its own.
-    @Test func missingPair_isNoRefusal_withAutoEncrypt() throws {
+    /// If the servers issue certificates, an agent does not need its own.
+    @Test func missingPair_isNoError_withAutoEncrypt() throws {
         var configuration = try load(["-dev"]).configuration
         configuration.tls.internalRPC = TLSFixtures.settings(verifies: true)
         configuration.tls.internalRPC.keyFile = ""

@@ -39,7 +39,7 @@ struct TLSSessionTests {
             )
         }
 
-        /// Carries bytes from end to end, in pieces, until both are silent.
+        /// Transfers bytes between the two ends, in chunks, until neither has more to send.
         func settle(piece: Int = 1000) {
             var isMoving = true
             while isMoving {
@@ -79,7 +79,7 @@ struct TLSSessionTests {
     }
 
     @Test(arguments: [1, 7, 100_000])
-    func bytes_areTransferred_inPiecesOfAnySize(_ piece: Int) throws {
+    func bytes_areTransferred_inChunksOfAnySize(_ piece: Int) throws {
         let pair = try Pair(TLSFixtures.settings())
         pair.settle(piece: piece)
         expect(pair.client.isEstablished)
@@ -98,7 +98,7 @@ struct TLSSessionTests {
         expect(pair.serverFailure.isEmpty)
     }
 
-    @Test func clientWithoutCertificate_isRefused_whereOneIsRequired() throws {
+    @Test func clientWithoutCertificate_isRejected_whereOneIsRequired() throws {
         let clients = [
             (nil, "peer did not return a certificate"),
             ("stranger", "certificate verify failed"),
@@ -118,7 +118,7 @@ struct TLSSessionTests {
         expect(pair.serverFailure.isEmpty)
     }
 
-    @Test func serverOfAnotherName_isRefusedByTheClient() throws {
+    @Test func serverOfAnotherName_isRejectedByTheClient() throws {
         let hosts = [
             ("localhost", true),
             ("127.0.0.1", true),
@@ -133,7 +133,7 @@ struct TLSSessionTests {
         }
     }
 
-    @Test func leastVersion_holds() throws {
+    @Test func minimumVersion_isEnforced() throws {
         let old = try Pair(TLSFixtures.settings(least: "TLSv1_3"), least: "TLSv1_2")
         old.settle()
         expect(old.server.isEstablished)
@@ -153,14 +153,14 @@ struct TLSSessionTests {
         }
     }
 
-    @Test func agentWithoutCertificate_refusesEveryHandshake() throws {
+    @Test func agentWithoutCertificate_rejectsEveryHandshake() throws {
         let pair = try Pair(AgentConfiguration.TLS.Listener())
         pair.settle()
         expect(!pair.server.isEstablished)
         expect(!pair.serverFailure.isEmpty)
     }
 
-    /// A client's first bytes, spoilt in every place, fail the handshake or do nothing, and no more.
+    /// A ClientHello that is corrupted at any position either fails the handshake or has no effect.
     @Test func corruptClientHello_neverCrashes() throws {
         let context = try TLSContext.server(TLSFixtures.settings(), TLSMaterial(TLSFixtures.settings()))
         let hello = try Pair(TLSFixtures.settings()).client.output

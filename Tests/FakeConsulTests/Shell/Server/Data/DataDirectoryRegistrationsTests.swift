@@ -23,7 +23,7 @@ struct DataDirectoryRegistrationsTests {
         let files = try directory.registrations()
         expectEqual(Set(files[.services].pairs.map(\.value)), [[2], [3]])
 
-        // The folder of the states is none of the checks.
+        // The folder for check states must not be read as a check.
         expect(files[.checks].isEmpty)
         expectEqual(files[.checkState].pairs.map(\.value), [[4]])
 

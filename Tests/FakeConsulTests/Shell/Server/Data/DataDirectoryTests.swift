@@ -32,7 +32,7 @@ struct DataDirectoryTests {
         ("abc\n", "uuid string is wrong length"),
         ("aaaaaaaabbbbb-cccc-dddd-eeeeeeeeeeee", "uuid is improperly formatted"),
     ])
-    func nodeID_thatIsNone_isRefused(_ content: String, _ reason: String) throws {
+    func invalidNodeID_isRejected(_ content: String, _ reason: String) throws {
         let directory = try directory()
         folder.write(Array(content.utf8), to: "data/node-id")
         let path = folder.path + "/data/node-id"
@@ -52,7 +52,7 @@ struct DataDirectoryTests {
         try expectEqual(Files.names(in: directory.path), ["raft"])
     }
 
-    @Test func directory_thatCannotBeMade_isRefused() {
+    @Test func directory_thatCannotBeMade_isRejected() {
         folder.write([], to: "data")
         #expect(throws: IOError("mkdir \(folder.path)/data: not a directory")) { try directory() }
     }

@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// A host with a data directory, asked in this process.
+/// A host with a data directory, tested with in-process requests.
 @Suite(.live)
 struct HostKeepingTests {
     private let folder = TemporaryDirectory()
@@ -15,7 +15,7 @@ struct HostKeepingTests {
         let telemetry = #"telemetry { prometheus_retention_time = "1h" }"#
         var plan = try AgentPlan.development(#"simulation { consul_version = "\#(release)" } "# + telemetry)
 
-        // As with `-data-dir` in place of `-dev`.
+        // Equivalent to `-data-dir` instead of `-dev`.
         plan.configuration.identity.dataDirectory = folder.path
         plan.configuration.isDevMode = false
         plan.configuration.server.bootstrap = true
@@ -40,11 +40,11 @@ struct HostKeepingTests {
         return text
     }
 
-    @Test func answeredWrite_isOnTheDisk_whenTheProcessDies() throws {
+    @Test func acknowledgedWrite_isOnDisk_whenTheProcessDies() throws {
         let host = try start()
         expectEqual(send("PUT", "/v1/kv/a", "1", to: host), "true")
 
-        // What kill -9 leaves behind: the files as they are now.
+        // Simulates kill -9, which leaves the files as they are now.
         let log = folder.content("raft/log")
         host.close()
         folder.write(log, to: "raft/log")
@@ -78,7 +78,7 @@ struct HostKeepingTests {
         new.close()
     }
 
-    @Test func answerOverTheWire_comesAfterTheWrite() throws {
+    @Test func responseOverASocket_isSentAfterTheWrite() throws {
         nonisolated(unsafe) let host = try start()
         let address = try host.listen(to: [.tcp(ip: "127.0.0.1", port: 0)], of: 0)[0]
         let port = try TestClient.port(of: address)
@@ -96,13 +96,13 @@ struct HostKeepingTests {
         host.loop.stop()
     }
 
-    @Test func failedWrite_endsTheWorld_withoutFurtherAnswers() throws {
+    @Test func failedWrite_endsTheWorld_withoutFurtherResponses() throws {
         let host = try start()
         var told: [String] = []
         host.onFailure = { told.append($0) }
         expectEqual(send("PUT", "/v1/kv/a", "1", to: host), "true")
 
-        // The next snapshot finds a directory where its file is to be.
+        // The next snapshot fails, because a directory is in place of its file.
         try Files.makeDirectories(folder.path + "/raft/snapshot/x", mode: 0o755)
         host.world.cluster.agents[0].server?.raft.timings.snapshotThreshold = 1
         host.world.cluster.agents[0].server?.raft.timings.snapshotInterval = .zero
@@ -117,7 +117,7 @@ struct HostKeepingTests {
         expectEqual(told.first?.hasPrefix("rename \(path).tmp \(path): "), true)
     }
 
-    @Test func registrations_andWhatTTLChecksSaid_areKept() throws {
+    @Test func registrations_andTTLCheckStates_arePersisted() throws {
         let host = try start()
         let body = #"{"Name":"web","Check":{"TTL":"30s","Status":"critical"}}"#
         expectEqual(send("PUT", "/v1/agent/service/register", body, to: host), "")
@@ -181,8 +181,8 @@ struct HostKeepingTests {
         host.close()
     }
 
-    /// The agent's services are there, its server's state was taken away.
-    @Test func leader_isThereAtOnce_alsoWhereOnlyRegistrationsWereKept() throws {
+    /// The agent's services are still there, but its server state has been deleted.
+    @Test func leader_existsImmediately_whenOnlyRegistrationsWereStored() throws {
         let host = try start()
         _ = send("PUT", "/v1/agent/service/register", #"{"Name":"web"}"#, to: host)
         host.close()
@@ -194,7 +194,7 @@ struct HostKeepingTests {
         again.close()
     }
 
-    @Test func reset_forgetsWhatWasKept() throws {
+    @Test func reset_deletesStoredData() throws {
         let host = try start()
         _ = send("PUT", "/v1/kv/a", "1", to: host)
         _ = send("PUT", "/v1/agent/service/register", #"{"Name":"web"}"#, to: host)

@@ -73,7 +73,7 @@ struct RaftFilesTests {
         expectEqual(folder.permissions(of: "log"), 0o600)
     }
 
-    @Test func tornTail_isCut_andWritingGoesOn() throws {
+    @Test func tornTail_isCut_andWritingContinues() throws {
         try fill()
         folder.write(folder.content("log").dropLast(5), to: "log")
         let (files, state) = try open()
@@ -88,7 +88,7 @@ struct RaftFilesTests {
         expectEqual(again.cutBytes, 0)
     }
 
-    @Test func damagedLog_isRefused_andLeftAsItIs() throws {
+    @Test func damagedLog_isRejected_andLeftAsItIs() throws {
         try fill()
         var log = folder.content("log")
         log[RaftFiles.logHeader.count + 14] ^= 1
@@ -98,7 +98,7 @@ struct RaftFilesTests {
         expectEqual(folder.content("log"), log)
     }
 
-    @Test func foreignFiles_areRefused() throws {
+    @Test func foreignFiles_areRejected() throws {
         try fill()
         folder.write(Array("fake-consul raft log 999\n".utf8), to: "log")
         expectEqual(refusal(), "\(folder.path)/log was not written by this version of fake-consul")
@@ -136,7 +136,7 @@ struct RaftFilesTests {
         expectEqual(state.raft.log.lastIndex, 3)
     }
 
-    @Test func damagedSnapshot_andMissingFiles_areRefused() throws {
+    @Test func damagedSnapshot_andMissingFiles_areRejected() throws {
         let (files, _) = try open()
         try files.keep(.replace(snapshot: snapshot(at: 9), records: []))
         try files.keep(entry(10))

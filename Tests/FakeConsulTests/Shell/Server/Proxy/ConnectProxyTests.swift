@@ -9,7 +9,7 @@ import Testing
 
 /// Consul's built-in proxy, run by the built command: `web` reaches the application of `db` through two of them.
 ///
-/// The application is the agent itself, because it answers, waits and hangs up as it is asked to.
+/// The application is the agent itself, because it can be made to respond, wait and hang up.
 @Suite(.live, .serialized, .enabled(if: TLSFixtures.hasLibrary))
 final class ConnectProxyTests {
     private let consul: FakeConsul
@@ -61,7 +61,7 @@ final class ConnectProxyTests {
         }
     }
 
-    /// Ports below those that the system hands out, so that nobody else gets them before the proxies do.
+    /// Ports below the ephemeral range, so that no other socket gets them before the proxies do.
     private static var freePorts: some Sequence<UInt16> {
         (20_000..<30_000).shuffled().lazy
             .map { UInt16($0) }
@@ -87,7 +87,7 @@ final class ConnectProxyTests {
     }
 
     @Test func proxy_passesBytesBothWays_untilTheApplicationHangsUp() async throws {
-        // More than one side may leave waiting for the other.
+        // More than the proxy queues for one side.
         let value = (0..<80_000).map { "\($0) " }.joined()
         try expect(ask("/v1/kv/k", putting: value), contains: "200 OK")
         await expectEqual(consul.kv.get("k")?.text, value)

@@ -6,7 +6,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// Several processes that are one cluster. Here, each has a thread of its own in place of a process.
+/// Several processes that form one cluster. Here, each process is simulated by a thread.
 @Suite(.live, .serialized)
 struct SharingTests {
     private final class Member: @unchecked Sendable {
@@ -44,7 +44,7 @@ struct SharingTests {
             process.loop.stop()
         }
 
-        /// Sends a request to the agent, or to the simulation's own address.
+        /// Sends a request to the agent, or to the control API.
         func ask(_ line: String, _ body: String = "", isControl: Bool = false) throws -> String {
             let address = isControl ? process.host.simAddress : process.host.addresses(of: 0)[0]
             let client = try TestClient(port: try require(address.split(separator: ":").last.flatMap { UInt16($0) }))
@@ -58,7 +58,7 @@ struct SharingTests {
 
         func waitFor(_ answer: String, to line: String, isThere: Bool = true) throws {
             for _ in 0..<200 {
-                // A process refuses connections while it enters another world.
+                // A process refuses connections while it is joining another world.
                 if (try? ask(line))?.contains(answer) == isThere {
                     return
                 }
@@ -122,7 +122,7 @@ struct SharingTests {
         try expect(members[2].ask("POST /sim/v1/reset", isControl: true), contains: "now")
 
         for member in members {
-            // The others start anew a moment later.
+            // The others restart a moment later.
             for _ in 0..<50 where try !member.ask("GET /v1/kv/a?stale").isEmpty {
                 usleep(100_000)
             }
@@ -172,7 +172,7 @@ struct SharingTests {
         try expect(client.ask("PUT /v1/agent/join/127.0.0.1:1"), contains: "connection refused")
         try expect(client.ask("PUT /v1/agent/join/\(server.gossip)").isEmpty)
 
-        // Both know each other once the request to join is answered.
+        // Both know each other once the join request has completed.
         try expect(server.ask("GET /v1/agent/members"), contains: #""c""#)
         try expect(client.ask("GET /v1/agent/members"), contains: #""s""#)
 
@@ -181,7 +181,7 @@ struct SharingTests {
         server.stop()
     }
 
-    @Test func retryJoin_goesOn_inASharedWorld() throws {
+    @Test func retryJoin_continues_inASharedWorld() throws {
         let wan = ["-serf-wan-port=28102", "-retry-join-wan=127.0.0.1:28122", "-retry-interval-wan=1s"]
         let server = try Member("server", at: 28_100, joining: nil, flags: ["-dev"] + wan)
         let client = try Member(
@@ -205,7 +205,7 @@ struct SharingTests {
         }
     }
 
-    @Test func blockingQuery_goesOn_whenAClientJoins() throws {
+    @Test func blockingQuery_continues_whenAClientJoins() throws {
         let server = try Member("s", at: 28_700, joining: nil, flags: ["-dev"])
         try server.waitFor("true", to: "PUT /v1/kv/a")
         let index = try require(server.ask("GET /v1/kv/a").firstMatch(of: /"ModifyIndex": (\d+)/)).1
@@ -251,7 +251,7 @@ struct SharingTests {
         )
 
         try server.waitFor("0", to: "GET \(key)/s/exit?raw")
-        // The other process has got the same order, and would be done by now.
+        // The other process has received the same command, and would be done by now.
         usleep(300_000)
         expectEqual(folder.content("runs"), Array("run\n".utf8))
 
@@ -289,7 +289,7 @@ struct SharingTests {
         member.process.loop.perform { [member] in
             let host = member.process.host
             host.enterWorld(seed: 1, at: host.now)
-            // The metrics are sent at the end of this turn.
+            // The metrics are sent at the end of this loop iteration.
             host.loop.later { name.put(host.ownAgent(0).identity.nodeName) }
         }
         expectEqual(name.take(), "m")
@@ -297,7 +297,7 @@ struct SharingTests {
         member.stop()
     }
 
-    @Test func otherGossipKey_isRefused() throws {
+    @Test func otherGossipKey_isRejected() throws {
         let key = { (byte: String) in "-encrypt=" + String(repeating: byte, count: 42) + "E=" }
         let first = try Member("a", at: 28_500, joining: nil, flags: ["-dev", key("A")])
         let second = try Member("b", at: 28_510, joining: nil, flags: ["-dev", key("B")])

@@ -7,7 +7,7 @@ import Testing
 
 @Suite(.live)
 struct MetricsSenderTests {
-    /// Takes datagrams, or what comes over one connection.
+    /// Receives datagrams, or the data of one connection.
     private final class Collector: ReadinessHandler {
         private(set) var text = ""
         let port: UInt16

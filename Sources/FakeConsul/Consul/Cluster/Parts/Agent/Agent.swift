@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MIT
 
-/// An agent of the cluster: a process that answers HTTP. A server also has a Raft node and a state store.
+/// An agent of the cluster: a process that serves the HTTP API. A server also has a Raft node and a state store.
 ///
-/// A class, because several parts of the cluster refer to it. Only the thread that owns the world uses it.
+/// This is a class because several parts of the cluster refer to it. Only the thread that owns the world may use it.
 ///
-/// An agent outlives its processes. What a process has in memory is in `AgentMemory`, whose properties can be used like
-/// the agent's own.
+/// An agent outlives its processes. A process's in-memory state is in `AgentMemory`, whose properties are accessible
+/// directly on the agent.
 @dynamicMemberLookup final class Agent {
     /// The agent's index in `Cluster.agents`.
     let number: Int
@@ -23,40 +23,40 @@
         }
     }
 
-    /// Counts the changes of the configuration, so that caches of derived values notice them.
+    /// Incremented whenever the configuration changes, to invalidate caches of derived values.
     private(set) var configurationVersion = 0
     private(set) var requests: RequestSettings
-    /// Nil for a client agent. Each process has a new one.
+    /// The server state; nil for a client agent. Each process gets a new instance.
     private(set) var server: Server?
-    /// The number of processes that this agent has had. Work that an earlier process started is void.
+    /// The number of processes that this agent has had. Work started by an earlier process is discarded.
     private(set) var incarnation = 1
     var startedAt: Instant
     private var memory: AgentMemory
 
-    /// False for a client agent of a large cluster whose log and metrics nobody has read. See `Cluster.follow`.
+    /// False for a client agent in a large cluster whose log and metrics have never been read. See `Cluster.track`.
     var isFollowed: Bool
 
     /// The agent's files, which survive a restart.
     var disk = LocalFiles()
 
-    /// The combined effect of the active faults. It outlasts the process.
+    /// The combined effect of the active faults. It persists across restarts.
     var faults = AgentFaults()
-    /// Returns the time on the agent's clock; nil if the clock is right.
+    /// Returns the time on the agent's clock; nil if the clock is not skewed.
     var wrongClock: (() -> Instant)?
 
     var machine: MachineID { MachineID(number) }
 
-    /// The name of the agent's machine, which is part of the names of gauges. In a simulated cluster, each agent has a
-    /// machine of its own, with the node's name.
+    /// The host name, which is part of gauge names. In a simulated cluster, each agent has its own machine, named after
+    /// its node.
     var hostName: String {
         let name = configuration.facts.hostName
         return configuration.simulation.isCluster || name.isEmpty ? identity.nodeName : name
     }
 
-    /// The part of the agent in its log: `agent.server` or `agent.client`.
+    /// The agent's component in logger names such as `agent.server` and `agent.client`.
     var kind: String { identity.isServer ? "server" : "client" }
     var isLeader: Bool { server?.isLeader ?? false }
-    /// The datacenter that the others copy from.
+    /// The datacenter that all others replicate from.
     var primaryDatacenter: String { configuration.identity.primaryDatacenter }
     var isInPrimaryDatacenter: Bool { configuration.identity.isInPrimaryDatacenter }
 
@@ -79,7 +79,7 @@
         memory = AgentMemory(of: identity, configuration, random: random, startingAt: now)
     }
 
-    /// Starts a new process of the agent, with nothing from the old one's memory.
+    /// Starts a new process of the agent, discarding the previous process's memory.
     func beginProcess(server: Server?, random: SeededRandom, at now: Instant) {
         incarnation += 1
         startedAt = now
@@ -92,7 +92,7 @@
         @inline(__always) _modify { yield &memory[keyPath: property] }
     }
 
-    // A debug build copies what it reads through a key path. The next two are too large for that.
+    // Debug builds copy values that are read through a key path. The next two properties are too large for that.
 
     var metrics: Metrics {
         _read { yield memory.metrics }
@@ -106,7 +106,7 @@
 }
 
 extension Machines {
-    /// Schedules work for an agent's process. The work is dropped if that process has ended by then.
+    /// Schedules work for an agent's process. The work is dropped if that process has exited by then.
     @discardableResult
     func later(_ delay: Duration, at agent: Agent, _ work: @escaping () -> Void) -> EventID {
         let incarnation = agent.incarnation
@@ -117,7 +117,7 @@ extension Machines {
         }
     }
 
-    /// Does the same for a timer, which fires before a resumed process handles any request.
+    /// Like `runAfter`, but schedules a timer, which fires before a resumed process handles any requests.
     func setTimer(after delay: Duration, at agent: Agent, _ work: @escaping () -> Void) -> EventID {
         let incarnation = agent.incarnation
         return setTimer(at: now + delay, on: agent.machine) {
@@ -137,17 +137,17 @@ struct AgentView {
     var watch = WatchSet()
 }
 
-/// Everything that an agent's process has in memory. Each process has a new one, so nothing survives `kill -9`.
+/// The in-memory state of an agent's process. Each process gets a new instance, so nothing survives `kill -9`.
 ///
-/// A class, so that a change of one property copies no others.
+/// This is a class so that changing one property does not copy the others.
 final class AgentMemory {
     /// True while a server drains before it leaves. It no longer forwards requests to the leader.
     var isLeaving = false
     /// True from the start of a leave until the process exits.
     var hasBegunLeave = false
-    /// True in the moment between the shutdown and the end of the process.
+    /// True between the shutdown and the exit of the process.
     var isTerminating = false
-    /// Called once when the process has ended.
+    /// Called once when the process has exited.
     var onExit: (() -> Void)?
     /// The servers that a client agent calls.
     var servers = ServerList()
@@ -165,24 +165,24 @@ final class AgentMemory {
     var cache = AgentCache()
     var views = MaterializedViews()
     var streamConnections = StreamConnections()
-    /// The JSON of recent answers.
+    /// The JSON of recent responses.
     var bodies = BodyCache()
     var metrics: Metrics
     /// The latest user events that the agent has received.
     var events = RecentEntries<UserEvent>(capacity: 256)
-    /// The events that gossip has not brought to the agent yet, because it was frozen or cut off. Oldest first.
+    /// The events that gossip has not delivered to the agent yet, because it was frozen or partitioned. Oldest first.
     var missedEvents: [GossipEvent] = []
     /// The tokens, policies and roles that the agent has read from servers.
     var aclCache = AgentACLCache()
     /// The encryption keys of the gossip pools. Empty without encryption.
     var keyrings: [KeyringFile: Keyring] = [:]
-    /// The leaf certificates of `Mesh`, which makes this when a service first asks for one.
+    /// The leaf certificates. `Mesh` creates this when a service first requests a certificate.
     var leafCertificates: AnyObject?
-    /// The work of `Mesh` that requests and renews `autoTLSCertificate`.
+    /// The task in `Mesh` that requests and renews `autoTLSCertificate`.
     var autoTLS: AnyObject?
     /// The agent's own certificate from the Connect CA; nil if it has none.
     var autoTLSCertificate: AutoTLSCertificate?
-    /// The background work. The process begins it when it starts.
+    /// Background tasks, which start with the process.
     var remoteExec: RemoteExec?
     var coordinates: CoordinateUpdates?
 
@@ -223,7 +223,7 @@ struct RequestSettings: Sendable {
     let logsEachRequest: Bool
     /// The largest request body that an endpoint accepts, in bytes. `/v1/snapshot` has a limit of its own.
     let bodyLimit: Int
-    /// The time that an answer may take; nil for any.
+    /// The time limit for a response; nil for no limit.
     let writeTimeout: Duration?
     private let blockedPrefixes: [[UInt8]]
     private let writers: [IPNetwork]

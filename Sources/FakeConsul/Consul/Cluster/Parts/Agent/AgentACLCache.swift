@@ -2,7 +2,7 @@
 
 /// An agent's cache of tokens, policies and roles from the servers (`consul agent/structs/acl_cache.go`).
 struct AgentACLCache: Sendable, ACLSource {
-    /// A cached answer. The value is nil if the servers have no such object.
+    /// A cached response. The value is nil if the servers have no such object.
     struct Entry<Value: Sendable>: Sendable {
         var value: Value?
         var heardAt: Instant
@@ -53,7 +53,7 @@ struct AgentACLCache: Sendable, ACLSource {
             !token.isExpired(at: now)
         else {
             tokens[KVKey(secret)] = nil
-            // The expired entry applies once more, while the agent asks the servers in the background.
+            // The expired entry is used one more time, while the agent refreshes it in the background.
             if settings.isAsynchronous, let token = known?.value {
                 return try token.unexpired(at: now)
             }

@@ -2,14 +2,15 @@
 
 /// An agent's cache for `?cached` reads.
 ///
-/// Consul's agent refreshes a cached answer with a blocking query in the background, so a hit is almost as new as the
-/// leader's state. Here that query takes no time: a hit just reads the state again. An entry records that the answer is
-/// cached, and when it was fetched. Only a few answers are not refreshed: they age in the cache, or stay there. The
-/// others are old only if they change more often than `cache.entry_fetch_rate` allows.
+/// Consul's agent refreshes a cached response with a background blocking query, so a hit is almost as fresh as the
+/// leader's state. In the simulation, that query takes no time: a hit simply reads the state again. An entry records
+/// that the response is cached, and when it was fetched. A few kinds of responses are never refreshed, and either age
+/// in the cache or stay there. All others are only stale if they change more often than `cache.entry_fetch_rate`
+/// allows.
 struct AgentCache {
-    /// Entries that nobody has requested for this long are dropped (`consul agent/cache-types`, LastGetTTL).
+    /// Entries that have not been requested for this long are evicted (`consul agent/cache-types`, LastGetTTL).
     static let timeToLive = Duration.seconds(72 * 3600)
-    /// The maximum number of entries. The entry requested longest ago is evicted first.
+    /// The maximum number of entries. The least recently used entry is evicted first.
     static let capacity = 4096
     /// The maximum size of all keys in bytes. A single target can be a megabyte long.
     static let maximumSize = 8 << 20
@@ -24,9 +25,9 @@ struct AgentCache {
     private struct Entry {
         var fetchedAt: Instant
         var askedAt: Instant
-        /// The last answer, for when no server can be reached.
+        /// The last response, for when no server can be reached.
         var reply: SharedReply?
-        /// The changes that may still arrive.
+        /// The rate limiter for background refreshes.
         var refreshes: TokenBucket?
     }
 
@@ -36,8 +37,8 @@ struct AgentCache {
 
     var count: Int { entries.count }
 
-    /// Notes that a server has answered a read through the cache, and returns whether it was a hit. Consul ignores the
-    /// client's limits for the age of answers that it refreshes.
+    /// Records that a server has served a read through the cache, and returns whether it was a hit. Consul ignores the
+    /// client's age limits for responses that it refreshes in the background.
     mutating func touch(_ read: Read, by caller: Caller, at now: Instant) -> ReadFacts.CacheFacts {
         let key = key(of: read, by: caller)
         guard !read.agesInCache, var entry = entries[key], now - entry.askedAt < Self.timeToLive else {
@@ -50,7 +51,7 @@ struct AgentCache {
         return ReadFacts.CacheFacts(isHit: true, age: .zero)
     }
 
-    /// Stores an answer that was given through the cache.
+    /// Stores a response that was served through the cache.
     mutating func keep(_ reply: SharedReply, to read: Read, by caller: Caller, at now: Instant) {
         let key = key(of: read, by: caller)
         let limit = caller.agent.configuration.cache
@@ -72,7 +73,7 @@ struct AgentCache {
         entries[key]?.reply = reply
     }
 
-    /// Returns the last answer that was given through the cache.
+    /// Returns the last response that was served through the cache.
     func reply(to read: Read, by caller: Caller) -> SharedReply? {
         entries[key(of: read, by: caller)]?.reply
     }
@@ -81,7 +82,7 @@ struct AgentCache {
         Key(target: read.cacheKey ?? caller.target, token: read.options.token)
     }
 
-    /// Returns the answer to a read that ages or stays in the cache; nil if a server must answer.
+    /// Returns the cached response to a read that ages or stays in the cache; nil if a server must handle the read.
     mutating func agedReply(to read: Read, by caller: Caller, at now: Instant) -> SharedReply? {
         guard read.usesCache else { return nil }
 
@@ -116,7 +117,7 @@ struct AgentCache {
         return SharedReply(shared.reply, facts: facts)
     }
 
-    /// Like `touch`, but for answers that age until the next fetch.
+    /// Like `touch`, but for responses that age until the next fetch.
     mutating func touchUnrefreshed(
         _ target: String,
         options: QueryOptions,
@@ -130,7 +131,7 @@ struct AgentCache {
         return ReadFacts.CacheFacts(isHit: false, age: .zero)
     }
 
-    /// Returns the age of an entry that is as young as the client wants; nil if there is none.
+    /// Returns the age of an entry that is fresh enough for the client; nil if there is none.
     private mutating func age(of key: Key, _ options: QueryOptions, at now: Instant) -> Duration? {
         guard let entry = entries[key],
             now - entry.askedAt < Self.timeToLive,

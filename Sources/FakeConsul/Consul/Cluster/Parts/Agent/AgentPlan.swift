@@ -9,9 +9,9 @@ struct AgentPlan {
     /// The state that the server's last process stored; nil if nothing is stored (`-dev`, client agents).
     var durable: DurableState?
     var registrations = LocalFiles()
-    /// True if the agent's process only moves to a new cluster that takes the place of its old one.
+    /// True if the agent's process keeps running, and only moves to a new cluster that replaces its old one.
     var isResumed = false
-    /// What the server has done with a `peers.json` before this start; nil if there was none.
+    /// The outcome of reading `peers.json` before this start; nil if there was no such file.
     var peersFile: PeersFile.Outcome?
 
     /// True if the server keeps its log in BoltDB, and its data directory has no such log yet.
@@ -35,7 +35,7 @@ extension AgentPlan {
         self.init(name: identity.nodeName, configuration: configuration, identity: identity)
     }
 
-    /// The node ID of a single agent within this process.
+    /// The node ID of a single in-process agent.
     static let inProcessNodeID = "11111111-2222-3333-4444-555555555555"
 
     var expectedServers: Int { configuration.expectedServers }
@@ -55,12 +55,12 @@ extension AgentConfiguration {
         return isDevMode || server.bootstrap ? 1 : 0
     }
 
-    /// The time that an answer may take; nil for no limit.
+    /// The time limit for a response; nil for no limit.
     var writeTimeout: Duration? {
         simulation.release.has(.writeTimeout) ? orDefault(http.writeTimeout) : nil
     }
 
-    /// The time that the agent waits for its clients; nil for no limit.
+    /// The timeouts for reading client requests; nil for no limit.
     var readTimeouts: ReadTimeouts? {
         guard simulation.release.has(.readTimeouts) else { return nil }
         return ReadTimeouts(
@@ -118,9 +118,9 @@ extension AgentIdentity {
 }
 
 extension AgentConfiguration {
-    /// Returns the configuration of agents within this process: `-dev`, overridden by `text` in HCL or JSON.
+    /// Returns the configuration for in-process agents: `-dev`, overridden by `text` in HCL or JSON.
     ///
-    /// - Parameter simulation: settings of the stanza `simulation` that override those of the text.
+    /// - Parameter simulation: settings for the `simulation` stanza, which override those in `text`.
     static func development(
         _ text: String,
         simulation: [String: ConfigurationTree.Value] = [:]

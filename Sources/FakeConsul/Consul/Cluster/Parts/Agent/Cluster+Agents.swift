@@ -143,7 +143,7 @@ extension AgentIdentity {
     }
 }
 
-/// Agents with wrong clocks or full disks.
+/// Agents with skewed clocks or full disks.
 extension Cluster {
     func clock(of agent: Agent) -> Instant {
         agent.faults.isClockWrong ? now + faults.clockError(of: agent.number, at: now) : now
@@ -160,7 +160,7 @@ extension Cluster {
         return "write \(directory.isEmpty ? "/consul/data" : directory)/raft/raft.db: no space left on device"
     }
 
-    /// Tells the agent's parts about its faults. Also called when the agent gets a new process.
+    /// Applies the agent's faults to its Raft node and its clock. Also called when the agent gets a new process.
     func equip(_ agent: Agent) {
         agent.server?.raft.diskFailure = agent.faults.isDiskFull ? diskFailure(of: agent) : nil
         agent.wrongClock = agent.faults.isClockWrong ? { [unowned self, unowned agent] in clock(of: agent) } : nil

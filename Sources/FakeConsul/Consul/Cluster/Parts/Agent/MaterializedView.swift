@@ -15,7 +15,7 @@ final class MaterializedView {
         }
     }
 
-    /// The time after its last request at which a view is removed.
+    /// How long a view is kept after its last request.
     static let idleTimeout = Duration.seconds(20 * 60)
 
     let key: Key
@@ -56,8 +56,8 @@ final class MaterializedView {
         return reply
     }
 
-    /// Returns the pause before the next subscription: none after one failure, then 200 ms, which doubles up to a
-    /// minute. Jitter adds up to 100%.
+    /// Returns the delay before resubscribing: none after one failure, then 200 ms, doubling up to a minute. Jitter
+    /// adds up to 100%.
     func retryDelay(using random: inout SeededRandom) -> Duration {
         guard failures > 1 else { return .zero }
         let delay = min(Duration.milliseconds(200 << min(failures - 2, 16)), .seconds(60))

@@ -13,7 +13,7 @@ struct Probes {
 
     var count: Int { purposes.count }
 
-    /// Returns the agent whose check a probe serves; nil if it has ended.
+    /// Returns the agent whose check a probe belongs to; nil if the probe has finished.
     func agent(of id: ProbeID) -> Int? {
         purposes[id]?.agent
     }

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: MIT
 
-/// The client or agent that made a call, with its request and the form that the answer must have.
+/// The client or agent that made a call, with its request and the required response format.
 ///
-/// This is a class because every stage of a request keeps it.
+/// This is a class because every stage of a request holds a reference to it.
 final class Caller {
     let id: RequestID
     let agent: Agent
     let form: ResponseForm
     let path: String
     let query: String
-    /// The request target as it was sent. Reads with equal targets and tokens can share an answer.
+    /// The request target as it was sent. Reads with equal targets and tokens can share a response.
     var target: String { path + "?" + query }
     /// The client, for the agent's log; nil if the log does not mention the request.
     let client: Client?
@@ -50,9 +50,9 @@ final class Caller {
     }
 }
 
-/// The form of a response, which depends on the request rather than on the resource.
+/// The format of a response, which depends on the request rather than on the resource.
 struct ResponseForm: Hashable, Sendable {
-    /// `?pretty`, or any answer of an agent in dev mode.
+    /// `?pretty`, or any response of an agent in dev mode.
     var pretty = false
     /// True if indented JSON ends without a newline.
     var omitsNewline = false
@@ -82,23 +82,23 @@ extension Caller {
     }
 }
 
-/// The recipient of an answer: a client, or an agent that made or forwarded the call.
+/// The recipient of a response: a client, or an agent that made or forwarded the call.
 struct ReplyTarget {
     let caller: Caller
-    /// True if errors have the index headers, too (`Read.stampsErrors`).
+    /// True if error responses also have the index headers (`Read.addsMetadataToErrors`).
     var stampsErrors = false
-    /// Receives the outcome; nil if the answer goes straight to the client.
+    /// Receives the outcome; nil if the response goes straight to the client.
     var completion: ((RequestOutcome) -> Void)?
-    /// Changes errors before the client gets them (`Read.rewords`).
+    /// Rewrites errors before the client gets them (`Read.mapError`).
     var rewords: ((ConsulError) -> ConsulError)?
     /// The read to try if there is no leader (`Read.fallsBackToStale`).
     var fallback: Operation?
-    /// A read over gRPC, which is retried after errors, and the number of tries so far.
+    /// A read over gRPC, which is retried after errors, and the number of attempts so far.
     var grpcRead: (read: Operation, tries: Int)?
 }
 
 extension Caller {
-    /// Creates the caller for an agent's own call, without a client. The answer goes to the `completion` of its
+    /// Creates the caller for an agent's own call, without a client. The response goes to the `completion` of its
     /// `ReplyTarget`.
     static func itself(_ agent: Agent, id: RequestID, purpose: String, at now: Instant) -> Caller {
         Caller(

@@ -2,12 +2,12 @@
 
 /// A read or a write that an agent forwards to another agent, with retries.
 ///
-/// A client agent asks a server. A server asks its leader, or a server of another datacenter. Each of them retries on
-/// its own (`consul agent/consul/client.go RPC`, `rpc.go forwardRPC`).
+/// A client agent forwards to a server. A server forwards to its leader, or to a server in another datacenter. Each hop
+/// retries independently (`consul agent/consul/client.go RPC`, `rpc.go forwardRPC`).
 final class ForwardedRequest {
     let operation: Operation
     let replyTarget: ReplyTarget
-    /// The agent that forwards the request, and the process of that agent. If the process ends, so do the attempts.
+    /// The forwarding agent and the incarnation of its process. The attempts stop when that process exits.
     let agent: Agent
     let incarnation: Int
     let startedAt: Instant
@@ -66,10 +66,10 @@ extension Operation {
     }
 }
 
-/// The servers of a datacenter, in the order in which an agent outside that group asks them. If the first fails, the
-/// next one takes its place (`consul agent/router/manager.go`).
+/// The servers of a datacenter, in the order in which a client agent or a remote server tries them. If the first fails,
+/// the next one takes its place (`consul agent/router/manager.go`).
 struct ServerList: Sendable, BinaryRecord {
-    /// The numbers of the agents, starting with the one to ask first.
+    /// The servers' agent numbers, starting with the server to try first.
     private(set) var order: [Int] = []
     /// True if no server responded at the last rebalance. Used only between datacenters, where a lost server stays in
     /// the list.
@@ -96,7 +96,7 @@ struct ServerList: Sendable, BinaryRecord {
     /// True if no server is known, reachable or not.
     var isEmpty: Bool { order.isEmpty }
 
-    /// The server to ask; nil if none can be reached.
+    /// The server to call; nil if none is reachable.
     var first: Int? { isOffline ? nil : order.first }
 
     /// Adds a server that came up. A new server goes to the end.

@@ -1,29 +1,29 @@
 // SPDX-License-Identifier: MIT
 
-/// The operation behind a request. The endpoint decides what to do, the cluster decides when and where.
+/// The operation that a request performs. The endpoint decides what to do, and the cluster decides when and where.
 ///
-/// `as` is the request's token, empty for none.
+/// `as` is the request's ACL token, or empty if it has none.
 indirect enum Operation {
-    /// The answer needs no state.
+    /// Responds with a fixed reply, without accessing any state.
     case reply(Reply)
     /// Reads a server's state store. Blocks if its options say so.
     case read(Read)
     /// Changes the state through the Raft log.
     case write(Write)
-    /// Reads the agent that received the request, such as its members or events. While the reply is `.unchanged`, the
-    /// read blocks for up to `maxWait`, and runs again whenever something that it read has changed.
+    /// Reads the state of the agent that received the request, such as its members or events. While the reply is
+    /// `.unchanged`, the read blocks for up to `maxWait`, and runs again whenever the data it read changes.
     case agent(as: String, maxWait: Duration? = nil, (inout AgentView) throws(ConsulError) -> Reply)
     /// Reads or changes the agent's services and checks. The closure checks the request, and returns the work to do.
     case local(as: String, isRead: Bool, (AgentView) throws(ConsulError) -> LocalWork)
-    /// Changes something else at the agent. The closure runs once, and reports the result when it is done.
+    /// Makes any other change at the agent. The closure runs once, and reports the result when it is done.
     case work(as: String, (AgentView, @escaping Completion<Reply>) throws(ConsulError) -> Void)
-    /// Ends the client's connection without an answer, as Go does if a handler panics.
+    /// Closes the client's connection without a response, as Go does if a handler panics.
     case hangUp
-    /// Carries out another operation, and adds a warning about its key to the answer.
+    /// Performs another operation, and adds a warning about its key to the response.
     case warned(String, () throws(ConsulError) -> Operation)
     /// Streams the agent's log or metrics until the client hangs up.
     case stream(as: String, (AgentView) throws(ConsulError) -> StreamSource)
-    /// Passes the request on to a server outside the simulation, unless the closure answers it.
+    /// Relays the request to a server outside the simulation, unless the closure returns a reply.
     case relay(as: String, (AgentView) throws(ConsulError) -> RelayStep)
 }
 
@@ -40,7 +40,7 @@ extension Operation {
 }
 
 extension Operation {
-    /// Returns the operation after it has passed a server of an older release.
+    /// Returns the operation after a server of an older release has forwarded it.
     func passing(_ release: ConsulRelease) -> Operation {
         switch self {
         case .read(var read):
@@ -58,7 +58,8 @@ extension Operation {
     }
 }
 
-/// Work on an agent's services and checks. It runs once. If it returns the ticket of a sync, the reply waits for that.
+/// Work on an agent's services and checks, which runs once. If it returns a sync ticket, the reply waits for that sync
+/// to finish.
 typealias LocalWork = (AgentView) throws(ConsulError) -> (reply: Reply, sync: UInt64?)
 
 enum RelayStep {
@@ -68,68 +69,69 @@ enum RelayStep {
 
 struct Read {
     var options: QueryOptions
-    /// True if the answer has the header `X-Consul-Effective-Consistency`, as for catalog, health and prepared queries.
+    /// True if the response has the header `X-Consul-Effective-Consistency`, as for catalog, health and prepared
+    /// queries.
     var showsConsistency = false
-    /// True if the answer's body only depends on the request and the server's state, so that it can be sent again.
+    /// True if the response body depends only on the request and the server's state, so that it can be reused.
     var hasStableBody = false
     /// True if errors have the index headers, too, as for catalog and session reads (`defer setMeta` in Consul's
     /// handlers).
     var stampsErrors = false
-    /// The type of the answer in the agent's cache, for `?cached`; nil if the agent does not cache it.
+    /// The type of the response in the agent's cache, for `?cached`; nil if the agent does not cache it.
     var cacheType: String?
     /// The cache key; nil to use the whole target.
     var cacheKey: String?
-    /// True if the agent does not refresh the answer in its cache, which then ages.
+    /// True if the agent does not refresh the cached response in the background, so that it ages.
     var agesInCache = false
-    /// True if the agent's cache keeps the first answer as long as clients ask for it. Consul takes every newer one for
-    /// unmodified (https://github.com/hashicorp/consul/issues/8980).
+    /// True if the agent's cache keeps the first response for as long as clients request it. Consul treats every newer
+    /// response as unmodified (https://github.com/hashicorp/consul/issues/8980).
     var staysInCache = false
     /// Distinguishes reads with the same target but different bodies.
     var bodyKey = ""
     /// Set if the streaming backend serves the read (`use_streaming_backend`). Such a response says so in a header, and
     /// reports no known leader.
     var streaming: Streaming?
-    /// True if any server can answer from its own knowledge, without a leader, as for `/v1/status/`.
+    /// True if any server can respond from its local state, without a leader, as for `/v1/status/`.
     var needsNoLeader = false
-    /// True if the answer has no index headers, as for `/v1/operator/`.
+    /// True if the response has no index headers, as for `/v1/operator/`.
     var isPlain = false
-    /// True if any server may answer while there is no leader, as for `/v1/internal/ui/`.
+    /// True if any server may respond while there is no leader, as for `/v1/internal/ui/`.
     var fallsBackToStale = false
     var transport = Transport.rpc
-    /// The change that brought the read's gRPC method; nil if all releases have it.
+    /// The change that introduced the read's gRPC method; nil if all releases have it.
     var since: Change?
-    /// The oldest release that has passed the read on, if that is older than the agent's that asked.
+    /// The oldest release that has forwarded the read, if it is older than that of the requesting agent.
     var oldestOnTheWay: ConsulRelease?
-    /// The series to which the answering server adds the read's duration.
+    /// The metric series in which the responding server records the read's duration.
     var metric: MetricsKey?
     /// Overrides the default of `isQuery`.
     var countsAsQuery: Bool?
-    /// Runs when the read starts, and again whenever something that it read has changed. Must not change any state.
+    /// Runs when the read starts, and again whenever the data it read changes. Must not modify any state.
     var run: Run = { _ in .empty }
-    /// Changes errors before the client gets them; nil to keep the server's text.
+    /// Rewrites errors before the client gets them; nil to keep the server's message.
     var rewords: ((ConsulError) -> ConsulError)?
     /// Does slow work on the server and reports the result. If set, `run` is not called, and the read does not block.
     var perform: Work?
 
-    /// What an agent needs to serve a read from a `MaterializedView`.
+    /// The settings for serving a read from a `MaterializedView`.
     struct Streaming {
         /// The parameters that determine the result. Requests with equal ones share a view.
         let parameters: [String]
         /// The response of a view that has no result yet.
         let emptyReply: Reply
-        /// Throws if the agent rejects the parameters without asking a server.
+        /// Throws if the agent rejects the parameters without calling a server.
         let validate: () throws(ConsulError) -> Void
     }
 
     typealias Run = (inout ReadView) throws(ConsulError) -> Reply
     typealias Work = (ReadView, @escaping Completion<Reply>) throws(ConsulError) -> Void
 
-    /// True if the streaming backend answers, which uses any server that it is connected to.
+    /// True if the streaming backend serves the read. It uses whichever server it is connected to.
     var isStreamed: Bool { streaming != nil }
-    /// True if any server may answer. The agent's cache always allows that (consul agent/cache-types).
+    /// True if any server may respond. The agent's cache always allows that (consul agent/cache-types).
     var allowsStale: Bool { options.consistency == .stale || isStreamed || usesCache }
 
-    /// The value of `X-Consul-Effective-Consistency`; nil if the answer has no such header.
+    /// The value of `X-Consul-Effective-Consistency`; nil if the response has no such header.
     var shownConsistency: String? {
         guard showsConsistency else { return nil }
         return options.consistency == .stale ? "stale" : options.consistency == .consistent ? "consistent" : "leader"
@@ -156,7 +158,7 @@ struct ReadView {
     let isStreamed: Bool
     /// The token's permissions, as found in this run and earlier ones.
     var permissions = QueryPermissions()
-    /// The watch keys that the read has used so far. The functions of the tables add them.
+    /// The watch keys that the read has used so far. The state store's tables add them.
     var watch = WatchSet()
     let earlierRuns: Int
     let now: Instant
@@ -164,7 +166,7 @@ struct ReadView {
     var lastContact = Duration.zero
     var oldestOnTheWay: ConsulRelease?
 
-    /// True if the parameters that came with a change have reached the server, and it understands them.
+    /// Returns true if the parameters introduced by a change have reached the server, and the server supports them.
     func understands(_ change: Change) -> Bool {
         store.release.has(change) && oldestOnTheWay?.has(change) ?? true
     }
@@ -173,14 +175,14 @@ struct ReadView {
 struct Write {
     var datacenter: String
     var token: String
-    /// The series to which the leader adds the write's duration.
+    /// The metric series in which the leader records the write's duration.
     var metric: MetricsKey?
     var transport = Transport.rpc
-    /// Runs on the leader before anything is logged, with the leader's state, clock and randomness. It makes the checks
-    /// that replicas must not make themselves, such as lock-delay and uniqueness, and decides what to propose or
-    /// answer.
+    /// Runs on the leader before anything is appended to the log, with the leader's state, clock and randomness. It
+    /// performs the checks that replicas must not perform themselves, such as lock-delay and uniqueness, and decides
+    /// what to propose or reply.
     var prepare: Preparation = { _ in .reply(.empty) }
-    /// Changes errors before the client gets them; nil to keep the server's text.
+    /// Rewrites errors before the client gets them; nil to keep the server's message.
     var rewords: ((ConsulError) -> ConsulError)?
     /// The documents that the leader has fetched for this write (`Prepared.fetch`).
     var fetched: [FetchRequest: FetchResult] = [:]
@@ -196,7 +198,8 @@ struct LeaderView {
     let store: StateStore
     let now: Instant
     var random: SeededRandom
-    /// The sessions whose TTL starts again now. This is not logged, because only the leader tracks TTLs.
+    /// The sessions whose TTL restarts now. Renewals are not written to the Raft log, because only the leader tracks
+    /// TTLs.
     var renewedSessions: [Session] = []
     /// The documents that the leader has fetched for this write (`Prepared.fetch`).
     var fetched: [FetchRequest: FetchResult] = [:]
@@ -215,12 +218,12 @@ indirect enum Prepared {
     case perform((Cluster, Agent, @escaping Completion<Reply>) -> Void)
     /// Fetches a document from outside the simulation, and then prepares the write again.
     case fetch(FetchRequest)
-    /// Answers without a log entry.
+    /// Responds without appending a log entry.
     case reply(Reply)
 }
 
 extension CommandResult {
-    /// Throws the store's refusal, if any, after the endpoint's prefix.
+    /// Throws the store's error, if there is one, with the endpoint's prefix prepended.
     func throwRefusal(_ prefix: String = "") throws(ConsulError) {
         if case .refused(let message) = self {
             throw .internal(prefix + message)
@@ -230,11 +233,11 @@ extension CommandResult {
 
 /// How fresh a read must be (`?stale`, `?consistent`, neither).
 enum ConsistencyMode: Sendable {
-    /// The leader answers from its state.
+    /// The leader responds from its state.
     case `default`
-    /// The leader answers after a quorum has confirmed that it still leads.
+    /// The leader responds after a quorum has confirmed its leadership.
     case consistent
-    /// Any server answers from its state, however old that is.
+    /// Any server responds from its state, no matter how stale it is.
     case stale
 }
 
@@ -242,7 +245,7 @@ enum ConsistencyMode: Sendable {
 struct QueryOptions: Sendable {
     var datacenter = ""
     var token = ""
-    /// `?index`: 0 answers at once; else the query blocks until its index is greater.
+    /// `?index`: if 0, the query responds immediately. Otherwise it blocks until its index is greater than this.
     var minIndex: UInt64 = 0
     /// `?wait`: zero or less for the default. See `AgentConfiguration.Queries`.
     var maxWait: Duration = .zero
@@ -268,7 +271,7 @@ extension AgentConfiguration.Queries {
 }
 
 extension Read {
-    /// The same read, but any server may answer it.
+    /// The same read, but any server may handle it.
     var stale: Read {
         var stale = self
         stale.options.consistency = .stale
@@ -280,7 +283,7 @@ extension Read {
 struct QueryPermissions {
     private(set) var first: Authorizer?
     private(set) var latest: Authorizer?
-    /// True if the query has timed out. Its answer then uses the permissions of the last run.
+    /// True if the query has timed out. Its response then uses the permissions of the last run.
     private(set) var areFinal = false
 
     mutating func note(_ authorizer: Authorizer) {

@@ -1,22 +1,23 @@
 // SPDX-License-Identifier: MIT
 
-/// All parked queries, indexed by watch key, question, caller and agent.
+/// All parked queries, indexed by watch key, deduplication key, caller and agent.
 ///
-/// A changed key finds its queries with a lookup, not with a scan of all parked queries.
+/// The queries for a changed key are found with a lookup, without scanning all parked queries.
 final class ParkedQueries {
     private var queries: [ParkedQuery.ID: ParkedQuery] = [:]
     private var byQuestion: [ParkedQuery.Question: ParkedQuery.ID] = [:]
     private var byMember: [RequestID: ParkedQuery.ID] = [:]
     private var byAgent: [Int: Set<ParkedQuery.ID>] = [:]
     private var byKey: [WatchKey: Set<ParkedQuery.ID>] = [:]
-    /// The number of watches on prefixes, by length, so that a changed key tries only lengths that occur.
+    /// The number of prefix watches, by prefix length, so that a changed key is only looked up with lengths that are in
+    /// use.
     private var prefixLengths: [Int: Int] = [:]
     private var nextID: ParkedQuery.ID = 0
     /// Watch keys of agents' local state that have changed since the last wake-up.
     private var touched: [WatchKey] = []
     /// The servers whose state has changed since the last wake-up.
     private var changedServers: [Int] = []
-    /// The deadlines that callers had before a checkpoint, until they park again.
+    /// The callers' deadlines from a checkpoint, kept until their queries are parked again.
     var keptDeadlines: [RequestID: Instant] = [:]
 
     var isEmpty: Bool { queries.isEmpty }
@@ -26,7 +27,7 @@ final class ParkedQueries {
         queries.values.reduce(0) { $0 + ($1.question.server == server ? $1.members.count : 0) }
     }
 
-    /// Notes that an agent's own state has changed, so that calls that block on it wake.
+    /// Records that an agent's local state has changed, so that calls that block on it wake up.
     func touch(_ key: WatchKey) {
         touched.append(key)
     }
@@ -53,7 +54,7 @@ final class ParkedQueries {
         byMember[member].flatMap { queries[$0] }
     }
 
-    /// Returns the query that asks this question, or parks a new one.
+    /// Returns the query with this deduplication key, or parks a new one.
     func query(
         asking question: ParkedQuery.Question,
         _ source: ParkedQuery.Source,
@@ -113,7 +114,7 @@ final class ParkedQueries {
         }
     }
 
-    /// True if a read that does not block waits for the first result of a materialized view.
+    /// True if a non-blocking read is waiting for the first result of a materialized view.
     var hasPendingViewRead: Bool {
         queries.values.contains { query in
             guard case .view = query.source else { return false }
@@ -126,7 +127,7 @@ final class ParkedQueries {
         byMember[replyTarget.caller.id] = query.id
     }
 
-    /// Removes a caller, and the query with its last caller.
+    /// Removes a caller from a query, and removes the query if it has no callers left.
     func leave(_ query: ParkedQuery, member: RequestID) {
         byMember[member] = nil
         query.members.removeAll { $0.replyTarget.caller.id == member }
@@ -231,7 +232,7 @@ final class ParkedQueries {
 }
 
 extension WatchKey {
-    /// The length of the prefix that the key stands for; nil if it is no prefix.
+    /// The length of the watched prefix; nil if the key does not watch a prefix.
     fileprivate var prefixLength: Int? {
         switch self {
         case .kvPrefix(let prefix), .records(_, let prefix): prefix.bytes.count
@@ -240,15 +241,16 @@ extension WatchKey {
     }
 }
 
-/// A blocking query that waits for a change. Callers with the same question and index share one, so thousands of
-/// watchers of a key cost one evaluation and one rendering.
+/// A blocking query that waits for a change. Callers with the same request and index share one query, so thousands of
+/// watchers of a key cost only one evaluation and one rendering.
 final class ParkedQuery {
-    /// Numbers the queries in the order in which they parked. They wake in the same order.
+    /// A sequence number. Queries wake in the order in which they were parked.
     typealias ID = UInt64
 
     /// The properties of a query that callers must have in common to share it.
     struct Question: Hashable {
-        /// The agent that received the call, and the server that answers; -1 if the agent answers itself.
+        /// The agent that received the call, and the server that handles it. `server` is -1 if the agent handles the
+        /// call itself.
         let agent: Int
         let server: Int
         let target: String
@@ -265,9 +267,10 @@ final class ParkedQuery {
     var watch: [WatchKey] = []
     var permissions: QueryPermissions
     var runs = 1
-    /// The index that the last run found. A query that times out answers with it.
+    /// The index of the last run's result. A query that times out responds with this index.
     var lastIndex: UInt64 = 0
-    /// The index that an answer must exceed. A run that finds nothing again, or nothing new, sets it to its index.
+    /// The index that a result must exceed. A run that again finds nothing, or finds nothing new, sets this to its own
+    /// index.
     var minIndex: UInt64
     var foundNothingBefore: Bool
 
@@ -275,7 +278,7 @@ final class ParkedQuery {
     enum Source {
         case read(Read, on: Agent, Server)
         case agent(as: String, (inout AgentView) throws(ConsulError) -> Reply)
-        /// Callers wait for an agent's view, which wakes them itself.
+        /// The callers wait for an agent's materialized view, which wakes them directly.
         case view(MaterializedView, Read)
         /// A server sends each result over a stream.
         case subscription(SubscriptionStream, Read)

@@ -8,7 +8,7 @@ struct PendingFetches {
         fileprivate var waiters: [(id: RequestID, proceed: (FetchResult) -> Void)] = []
     }
 
-    /// In the order in which they began.
+    /// The fetches, in the order in which they started.
     private(set) var all: [Fetch] = []
 
     /// The maximum number of concurrent fetches of one agent. Each has a socket, and may buffer a large body.
@@ -27,7 +27,7 @@ struct PendingFetches {
         case rejected
     }
 
-    /// Lets a request wait for a document.
+    /// Adds a request that waits for a document.
     mutating func add(
         _ request: FetchRequest,
         at agent: Int,

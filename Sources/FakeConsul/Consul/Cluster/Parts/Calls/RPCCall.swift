@@ -18,14 +18,14 @@ final class RPCCall {
 
     let isClients: Bool
     let transport: Transport
-    /// Handles the call on the server. It must pass on the outcome exactly once.
+    /// Handles the call on the server. It must report the outcome exactly once.
     let perform: (@escaping (RequestOutcome) -> Void) -> Void
     let complete: (RequestOutcome) -> Void
-    /// The time limit for the answer, counted from when the call is sent.
+    /// The time limit for the response, counted from when the call is sent.
     let timeout: Duration
     var stage = Stage.request
     var deadline: EventID?
-    /// True if the server has received the call but does not work on it.
+    /// True if the server has received the call but is not processing it.
     var isStalled = false
 
     /// True if a cut link or a stalled server keeps the call from continuing.
@@ -55,7 +55,7 @@ final class RPCCall {
 final class RPCConnection {
     let source: Agent
     let target: Agent
-    /// The processes at the two ends. The connection ends with either.
+    /// The incarnations of the processes at both ends. The connection closes when either process exits.
     let sourceIncarnation: Int
     let targetIncarnation: Int
     /// The time at which the connection was opened; nil while it is being dialled.
@@ -63,7 +63,7 @@ final class RPCConnection {
     /// False once the connection has failed or ended.
     var isOpen = true
     var calls: [RPCCall] = []
-    /// The event at which a failed keep-alive closes the connection. Set while nothing gets through.
+    /// The keep-alive timeout that closes the connection. Set while no traffic gets through.
     var keepAlive: EventID?
     var silentSince: Instant?
     /// The times at which the pooled streams became idle, the latest last. Kept only if the server closes idle streams.
@@ -85,7 +85,7 @@ final class RPCConnection {
 
     /// The time after which the server closes an idle stream; nil if it never does.
     private var streamTimeout: Duration? {
-        // An upgrade report gives the servers' stores another release than the agents that get the requests.
+        // In an upgrade report, the servers' stores run a different release than the agents that receive the requests.
         let release = target.server?.store.release ?? target.identity.release
         guard release.has(.idleStreamsClosed) else { return nil }
         let timeout = target.configuration.limits.rpcHandshakeTimeout
@@ -135,7 +135,8 @@ extension ConsulError {
 
     /// True if there was no leader. The request had no effect, so a retry is safe.
     var isNoLeader: Bool { Self.noLeader.isFound(in: message) }
-    // The library's own search takes a fifth of the time of a scenario in which a hundred clients wait for a leader.
+    // With the standard library's search, this check takes a fifth of the CPU time of a scenario in which a hundred
+    // clients wait for a leader.
     private static let noLeader = ByteSearch(ConsulError.noClusterLeader.message)
 
     /// The server's Raft state names a leader that gossip does not see.
@@ -144,17 +145,17 @@ extension ConsulError {
     static let datacenterNotReachable = ConsulError.internal("Remote DC has no server currently reachable")
 }
 
-/// The kind of connection that an agent uses to ask a server.
+/// The kind of connection that an agent uses to call a server.
 enum Transport: Sendable {
     /// A connection shared by all calls. An error names every hop that it passed (`consul agent/pool`).
     case rpc
     /// gRPC. Errors do not name hops. A read that loses its connection waits for the next leader, and a read that fails
     /// is retried (`consul agent/rpc/peering`).
     case grpc
-    /// A connection for a single call, without retries. Errors have their original text (`/v1/snapshot`).
+    /// A connection for a single call, without retries. Errors keep their original message (`/v1/snapshot`).
     case ownConnection
 
-    /// Returns an error in the form that the asking agent reports.
+    /// Returns an error as the calling agent reports it.
     func told(_ error: ConsulError) -> ConsulError {
         switch self {
         case .rpc: error

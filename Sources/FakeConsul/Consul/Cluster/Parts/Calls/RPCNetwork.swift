@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MIT
 
-/// Calls between agents over pooled connections, which are dialled, checked and closed. Errors have the texts of
-/// Consul's pool and Go's network library (`consul agent/pool/pool.go`).
+/// Simulates calls between agents over pooled connections, including dialling, keep-alives and closing. The error
+/// messages are those of Consul's pool and Go's network library (`consul agent/pool/pool.go`).
 final class RPCNetwork {
-    /// The interval of connection checks, and their timeout (yamux).
+    /// The keep-alive interval and timeout (yamux).
     private static let keepAliveInterval = Duration.seconds(30)
     private static let keepAliveTimeout = Duration.seconds(10)
     private static let dialTimeout = Duration.seconds(10)
-    /// The maximum pause before TCP retransmits.
+    /// The maximum delay before TCP retransmits.
     static let retransmissionPause = Duration.seconds(4)
 
     private let machines: Machines
@@ -22,8 +22,8 @@ final class RPCNetwork {
     private var now: Instant { machines.now }
     private var links: Links { machines.links }
 
-    /// Calls a server, which handles the call with `perform`. `complete` gets the outcome. If the network fails, the
-    /// error has Consul's text.
+    /// Calls a server, which handles the call with `perform`. `complete` is called with the outcome. Network failures
+    /// have Consul's error messages.
     func call(
         _ target: Agent,
         from source: Agent,
@@ -61,13 +61,13 @@ final class RPCNetwork {
         dial(connection)
     }
 
-    /// Returns the connections of an agent, or of all, in order.
+    /// Returns the connections of an agent, or all connections if `agent` is nil, in sorted order.
     private func connections(of agent: Agent?) -> [RPCConnection] {
         let ends = agent.map { endsByMachine[$0.machine]?.sorted() ?? [] } ?? connections.keys.sorted()
         return ends.compactMap { connections[$0] }
     }
 
-    /// Returns an event that only runs if the connection still exists by then.
+    /// Returns a closure that only runs `work` if the connection is still open by then.
     @inline(__always) private func ifOpen(
         _ connection: RPCConnection,
         _ work: @escaping () -> Void
@@ -151,7 +151,7 @@ final class RPCNetwork {
 
         if call.timeout > .zero {
             let expired = ifOpen(connection) { [unowned self] in
-                // A caller that was frozen may get the answer and the timeout at the same moment.
+                // A caller that was frozen may get the response and the timeout at the same moment.
                 if case .ended = call.stage {
                     return
                 }
@@ -197,7 +197,7 @@ final class RPCNetwork {
         }
     }
 
-    /// Handles a call on the server, unless the server is gray.
+    /// Handles a call on the server, unless the server has a gray failure.
     private func perform(_ call: RPCCall, at server: Agent, finish: @escaping (RequestOutcome) -> Void) {
         switch server.faults.gray {
         case nil:
@@ -235,7 +235,7 @@ final class RPCNetwork {
         machines.send(to: source, after: machines.travelTime(from: target, to: source), returned)
     }
 
-    /// Ends a call. Whatever is still on its way for it has no effect.
+    /// Ends a call. Any of its messages that are still in transit are ignored.
     private func end(_ call: RPCCall, on connection: RPCConnection) {
         if let deadline = call.deadline {
             machines.cancel(deadline)
@@ -279,7 +279,7 @@ final class RPCNetwork {
         }
     }
 
-    /// Closes the connections of a process that has ended. Its kernel notifies the other ends that it can reach.
+    /// Closes the connections of a process that has exited. Its kernel notifies the peers that it can reach.
     func processEnded(_ agent: Agent) {
         for connection in connections(of: agent) {
             if connection.source === agent {
@@ -316,12 +316,12 @@ final class RPCNetwork {
         return !links.passesBothWays(between: ends.source, and: ends.target) || links[ends.target] == .frozen
     }
 
-    /// Returns true if the process at the other end has ended, whether it has a successor or not.
+    /// Returns true if the process at the other end has exited, whether or not it has been restarted.
     private func hasLostTarget(_ connection: RPCConnection) -> Bool {
         links[connection.target.machine] == .dead || connection.targetIncarnation != connection.target.incarnation
     }
 
-    /// Starts the keep-alive timer when a connection falls silent, and stops it when the connection works again.
+    /// Starts the keep-alive timer when a connection becomes unresponsive, and stops it when the connection recovers.
     private func noteSilence(of connection: RPCConnection) {
         guard let openedAt = connection.openedAt else { return }
 
@@ -371,14 +371,14 @@ final class RPCNetwork {
 
     // MARK: Stuck calls
 
-    /// The number of clients' calls that cannot continue.
+    /// The number of client calls that cannot continue.
     var stuckClientCalls: Int {
         connections.values.reduce(0) { count, connection in
             count + connection.calls.count { $0.isStuck && $0.isClients }
         }
     }
 
-    /// Returns true if a call of the agent itself cannot continue.
+    /// Returns true if one of the agent's internal calls is stuck.
     func hasStuckCall(of agent: Agent) -> Bool {
         connections.values.contains { connection in
             connection.source === agent && connection.calls.contains { $0.isStuck && !$0.isClients }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// An endpoint's answer, before the shared headers are added.
+/// An endpoint's result, before the common headers are added to make it a response.
 struct Reply {
     enum Body {
         /// No body and no content type.
@@ -13,7 +13,7 @@ struct Reply {
         case bytes([UInt8], contentType: String?)
     }
 
-    /// Decides if a blocking query keeps waiting although its index has moved (the two sentinel errors of
+    /// Determines whether a blocking query keeps waiting although its index has changed (the two sentinel errors of
     /// `consul agent/blockingquery`).
     enum Finding {
         case changed
@@ -21,7 +21,7 @@ struct Reply {
         case notFound
         /// Nothing has changed since the last run.
         case unchanged
-        /// The server answered without reading its state: at once, and without information about its leader.
+        /// The server responded without reading its state: immediately, and without information about its leader.
         case stateUnread
     }
 
@@ -34,25 +34,25 @@ struct Reply {
     /// `X-Consul-Results-Filtered-By-ACLs`.
     var filteredByACLs = false
     var metaHeaders = MetaHeaders.sent
-    /// The error text that Consul's handler writes before it answers anyway.
+    /// An error message that Consul's handler writes before it continues with the normal response body.
     var preface = ""
-    /// False for answers of the profiler, which have none of the API's headers.
+    /// False for the profiler's responses, which have none of the API headers.
     var hasAPIHeaders = true
     /// The version of the data. Replies to equal requests have the same body if they have the same version. Nil if the
     /// body depends on more, such as the time.
     var version: UInt64?
-    /// The oldest release that has passed the reply on; nil if none is older than the client's agent.
+    /// The oldest release that has forwarded the reply; nil if none is older than that of the client's agent.
     var oldestOnTheWay: ConsulRelease?
     /// The service that was looked up, for metrics.
     var lookup: ServiceLookup?
-    /// The leader headers, if the answer sets them itself. It has no other index headers then.
+    /// The leader headers, if the reply sets them itself. In that case it has no other index headers.
     var contact: Contact?
 
-    /// The headers about index and leader.
+    /// The handling of the index and leader headers.
     enum MetaHeaders {
         case sent
-        /// Consul sets them after it has written the status, and likewise the reply's own headers and the content type
-        /// of JSON. Only clients that accept gzip get them, because compression holds the status back.
+        /// Consul sets them after it has written the status line, along with the reply's own headers and the JSON
+        /// content type. Only clients that accept gzip get them, because compression delays the status line.
         case late
         case none
     }
@@ -96,12 +96,12 @@ struct Reply {
         return reply
     }
 
-    /// Returns true if Consul sends the answer before it sets its late headers.
+    /// Returns true if Consul sends the response before it sets its late headers.
     func isLate(in form: ResponseForm) -> Bool {
         metaHeaders == .late && !form.gzip
     }
 
-    /// Returns the reply of a handler that rejected a parameter and answered anyway.
+    /// Returns the reply of a handler that reported an invalid parameter but responded anyway.
     func after(_ refusal: String) -> Reply {
         if refusal.isEmpty {
             return self
@@ -122,12 +122,12 @@ struct Reply {
     static var empty: Reply { Reply() }
 }
 
-/// The values for the index headers of an answer, except for the index itself.
+/// The values for the index headers of a response, except for the index itself.
 struct ReadFacts {
     var knownLeader: Bool
-    /// The time since the answering server last heard from the leader; zero on the leader.
+    /// The time since the responding server last heard from the leader; zero on the leader.
     var lastContact: Duration = .zero
-    /// `leader`, `stale` or `consistent`; nil if the answer has no such header.
+    /// `leader`, `stale` or `consistent`; nil if the response has no such header.
     var consistency: String?
     /// `blocking-query` or `streaming`.
     var backend = "blocking-query"
@@ -136,7 +136,7 @@ struct ReadFacts {
 
     struct CacheFacts {
         var isHit: Bool
-        /// The age of a hit; zero if Consul refreshes the answer in the background.
+        /// The age of a hit; zero if Consul refreshes the response in the background.
         var age: Duration
     }
 }
@@ -144,8 +144,8 @@ struct ReadFacts {
 /// The result of a client's or an agent's request.
 typealias RequestOutcome = Result<SharedReply, ConsulError>
 
-/// A reply on its way to the callers, with the values for its index headers. Callers with the same question share it,
-/// so it is rendered only once for each response form.
+/// A reply on its way to the callers, with the values for its index headers. Callers with identical requests share it,
+/// so it is rendered only once per response format.
 final class SharedReply {
     let reply: Reply
     let facts: ReadFacts?
@@ -156,7 +156,7 @@ final class SharedReply {
         self.facts = facts
     }
 
-    /// Returns the reply after it has passed a server of an older release.
+    /// Returns the reply after a server of an older release has forwarded it.
     func passing(_ release: ConsulRelease) -> SharedReply {
         var reply = reply
         reply.oldestOnTheWay = min(release, reply.oldestOnTheWay ?? release)
@@ -177,7 +177,7 @@ final class SharedReply {
     }
 }
 
-/// A lookup of a service's instances, counted by the server that answers.
+/// A lookup of a service's instances, counted in the metrics of the responding server.
 struct ServiceLookup {
     enum Kind: String {
         case instances = "service"
@@ -208,11 +208,12 @@ struct ServiceLookup {
     }
 }
 
-/// The last large body that an agent has sent. Thousands of agents often send the same, which then needs memory once.
+/// The last large body that any agent has sent. Thousands of agents often send identical bodies, which can then share
+/// their storage.
 struct LastBody {
     private var bytes: [UInt8] = []
 
-    /// Returns an equal array, which shares its memory with the last one if possible.
+    /// Returns an equal array, which shares its storage with the last body if possible.
     mutating func share(_ body: [UInt8]) -> [UInt8] {
         guard (1 << 10..<16 << 20).contains(body.count) else { return body }
         let isSame = body.withUnsafeBytes { new in bytes.withUnsafeBytes { Self.areEqual(new, $0) } }
@@ -222,7 +223,7 @@ struct LastBody {
         return bytes
     }
 
-    /// Compares eight bytes at a time; `==` takes one.
+    /// Compares eight bytes at a time, whereas `==` compares single bytes.
     private static func areEqual(_ a: UnsafeRawBufferPointer, _ b: UnsafeRawBufferPointer) -> Bool {
         guard a.count == b.count else { return false }
 
@@ -235,7 +236,7 @@ struct LastBody {
     }
 }
 
-/// The JSON of an agent's recent answers. While the data has not changed, an equal request gets the same bytes.
+/// The JSON of an agent's recent responses. While the data has not changed, an equal request gets the same bytes.
 struct BodyCache {
     private static let capacity = 4 << 20
 
@@ -245,11 +246,12 @@ struct BodyCache {
     }
 
     private var bodies: [Key: [UInt8]] = [:]
-    /// The version of all bodies. Older ones are useless, and thousands of agents would keep gigabytes of them.
+    /// The data version of all cached bodies. Older bodies are discarded, because thousands of agents would otherwise
+    /// keep gigabytes of them.
     private var version: UInt64 = 0
     private var size = 0
 
-    /// Returns the reply with its body written, from the cache if possible. Replies without a version are not cached.
+    /// Returns the reply with its body rendered, from the cache if possible. Replies without a version are not cached.
     mutating func written(_ reply: Reply, for caller: Caller, after last: inout LastBody) -> Reply {
         guard let version = reply.version,
             case .json(let write) = reply.body,

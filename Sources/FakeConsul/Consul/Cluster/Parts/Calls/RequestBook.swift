@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: MIT
 
-/// The requests that have no answer yet, and what they wait for.
+/// The requests that have no response yet, and what each is waiting for.
 ///
 /// Blocking queries are in `ParkedQueries`, and calls between agents in `RPCNetwork`.
 struct RequestBook {
-    /// Clients' requests that have no answer yet.
+    /// Client requests that have no response yet.
     private(set) var open: Set<RequestID> = []
-    /// Requests that wait for another agent's answer. The value is the agent that received the request first.
+    /// Requests that wait for another agent's response. The value is the agent that received the request first.
     private var awaiting: [RequestID: Int] = [:]
-    /// Clients' requests that gray agents have stalled.
+    /// Client requests that are stalled by an agent with a gray failure.
     private var stalled: Set<RequestID> = []
     /// Callers that wait for a server outside the simulation.
     private var relayed: [RequestID: ReplyTarget] = [:]
@@ -17,9 +17,9 @@ struct RequestBook {
     /// Requests that wait until an agent has written its services and checks to the catalog.
     var localWaits = LocalWaits()
     private var paused: [ObjectIdentifier: ForwardedRequest] = [:]
-    /// True if agents of other processes may join. Then an unknown address is worth a question to the shell.
+    /// True if agents of other processes may join. In that case, the shell tries to connect to unknown addresses.
     var meetsProcesses = false
-    /// Callers that wait until the shell has carried out an effect, such as a meeting with another process.
+    /// Callers that wait for the shell to perform an effect, such as connecting to another process.
     private var reports: [UInt64: (agent: Int, proceed: (String?) -> Void)] = [:]
     private var lastReport: UInt64 = 0
     private(set) var internalCount: UInt64 = 0
@@ -49,15 +49,16 @@ struct RequestBook {
         abandoned.insert(id)
     }
 
-    /// Returns the ID for a request of an agent itself.
+    /// Returns a new ID for an agent's internal request.
     mutating func takeInternalID() -> RequestID {
         internalCount += 1
         return RequestID(slot: RequestID.internalSlot, serial: internalCount)
     }
 
-    /// Notes that an agent waits for the shell's report on an effect. The closure gets the error, or nil.
+    /// Records that an agent is waiting for the shell to report the result of an effect. The closure is called with the
+    /// error, or with nil.
     ///
-    /// - Returns: the number for the effect.
+    /// - Returns: the number that identifies the effect.
     mutating func awaitReport(at agent: Int, then proceed: @escaping (String?) -> Void) -> UInt64 {
         lastReport += 1
         reports[lastReport] = (agent, proceed)
@@ -74,7 +75,7 @@ struct RequestBook {
         open.insert(id)
     }
 
-    /// Removes a request that has its answer. Returns false if it was not open.
+    /// Removes a request that has been responded to. Returns false if it was not open.
     @discardableResult
     mutating func close(_ id: RequestID) -> Bool {
         ignoringHangUps.remove(id)
@@ -82,7 +83,7 @@ struct RequestBook {
         return open.remove(id) != nil
     }
 
-    /// Removes a request whose client has gone. Returns true if it waited for another agent.
+    /// Removes a request whose client has disconnected. Returns true if it was waiting for another agent.
     mutating func forget(_ id: RequestID) -> Bool {
         close(id)
         stalled.remove(id)
@@ -92,13 +93,13 @@ struct RequestBook {
         return awaiting.removeValue(forKey: id) != nil
     }
 
-    /// The number of clients' requests that cannot make progress by themselves.
+    /// The number of client requests that cannot make progress by themselves.
     var stuckCount: Int {
         let fetching = fetches.waitingRequests.count { open.contains($0) }
         return stalled.count + fetching + relayed.keys.count { open.contains($0) }
     }
 
-    /// Notes that a request waits for another agent.
+    /// Records that a request is waiting for another agent.
     mutating func await(_ id: RequestID, at agent: Int) {
         awaiting[id] = agent
     }
@@ -107,7 +108,7 @@ struct RequestBook {
         awaiting[id] != nil
     }
 
-    /// Ends the wait of a request. Returns false if it no longer waited.
+    /// Ends a request's wait. Returns false if it was no longer waiting.
     mutating func arrived(_ id: RequestID) -> Bool {
         awaiting.removeValue(forKey: id) != nil
     }
@@ -165,8 +166,8 @@ struct RequestBook {
 
     var pausedClients: Int { paused.values.count { $0.replyTarget.caller.isClient } }
 
-    /// Returns true if a client waits for a retry at an agent that meets the condition: of its own request, or of the
-    /// sync that its request needs.
+    /// Returns true if a client is waiting for a retry at an agent that satisfies `condition`. The retry is either for
+    /// the client's own request, or for the sync that the request depends on.
     func hasClientAwaitingRetry(where condition: (Agent) -> Bool) -> Bool {
         guard !open.isEmpty, !paused.isEmpty else { return false }
         return paused.values.contains { request in
@@ -176,21 +177,22 @@ struct RequestBook {
         }
     }
 
-    /// Returns true if a request of the agent itself waits for a retry.
+    /// Returns true if one of the agent's internal requests is waiting for a retry.
     func hasPaused(of agent: Agent) -> Bool {
         paused.values.contains { $0.agent === agent && !$0.replyTarget.caller.isClient }
     }
 }
 
-/// The requests that wait for agents' syncs. They continue in one order, but only changed agents are searched.
+/// The requests that wait for agents' anti-entropy syncs. They resume in one global order, but only agents that have
+/// changed are searched.
 struct LocalWaits {
     enum Condition {
-        /// The end of the sync that the request has begun.
+        /// The completion of the sync that the request started.
         case sync(ticket: UInt64)
-        /// The agent's lock, to read. As with Go's `RWMutex`, waiting readers get it before the next sync does, so they
-        /// only wait for the sync that was running when they came.
+        /// The agent's read lock. As with Go's `RWMutex`, waiting readers acquire it before the next sync does, so they
+        /// only wait for the sync that was running when they arrived.
         case readLock(endedSyncs: UInt64)
-        /// The agent's lock, to change something.
+        /// The agent's write lock.
         case writeLock
     }
 
@@ -198,7 +200,7 @@ struct LocalWaits {
         let caller: Caller
         let condition: Condition
         let proceed: () throws(ConsulError) -> Void
-        /// The place among all waits: those for a sync, newest first, then readers and writers, oldest first.
+        /// The position among all waits: first those for a sync, newest first, then readers and writers, oldest first.
         fileprivate var rank = 0
 
         init(
@@ -254,14 +256,14 @@ struct LocalWaits {
         byAgent[agent, default: []].insert(wait, at: place)
     }
 
-    /// Notes that an agent's syncs may have advanced.
+    /// Records that an agent's syncs may have advanced.
     mutating func changed(_ agent: Int) {
         if byAgent[agent] != nil {
             changedAgents.insert(agent)
         }
     }
 
-    /// Removes and returns the first wait that is over.
+    /// Removes and returns the first wait whose condition is met.
     mutating func takeNext() -> Wait? {
         var next: Wait?
         for agent in changedAgents {

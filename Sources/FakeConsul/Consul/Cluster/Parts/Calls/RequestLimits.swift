@@ -64,7 +64,7 @@ struct RequestLimits: Sendable {
 /// A rate limiter that allows bursts (Go's `golang.org/x/time/rate`).
 struct TokenBucket: Sendable {
     let rate: RateLimit
-    /// The number of events that may happen at once after a pause.
+    /// The maximum number of events that are allowed in a burst.
     let burst: Int
     private var tokens: Double
     private var filledAt: Instant?

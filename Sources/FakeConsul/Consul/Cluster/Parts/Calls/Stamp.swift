@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MIT
 
-/// Turns replies into responses. No other code adds the shared headers (`consul agent/http.go setMeta`, `wrap`).
+/// Turns replies into responses. This is the only place that adds the common headers (`consul agent/http.go setMeta`,
+/// `wrap`).
 enum Stamp {
-    /// Returns the response to a call, with the headers of every API answer.
+    /// Returns the response to a call, with the headers that all API responses have.
     static func response(
         _ reply: Reply,
         facts: ReadFacts?,
@@ -79,7 +80,7 @@ enum Stamp {
         }
     }
 
-    /// Returns the response for an error, with index headers if `facts` is given.
+    /// Returns the response for an error, with index headers if `readInfo` is given.
     static func refusal(
         _ error: ConsulError,
         facts: ReadFacts?,
@@ -123,8 +124,8 @@ enum Stamp {
         knownLeader: Bool
     ) {
         headers.add(.consulLastContact, String(max(0, lastContact.nanoseconds / 1_000_000)))
-        // Never 0: `?index=0` does not block, so a client would spin. Raft's first entry is internal, so 1 is never a
-        // user's.
+        // The index is never 0, because `?index=0` does not block and a client would spin. Raft's first entry is
+        // internal, so index 1 never belongs to user data.
         if let index {
             headers.add(.consulIndex, String(max(1, index)))
         }

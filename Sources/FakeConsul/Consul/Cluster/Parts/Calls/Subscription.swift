@@ -18,7 +18,7 @@ final class Subscription {
     let read: Read
     /// The datacenter whose servers the agent calls. A server forwards subscriptions for other datacenters.
     let datacenter: String
-    /// Gets each result. An error is the last event.
+    /// Called with each result. An error is always the last event.
     let receive: (Event) -> Void
     /// The view that the results are for, possibly at another agent.
     weak var view: MaterializedView?
@@ -35,7 +35,7 @@ final class Subscription {
         self.receive = receive
     }
 
-    /// Returns the pause before the next attempt: 1, 2, 4 and 5 seconds, each with 20% of jitter.
+    /// Returns the delay before the next attempt: 1, 2, 4 and 5 seconds, each with 20% jitter.
     func retryDelay(using random: inout SeededRandom) -> Duration {
         let delay = Duration.seconds(min(1 << (attempts - 1), 5))
         return random.duration(in: (delay * 4 / 5)..<(delay * 6 / 5))
@@ -54,7 +54,7 @@ final class SubscriptionStream {
     var forwarded: Subscription?
     /// True if the request has not been sent, because the server cannot be reached.
     var isRequestPending = true
-    /// True while a gray server holds the request back without a time limit.
+    /// True while a server with a gray failure stalls the request indefinitely.
     var isStalled = false
     /// The latest event that could not be sent. Each result is complete, so it replaces earlier ones.
     var pendingEvent: Subscription.Event?
@@ -87,7 +87,7 @@ struct StreamConnections {
     var servers: [String: ServerList] = [:]
     /// The open streams, oldest first.
     var streams: [SubscriptionStream] = []
-    /// The time of the last message from each server. Keep-alive pings count from there.
+    /// The time of the last message from each server. The keep-alive interval starts at that time.
     var lastReceived: [Int: Instant] = [:]
 }
 
@@ -107,7 +107,7 @@ extension ConsulError {
 
     static let publisherShuttingDown = ConsulError.internal("subscription closed by server, server is shutting down")
     static let subscriberShuttingDown = ConsulError.internal("grpc: the client connection is closing")
-    /// The server asks the agent to discard its view and to subscribe again.
+    /// The server requires the agent to discard its view and resubscribe.
     static let streamReset = ConsulError.internal("stream reset requested")
 
     static func streamRefused(by server: AgentIdentity, from agent: AgentIdentity) -> ConsulError {

@@ -10,7 +10,7 @@ struct DurableState {
 }
 
 extension RaftDurableState<Command> {
-    /// The records of a log that begins after an entry.
+    /// Returns the records of a log that starts after the given index.
     func records(after index: LogIndex) -> [[UInt8]] {
         let entries = log.heldEntries.filter { $0.index > index }
         return [DurableRecord.vote(term: term, votedFor: votedFor).binaryForm]
@@ -51,7 +51,7 @@ struct DurableStateBuilder {
         var state = DurableState()
         state.raft.term = max(term, entries.last?.term ?? 0)
 
-        // A vote counts in its own term only.
+        // A vote is only valid in its own term.
         state.raft.votedFor = state.raft.term == term ? votedFor : nil
         state.state = snapshot?.state
         let covered = snapshot?.mark.index ?? 0
@@ -72,13 +72,13 @@ struct DurableStateBuilder {
         return state
     }
 
-    /// True if the process ended during a bootstrap, which then starts again. No vote is forgotten, because there is
-    /// none before term 1.
+    /// True if the process exited during bootstrap, which is then repeated. No vote is lost, because there are no votes
+    /// before term 1.
     private var isCutBootstrap: Bool {
         snapshot == nil && entries.isEmpty && term <= 1 && votedFor == nil
     }
 
-    /// False if the process ended after storing a snapshot from outside, but before removing the older entries. Those
+    /// False if the process exited after storing a received snapshot, but before removing the older entries. Those
     /// entries are then ignored.
     private var agreesWithSnapshot: Bool {
         guard let mark = snapshot?.mark,
@@ -102,7 +102,7 @@ struct DurableStateBuilder {
 enum DurableChange: Equatable, Sendable {
     /// Appends a record to the log.
     case append([UInt8])
-    /// Replaces the snapshot, then all records. The process may end between the two steps, because the new snapshot and
+    /// Replaces the snapshot, then all records. It is safe to crash between the two steps, because the new snapshot and
     /// the old records give the same state.
     case replace(snapshot: [UInt8], records: [[UInt8]])
 }
@@ -137,7 +137,7 @@ extension DurableRecord: BinaryCodable {
     }
 }
 
-/// The state as of a log entry, with the facts that Raft needs about that entry.
+/// The state as of a log entry, with Raft's metadata for that entry.
 struct DurableSnapshot {
     var mark: SnapshotMark
     var state: StateSnapshot

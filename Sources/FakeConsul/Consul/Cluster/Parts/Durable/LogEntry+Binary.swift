@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// The binary form of log entries in the data directory. The number of a kind is never used for another.
+/// The binary encoding of log entries in the data directory. The tag of an entry kind must never be reused.
 extension LogEntry: BinaryCodable where Command: BinaryCodable {
     func write(to writer: inout BinaryWriter) {
         writer.value(index)
@@ -68,7 +68,7 @@ extension RaftServer.Suffrage: BinaryCodable {}
 extension ServerID: BinaryName {}
 
 extension BinaryReader {
-    /// Reads a term or an index. Raft increments them, so it rejects values near the maximum.
+    /// Reads a term or an index. Values near the maximum are rejected, because Raft increments them.
     mutating func raftNumber() throws(FormatError) -> UInt64 {
         let value = try uint()
         guard value < 1 << 62 else { throw FormatError("\(value) is out of range") }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MIT
 
-/// `raft/peers.json`, with which an operator sets the members of a Raft group that has lost its quorum. A server reads
-/// it when it starts (`consul agent/consul/server.go setupRaft`).
+/// The file `raft/peers.json`, which an operator uses to set the members of a Raft group that has lost its quorum. A
+/// server reads it at startup (`consul agent/consul/server.go setupRaft`).
 enum PeersFile {
-    /// What a starting server has done with the file.
+    /// The outcome of reading the file at startup.
     enum Outcome {
         /// The server deleted the file unread, because this was its first start.
         case ignored
@@ -27,8 +27,8 @@ enum PeersFile {
     static let name = "raft/peers.json"
     /// A file that a server writes at its first start. Without it, the server ignores `peers.json`.
     static let infoName = "raft/peers.info"
-    /// A file of our own that identifies a server's last recovery. It tells other processes that their copy of the
-    /// server is obsolete, however long its log is.
+    /// A file specific to fake-consul that identifies a server's last recovery. It shows other processes that their
+    /// copy of the server is obsolete, even if that copy has a longer log.
     static let markName = "raft/recovered"
 
     static let info = """
@@ -49,7 +49,7 @@ enum PeersFile {
         return JSONValue.array(entries).json
     }
 
-    /// Reads the format of Raft protocol 3, which is the only one that Consul still runs.
+    /// Parses the format of Raft protocol 3, the only version that Consul still supports.
     static func configuration(in file: [UInt8]) throws(FormatError) -> RaftConfiguration {
         let shape = JSONStruct.plain("raft.configEntry", unknownFields: .ignored)
         let servers = try JSONObjectReader.readList(
@@ -78,11 +78,11 @@ enum PeersFile {
 }
 
 extension AgentPlan {
-    /// Replaces the server's log with a snapshot that has the members of a `peers.json`. All entries take effect, also
-    /// those that were never committed (`hashicorp/raft RecoverCluster`).
+    /// Replaces the server's log with a snapshot whose members come from `peers.json`. All entries are applied,
+    /// including those that were never committed (`hashicorp/raft RecoverCluster`).
     ///
     /// - Returns: the changes for the data directory.
-    /// - Throws: the error with which Consul refuses to start. Then nothing has changed.
+    /// - Throws: the error with which Consul fails to start. In that case, the plan is unchanged.
     mutating func recover(from file: [UInt8]) throws(FormatError) -> (log: DurableChange, mark: LocalFile) {
         let prefix = "Failed to start Consul server: Failed to start Raft: "
         let members: RaftConfiguration
@@ -145,8 +145,9 @@ extension AgentPlan {
         return store.snapshot
     }
 
-    /// True if the server starts from a recovery, so that it waits for its heartbeat timeout even as the only voter.
-    /// A server that has moved to the world of other processes meanwhile is known by its log.
+    /// True if the server starts after a recovery, in which case it waits for its heartbeat timeout even as the only
+    /// voter. If the server has since moved into a world shared with other processes, the recovery is detected from its
+    /// log.
     var startsFromRecovery: Bool {
         guard let log = durable?.raft.log,
             registrations.file(PeersFile.markName) != nil

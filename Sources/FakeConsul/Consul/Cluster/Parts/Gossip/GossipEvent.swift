@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MIT
 
-/// An event that gossip broadcasts in a datacenter, for as long as some agents have missed it: a user event, or the
-/// announcement of a new leader.
+/// A user event or new-leader announcement that gossip broadcasts in a datacenter. It is retained as long as some
+/// agents have not received it.
 final class GossipEvent {
     /// The number of events that a member keeps for others that have missed them (serf's `EventBuffer`).
     static let bufferSize = 512
-    /// The number of holders that are tracked. In a large pool, they stand for the others.
+    /// The maximum number of holders that are tracked. In a large pool, they represent all others.
     private static let maxHolders = 16
 
     /// Handles the event at an agent.

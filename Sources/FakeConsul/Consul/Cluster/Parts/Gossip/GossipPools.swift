@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-/// The gossip pools of a cluster: one for the agents of each datacenter, and one for all servers. Members have the
-/// numbers of the agents.
+/// The gossip pools of a cluster: a LAN pool for each datacenter, and a WAN pool for all servers. Members are
+/// identified by their agent numbers.
 struct GossipPools {
     /// The state of an agent's process, as far as the pools know it.
     struct Process: Equatable {
@@ -11,11 +11,11 @@ struct GossipPools {
         var tags: StringMap
     }
 
-    /// By datacenter.
+    /// The LAN pools, by datacenter.
     private(set) var lan: [String: GossipPool] = [:]
     private(set) var wan: GossipPool
-    /// The federation of each datacenter, named after one of its datacenters. Empty if all belong together, as in a
-    /// simulation of one process.
+    /// The federation of each datacenter, named after one of its datacenters. Empty if all datacenters are federated,
+    /// as in a single-process simulation.
     var federations: [String: String] = [:]
     /// By agent number.
     var processes: [Int: Process] = [:]
@@ -24,7 +24,7 @@ struct GossipPools {
     /// The time by which all user events so far have reached all agents.
     var eventsArriveBy = Instant(nanoseconds: .min)
     var coordinates = CoordinateCache()
-    /// The event at which the pools' time advances next.
+    /// The scheduled event that next advances the pools.
     var event: EventID?
     var eventAt: Instant?
     private let random: SeededRandom
@@ -46,12 +46,12 @@ struct GossipPools {
         return next
     }
 
-    /// Returns true if servers of the two datacenters find each other by themselves.
+    /// Returns true if servers of the two datacenters discover each other without an explicit join.
     func areFederated(_ first: String, _ second: String) -> Bool {
         federations[first] == federations[second]
     }
 
-    /// Brings a datacenter into another's federation. With its own name, a new one starts a federation.
+    /// Adds a datacenter to the federation of `other`. Passing a new datacenter's own name starts a new federation.
     mutating func federate(_ datacenter: String, with other: String) {
         let old = federations[datacenter]
         let new = federations[other] ?? other
@@ -75,8 +75,8 @@ struct GossipPools {
         )
     }
 
-    /// Notes how long a starting agent is remembered after a failure (`advertise_reconnect_timeout`), and the settings
-    /// of the pool of all servers (`gossip_wan`, `reconnect_timeout_wan`).
+    /// Records a starting agent's reconnect timeout (`advertise_reconnect_timeout`) and its settings for the WAN pool
+    /// (`gossip_wan`, `reconnect_timeout_wan`).
     mutating func noteSettings(of agent: Agent) {
         let leave = agent.configuration.leave
         let advertised = leave.advertisedReconnectTimeout
@@ -97,7 +97,7 @@ struct GossipPools {
         body(&wan)
     }
 
-    /// Returns true, once, if the agent's last join to a pool failed.
+    /// Returns true if the agent's last join to a pool failed, and clears that flag.
     mutating func takeLostJoin(of agent: Agent, wan: Bool) -> Bool {
         wan ? self.wan.takeLostJoin(of: agent.number) : inLAN(of: agent) { $0.takeLostJoin(of: agent.number) }
     }

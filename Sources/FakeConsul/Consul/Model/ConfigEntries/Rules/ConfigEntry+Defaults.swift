@@ -213,7 +213,7 @@ extension ConfigEntry {
 }
 
 extension JSONValue {
-    /// Consul's error for a proxy's opaque configuration with a long path for the metrics' socket, or nil.
+    /// Consul's error if the metrics socket path in a proxy's opaque configuration is too long, or nil.
     var metricsSocketRefusal: String? {
         guard case .string(let folder)? = self["envoy_hcp_metrics_bind_socket_dir"],
             folder.utf8.count > 70

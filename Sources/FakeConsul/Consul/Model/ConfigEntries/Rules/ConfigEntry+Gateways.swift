@@ -220,7 +220,7 @@ private struct IngressCertificates {
     }
 }
 
-/// The rules for versions and cipher suites of TLS (`consul types/tls.go`, `validateTLSConfig`).
+/// The rules for TLS versions and cipher suites (`consul types/tls.go`, `validateTLSConfig`).
 enum TLSRule {
     /// From the oldest to the newest.
     private static let versions = ["TLSv1_0", "TLSv1_1", "TLSv1_2", "TLSv1_3"]
@@ -278,7 +278,7 @@ enum TLSRule {
         "TLS_RSA_WITH_AES_256_CBC_SHA",
     ]
 
-    /// Throws if the TLS settings name a certificate from SDS, but neither they nor the gateway's name its cluster.
+    /// Throws if the TLS settings specify an SDS certificate, but neither they nor the gateway specify the SDS cluster.
     static func requireCluster(
         _ tls: ConfigRecord?,
         or gateway: ConfigRecord? = nil,

@@ -44,7 +44,7 @@ enum ConfigRule {
         }
     }
 
-    /// Throws the errors together, if there are any.
+    /// Throws the errors as one combined error, if there are any.
     static func refuse(_ refusals: [String]) throws(FormatError) {
         if !refusals.isEmpty {
             throw FormatError(GoMultiError.text(refusals))
@@ -55,7 +55,7 @@ enum ConfigRule {
         ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "CONNECT", "OPTIONS", "TRACE"].contains(method)
     }
 
-    /// Returns true for protocols that have requests to route.
+    /// Returns true for L7 protocols, which support request routing.
     static func isHTTPLike(_ name: String) -> Bool {
         ["http", "http2", "grpc"].contains(name)
     }
@@ -103,7 +103,7 @@ enum ConfigRule {
         try require(locality?.isZero ?? true, "Prioritize-by-locality requires Consul Enterprise ")
     }
 
-    /// `dns.IsDomainName` of miekg/dns.
+    /// Returns true for a valid domain name, like `dns.IsDomainName` in miekg/dns.
     static func isDomainName(_ name: String) -> Bool {
         var bytes = Array(name.utf8)
         guard !bytes.isEmpty else { return false }
@@ -176,7 +176,7 @@ extension ConfigEntry {
         case .proxyDefaults:
             try requireGlobalName()
             body.set("Name", Self.globalName)
-            // These releases read the protocol only after they have checked the entry against the others.
+            // These releases read the protocol only after they have validated the entry against the other entries.
             let readsProtocolLate = release.has(.lateProtocolIn116) || release.has(.lateProtocolIn117)
             if !readsProtocolLate {
                 try computeProtocol()
@@ -260,7 +260,7 @@ extension ConfigEntry {
         Float(scaledWeight(weight)) / 100
     }
 
-    /// Returns a weight in hundredths of a percent. A value outside the range of Go's integers becomes their minimum.
+    /// Returns a weight in hundredths of a percent. A value that overflows Go's `int` becomes the minimum integer.
     static func scaledWeight(_ weight: Float) -> Int {
         let scaled = Double(weight * 100).rounded(.toNearestOrAwayFromZero)
         return scaled.magnitude < 0x1p63 ? Int(scaled) : .min

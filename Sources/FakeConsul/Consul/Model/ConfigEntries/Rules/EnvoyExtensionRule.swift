@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// The rules for extensions of Envoy (`consul agent/envoyextensions`).
+/// The rules for Envoy extensions (`consul agent/envoyextensions`).
 enum EnvoyExtensionRule {
     static func refusals(of extensions: [ConfigRecord]) -> [String] {
         extensions.enumerated().compactMap { index, record in
@@ -61,7 +61,7 @@ enum EnvoyExtensionRule {
 
     /// Reads arguments like mapstructure, by default without weak type conversions.
     ///
-    /// - Parameter prefix: the text before an error message.
+    /// - Parameter prefix: the prefix for error messages.
     static func read<Value>(
         _ arguments: JSONValue,
         isWeak: Bool = false,
@@ -266,7 +266,7 @@ enum EnvoyWasmRule {
         try ConfigRule.refuse(refusals)
     }
 
-    /// Checks code that comes from a server.
+    /// Validates a remote code source.
     private static func refusals(
         ofRemote remote: ConfigRecord?,
         _ target: ConfigRecord?,
@@ -317,7 +317,7 @@ enum EnvoyWasmRule {
         return refusals
     }
 
-    /// Parses the duration of a field. Returns zero if the text is empty or malformed.
+    /// Parses the duration of a field. Returns zero if the string is empty or malformed.
     private static func duration(
         _ text: String,
         _ field: String,

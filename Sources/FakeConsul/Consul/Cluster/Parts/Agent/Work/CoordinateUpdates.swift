@@ -2,8 +2,8 @@
 
 /// Sends an agent's network coordinate to the leader (`consul agent/agent.go sendCoordinate`).
 ///
-/// Consul's agents do that periodically. Here the links determine the coordinates. So an agent sends its own once, and
-/// again only if it has changed or was lost. In a healthy cluster, this costs nothing.
+/// Real agents do this periodically. In the simulation, the links determine the coordinates, so an agent sends its
+/// coordinate once, and again only if it has changed or was lost. In a healthy cluster, this costs nothing.
 final class CoordinateUpdates {
     private let agent: any RunningAgent
     /// The timer for the next update; nil if there is nothing new to send.
@@ -29,7 +29,8 @@ final class CoordinateUpdates {
         }
     }
 
-    /// Lets the next update come as late as one of a new agent can. Until then, nothing writes to an idle catalog.
+    /// Postpones the next update by the longest delay that a new agent can have. Until then, an idle catalog gets no
+    /// writes.
     func restartTimer() {
         guard let timer = timer.take() else { return }
         agent.cancel(timer)

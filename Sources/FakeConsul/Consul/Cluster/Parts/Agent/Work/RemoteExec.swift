@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MIT
 
-/// `consul exec`: a client leaves a job in the KV store and fires a user event. Each agent that allows it runs the
-/// command on this machine and writes the result next to the job (`consul agent/remote_exec.go`).
+/// The agent side of `consul exec`. A client writes a job to the KV store and fires a user event. Each agent that
+/// allows it runs the command on this machine and writes the result next to the job (`consul agent/remote_exec.go`).
 final class RemoteExec {
     /// The exit status of a command that could not be run, or whose output could not be written.
     private static let failed: Int32 = 255
 
     private let agent: any RunningAgent
-    /// The jobs whose commands run.
+    /// The jobs whose commands are running.
     private var jobs: [CommandID: RemoteJob] = [:]
 
     init(of agent: any RunningAgent) {
@@ -95,7 +95,7 @@ final class RemoteExec {
         startHeartbeat(of: id)
     }
 
-    /// Handles the shell's report about a command. Does nothing if the command has ended.
+    /// Handles the shell's report about a command. Does nothing if the command has already exited.
     func reported(_ id: CommandID, _ news: CommandNews) {
         switch news {
         case .output(let piece):
@@ -110,7 +110,7 @@ final class RemoteExec {
         }
     }
 
-    /// Kills all commands, because the agent's process has ended.
+    /// Kills all commands, because the agent's process has exited.
     func end() {
         for id in jobs.keys.sorted(by: { $0.number < $1.number }) {
             agent.order(.kill, to: id)
@@ -130,7 +130,7 @@ final class RemoteExec {
         }
     }
 
-    /// Writes the next key of output. An empty one says that the command still runs.
+    /// Writes the next output key. An empty value is a heartbeat, which shows that the command is still running.
     private func writeOutput(_ piece: [UInt8], of id: CommandID) {
         stopHeartbeat(of: id)
         guard let job = jobs[id] else { return }
@@ -170,7 +170,7 @@ final class RemoteExec {
         }
     }
 
-    /// Writes a key that belongs to the client's session. Calls `proceed` with the error, or with nil.
+    /// Writes a key that belongs to the client's session. Calls `completion` with the error, or with nil.
     private func write(
         _ name: String,
         _ value: [UInt8],
@@ -204,26 +204,26 @@ extension RemoteCommand {
 
 /// A job of `consul exec` at one agent.
 struct RemoteJob {
-    /// The job's place in the KV store, as the client's user event names it.
+    /// The job's location in the KV store, from the payload of the client's user event.
     struct Place: Sendable {
         var prefix: String
-        /// The client's session. The agent's keys are locked with it, so that they vanish with the client.
+        /// The client's session. It locks the agent's keys, so that they are deleted when the client goes away.
         var session: String
     }
 
     let place: Place
     let node: String
-    /// The longest silence of the command before the agent reports that it still runs.
+    /// How long the command may produce no output before the agent writes a heartbeat.
     var heartbeat = Duration.zero
     var outputCount = 0
     var timer: EventID?
 
-    /// In Consul, a job without an interval makes the agent write without a pause.
+    /// A lower bound that we add. In Consul, a job without an interval makes the agent write continuously.
     private static let shortestHeartbeat = Duration.milliseconds(100)
 
     var key: KVKey { key(["job"]) }
 
-    /// The key for a part of the agent's answer: `ack`, `out/00000`, `exit`.
+    /// The key for a part of the agent's response: `ack`, `out/00000`, `exit`.
     func answerKey(_ name: String) -> KVKey {
         key([node, name])
     }

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MIT
 
-/// An agent's process, as its background work sees it. When the process ends, all callbacks are dropped.
+/// The interface through which background tasks access their agent's process. When the process exits, all callbacks are
+/// dropped.
 ///
-/// Each piece of work, such as `RemoteExec`, keeps its own state and knows nothing else of the cluster.
+/// Each task, such as `RemoteExec`, keeps its own state and has no other access to the cluster.
 protocol RunningAgent: AnyObject {
     var now: Instant { get }
     var identity: AgentIdentity { get }
@@ -24,7 +25,7 @@ protocol RunningAgent: AnyObject {
         _ completed: @escaping Completion<[UInt8]?>
     )
 
-    /// Has the leader write a command with the agent's own token.
+    /// Sends a command to the leader, with the agent's own token.
     func write(_ command: Command, _ completed: @escaping Completion<CommandResult>)
 
     // MARK: Coordinates
@@ -35,7 +36,7 @@ protocol RunningAgent: AnyObject {
 
     // MARK: Commands
 
-    /// Has the shell run a command. Returns nil if too many are running.
+    /// Runs a command through the shell. Returns nil if too many commands are running.
     func run(_ command: RemoteCommand) -> CommandID?
     func order(_ order: CommandOrder, to command: CommandID)
 }
