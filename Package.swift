@@ -11,17 +11,17 @@ let package = Package(
         .executable(name: "fake-consul", targets: ["fake-consul"]),
     ],
     targets: [
-        .target(name: "CEpoll"),
-        .target(name: "CFiles"),
-        .target(name: "LibC"),
+        .target(name: "CFakeConsulEpoll"),
+        .target(name: "CFakeConsulFiles"),
+        .target(name: "FakeConsulLibC"),
         .target(
             name: "FakeConsul",
             dependencies: [
-                "LibC",
-                "CFiles",
-                .target(name: "CEpoll", condition: .when(platforms: [.linux])),
+                "FakeConsulLibC",
+                "CFakeConsulFiles",
+                .target(name: "CFakeConsulEpoll", condition: .when(platforms: [.linux])),
             ],
-            exclude: ["Shell/Page", "Tables", "World/Failures/failures.json"]
+            exclude: ["Shell/WebUI", "Tables", "World/Failures/failures.json"]
                 + ["API", "Shell", "World", "Mesh", "Consul", "Base"].map { $0 + "/README.md" }
         ),
         // Apart from FakeConsul, so that only tests link the testing library.
@@ -29,23 +29,23 @@ let package = Package(
         .target(
             name: "Scenarios",
             dependencies: ["FakeConsul"],
-            exclude: ["Library", "Situations", "Clients", "Exam/rules.hcl"]
+            exclude: ["Library", "ExamCases", "Clients", "Exam/rules.hcl"]
         ),
         .executableTarget(
             name: "fake-consul",
-            dependencies: ["FakeConsul", "LibC", "Scenarios"],
+            dependencies: ["FakeConsul", "FakeConsulLibC", "Scenarios"],
             exclude: ["commands.txt", "client-types.json", "snapshot-requests.json"]
         ),
-        .target(name: "TestSupport", dependencies: ["LibC"], path: "Tests/Support"),
+        .target(name: "FakeConsulTestSupport", dependencies: ["FakeConsulLibC"], path: "Tests/Support"),
         .testTarget(
             name: "FakeConsulTests",
-            dependencies: ["TestSupport", "FakeConsul", "LibC", "Scenarios"]
+            dependencies: ["FakeConsulTestSupport", "FakeConsul", "FakeConsulLibC", "Scenarios"]
         ),
-        .testTarget(name: "FakeConsulTestingTests", dependencies: ["TestSupport", "FakeConsulTesting"]),
-        .testTarget(name: "ScenariosTests", dependencies: ["TestSupport", "Scenarios"]),
+        .testTarget(name: "FakeConsulTestingTests", dependencies: ["FakeConsulTestSupport", "FakeConsulTesting"]),
+        .testTarget(name: "ScenariosTests", dependencies: ["FakeConsulTestSupport", "Scenarios"]),
         .testTarget(
             name: "CommandTests",
-            dependencies: ["TestSupport", "fake-consul", "FakeConsul", "Scenarios"]
+            dependencies: ["FakeConsulTestSupport", "fake-consul", "FakeConsul", "Scenarios"]
         ),
     ],
     swiftLanguageModes: [.v6]

@@ -68,22 +68,22 @@ public struct FakeConsulTrait: TestTrait, SuiteTrait, TestScoping {
         try await run(test.name) { consul in
             try await FakeConsul.$running.withValue(consul) {
                 #if compiler(>=6.2)
-                let namesSeed = IssueHandlingTrait.compactMapIssues { issue in
+                let seedReporter = IssueHandlingTrait.compactMapIssues { issue in
                     var issue = issue
-                    issue.comments.append(Comment(rawValue: consul.noteFailure()))
+                    issue.comments.append(Comment(rawValue: consul.markTestFailed()))
                     return issue
                 }
 
                 do {
-                    try await namesSeed.provideScope(for: test, testCase: testCase, performing: function)
-                    consul.noteEnd()
+                    try await seedReporter.provideScope(for: test, testCase: testCase, performing: function)
+                    consul.removeRecordingIfPassed()
                 } catch {
                     // Swift Testing has its own errors for a failed #require or a cancelled test.
-                    let isOfRunner = String(reflecting: type(of: error)).hasPrefix("Testing.")
-                    if isOfRunner || error is CancellationError {
+                    let isTestingError = String(reflecting: type(of: error)).hasPrefix("Testing.")
+                    if isTestingError || error is CancellationError {
                         throw error
                     }
-                    throw SeededError(error: error, advice: consul.noteFailure())
+                    throw SeededError(error: error, hint: consul.markTestFailed())
                 }
                 #else
                 try await function()
@@ -97,9 +97,9 @@ public struct FakeConsulTrait: TestTrait, SuiteTrait, TestScoping {
 /// An error that a test threw, with the seed that reproduces the run and the command that replays its recording.
 private struct SeededError: Error, CustomStringConvertible {
     let error: any Error
-    let advice: String
+    let hint: String
 
-    var description: String { "\(error) (\(advice))" }
+    var description: String { "\(error) (\(hint))" }
 }
 #endif
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
-import LibC
+import FakeConsulLibC
 
 extension Subcommand {
     /// Returns the available commands. To add one, create a file and list the command here.
@@ -58,8 +58,10 @@ extension Subcommand {
 enum CommandLineTool {
     /// Runs the command that the arguments name. The exit status for an unknown one is 127, like Consul's.
     static func run(_ arguments: [String]) -> Int32 {
-        if let name = Environment[ConsulRelease.variable], ConsulRelease(name) == nil {
-            Terminal.printError("\(ConsulRelease.variable): must be \(ConsulRelease.form), not \(GoQuote.quote(name))")
+        if let name = Environment[ConsulRelease.environmentVariable], ConsulRelease(name) == nil {
+            Terminal.printError(
+                "\(ConsulRelease.environmentVariable): must be \(ConsulRelease.expectedFormat), not \(GoQuote.quote(name))"
+            )
             return 1
         }
 
@@ -101,8 +103,8 @@ enum CommandLineTool {
     }
 
     /// Prints a flag error with the message of Go's `flag` package, and returns the exit status.
-    static func refuse(_ refusal: FlagSet.Refusal, of flags: FlagSet, _ usage: String) -> Int32 {
-        Terminal.printError(refusal == .help ? usage : String(flags.explanation(of: refusal).dropLast()))
+    static func reject(_ error: FlagSet.ParseError, of flags: FlagSet, _ usage: String) -> Int32 {
+        Terminal.printError(error == .help ? usage : String(flags.explanation(of: error).dropLast()))
         return 1
     }
 
@@ -162,7 +164,7 @@ enum Terminal {
     private static func write(_ bytes: [UInt8], to descriptor: Int32) {
         var bytes = bytes[...]
         while !bytes.isEmpty {
-            let count = bytes.withUnsafeBytes { LibC.write(descriptor, $0.baseAddress, $0.count) }
+            let count = bytes.withUnsafeBytes { FakeConsulLibC.write(descriptor, $0.baseAddress, $0.count) }
             // The reader is gone, so there is nowhere to report the error.
             guard count > 0 else { return }
             bytes = bytes.dropFirst(count)

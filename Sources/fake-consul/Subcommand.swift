@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
-import LibC
+import FakeConsulLibC
 import Scenarios
 
 /// Why a command failed, as a message for the user.
@@ -58,18 +58,18 @@ struct Subcommand: Sendable {
     init(
         _ name: String,
         _ help: CommandHelp? = nil,
-        reach: (@Sendable () -> [FlagSet.Flag])? = nil,
+        apiOptions: (@Sendable () -> [FlagSet.Flag])? = nil,
         flags others: @escaping @Sendable @autoclosure () -> [FlagSet.Flag] = [],
         takesCommand: Bool = false,
         action: @escaping @Sendable (CommandCall) throws -> Void
     ) {
         let help = { @Sendable in help ?? CommandHelp(of: name) }
-        let all = { @Sendable in (reach?() ?? []) + help().flags + others() }
+        let all = { @Sendable in (apiOptions?() ?? []) + help().flags + others() }
         let usage = { @Sendable in
             let help = help()
             return help.usage(
-                of: "\(reach == nil ? "fake-consul" : "consul") \(name)",
-                [("HTTP API Options", reach?() ?? []), ("Command Options", help.flags + others())]
+                of: "\(apiOptions == nil ? "fake-consul" : "consul") \(name)",
+                [("HTTP API Options", apiOptions?() ?? []), ("Command Options", help.flags + others())]
             )
         }
 
@@ -81,10 +81,10 @@ struct Subcommand: Sendable {
                 try call.read(
                     Array(arguments[..<(end ?? arguments.count)]),
                     set,
-                    flagsFirst: reach != nil
+                    flagsFirst: apiOptions != nil
                 )
             } catch {
-                return CommandLineTool.refuse(error, of: set, usage())
+                return CommandLineTool.reject(error, of: set, usage())
             }
 
             do {
@@ -211,9 +211,9 @@ extension CommandHelp {
 
     /// The placeholders that descriptions can contain, with their values.
     private static let values = [
-        ("{release}", "\(ConsulRelease.standard)"),
+        ("{release}", "\(ConsulRelease.defaultRelease)"),
         ("{clients}", ClientKind.names.joined(separator: ", ")),
-        ("{address}", ConsulClient.standardAddress),
+        ("{address}", ConsulClient.defaultAddress),
     ]
 
     /// Reads `NAME KIND DEFAULT: TEXT`.
@@ -227,7 +227,7 @@ extension CommandHelp {
             isSwitch: kind == "switch" || kind == "bool",
             isPair: kind == "pair",
             placeholder: kind == "switch" || kind == "pair" ? "value" : kind,
-            standard: words.count > 2 ? words[2] : "",
+            defaultValue: words.count > 2 ? words[2] : "",
             text.contains("}.") ? values.reduce(text) { $0.replacing($1.0, with: $1.1) } : text
         )
     }
@@ -263,7 +263,7 @@ struct CommandCall {
         _ arguments: [String],
         _ flags: FlagSet,
         flagsFirst: Bool
-    ) throws(FlagSet.Refusal) {
+    ) throws(FlagSet.ParseError) {
         var rest = arguments
         while true {
             // `-1` is a number, not a flag.
@@ -296,7 +296,7 @@ struct CommandCall {
     }
 
     /// Returns the error for an invalid command line: the message, followed by the help text.
-    func misuse(_ message: String, gap: String = "\n\n") -> CommandError {
+    func usageError(_ message: String, gap: String = "\n\n") -> CommandError {
         CommandError(message + gap + usage())
     }
 
@@ -305,27 +305,27 @@ struct CommandCall {
     }
 
     /// - Parameter defaultValue: the value if the flag is absent.
-    func isOn(_ flag: String, byDefault standard: Bool) -> Bool {
-        values[flag].map { FlagSet.bool($0) ?? true } ?? standard
+    func isOn(_ flag: String, byDefault defaultValue: Bool) -> Bool {
+        values[flag].map { FlagSet.bool($0) ?? true } ?? defaultValue
     }
 
     /// Returns the only argument.
     ///
     /// - Parameter what: the argument's description for the error message, such as `a selector`.
-    func only(_ what: String) throws -> String {
+    func requiredArgument(_ what: String) throws -> String {
         guard arguments.count == 1 else { throw CommandError("This command takes one argument: \(what)") }
         return arguments[0]
     }
 
     /// Returns the only argument, or nil if there is none.
-    func optional(_ what: String) throws -> String? {
+    func optionalArgument(_ what: String) throws -> String? {
         guard arguments.count < 2 else {
             throw CommandError("This command takes at most one argument: \(what)")
         }
         return arguments.first
     }
 
-    func refuseArguments() throws {
+    func rejectArguments() throws {
         if let first = arguments.first {
             throw CommandError("Unexpected argument: \(first)")
         }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
-import LibC
+import FakeConsulLibC
 
 exit(CommandLineTool.run(Array(CommandLine.arguments.dropFirst())))

@@ -13,7 +13,7 @@ const root = fileURLToPath(new URL("../..", import.meta.url)), folder = mkdtempS
 process.on("exit", () => rmSync(folder, { recursive: true }));
 
 // Older versions of Node load the page's files as modules only if such a package.json lies beside them.
-cpSync(join(root, "Sources/FakeConsul/Shell/Page"), folder, { recursive: true });
+cpSync(join(root, "Sources/FakeConsul/Shell/WebUI"), folder, { recursive: true });
 writeFileSync(join(folder, "package.json"), '{"type":"module"}');
 globalThis.location = { host: "127.0.0.1:8400" };
 globalThis.sessionStorage = { getItem: () => null };

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import fake_consul
 
 struct ConfiguredWatchTests {
-    private func refusal(_ json: String) -> String {
+    private func errorMessage(_ json: String) -> String {
         do {
             _ = try ConfiguredWatch(try require(JSONValue.reading(Array(json.utf8))))
             return ""
@@ -40,7 +40,7 @@ struct ConfiguredWatchTests {
         ]
 
         for (json, wanted) in cases {
-            expectEqual(refusal(json), wanted, json)
+            expectEqual(errorMessage(json), wanted, json)
         }
     }
 

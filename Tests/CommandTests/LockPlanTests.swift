@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import FakeConsulTestSupport
 import Scenarios
-import TestSupport
 import Testing
 
 @testable import fake_consul
@@ -21,19 +21,19 @@ struct LockPlanTests {
     /// Starts `consul lock` at the client agent.
     private func start(
         _ plan: LockPlan,
-        child: PlanActor.Child = .init(lifetime: .seconds(10))
-    ) -> PlanActor {
-        let lock = PlanActor(plan, on: testbed, agent: 1)
+        child: SimulatedPlanRunner.Child = .init(lifetime: .seconds(10))
+    ) -> SimulatedPlanRunner {
+        let lock = SimulatedPlanRunner(plan, on: testbed, agent: 1)
         lock.onStart = { _, variables in
             expectEqual(variables, ["CONSUL_LOCK_HELD=true"])
             return child
         }
 
-        lock.handle(.began)
+        lock.handle(.started)
         return lock
     }
 
-    private func wait(_ limit: Duration = .seconds(60), for lock: PlanActor) {
+    private func wait(_ limit: Duration = .seconds(60), for lock: SimulatedPlanRunner) {
         expect(testbed.advance(within: limit) { lock.status != nil })
     }
 
@@ -169,33 +169,33 @@ struct LockPlanTests {
 }
 
 /// `consul lock` under random faults.
-struct LockStoryTests {
+struct LockPlanChaosTests {
     @Test(arguments: Effort.seeds(15))
     func onlyOneCommandRuns_andTheLockIsHandedOver(_ seed: UInt64) throws {
-        let story = try LockStory(limit: 1, seed: seed)
-        story.play()
-        expectEqual(story.mostAtOnce, 1)
-        expect(story.isHandedOver())
+        let scenario = try LockScenario(limit: 1, seed: seed)
+        scenario.run()
+        expectEqual(scenario.mostAtOnce, 1)
+        expect(scenario.isHandedOver())
     }
 
     @Test(arguments: Effort.seeds(5))
     func semaphoreOfTwo_runsTwoCommands_andNeverMore(_ seed: UInt64) throws {
-        let story = try LockStory(limit: 2, seed: seed)
-        story.play()
-        expectEqual(story.mostAtOnce, 2)
-        expect(story.isHandedOver())
+        let scenario = try LockScenario(limit: 2, seed: seed)
+        scenario.run()
+        expectEqual(scenario.mostAtOnce, 2)
+        expect(scenario.isHandedOver())
     }
 }
 
 /// Four `consul lock` commands that restart whenever they exit, while servers fail and commands are killed or
 /// interrupted.
-private final class LockStory {
+private final class LockScenario {
     /// The maximum number of commands that ran concurrently.
     private(set) var mostAtOnce = 0
     private let testbed: Testbed
     private let limit: Int
     private var random: SeededRandom
-    private var locks: [PlanActor] = []
+    private var locks: [SimulatedPlanRunner] = []
     private var starts = 0
 
     init(limit: Int, seed: UInt64) throws {
@@ -217,7 +217,7 @@ private final class LockStory {
         // A semaphore has no lock-delay, so the nodes of its sessions must not fail. Here, only servers do.
         let agent = random.pick(from: testbed.agents(for: limit == 1 ? .all : .clients)) ?? 0
         let plan = LockPlan(prefix: "jobs/report", sessionName: "report", limit: limit)
-        let lock = PlanActor(plan, on: testbed, agent: agent)
+        let lock = SimulatedPlanRunner(plan, on: testbed, agent: agent)
         lock.onStart = { [unowned self] _, _ in
             starts += 1
             mostAtOnce = max(mostAtOnce, locks.count(where: \.hasChild) + 1)
@@ -229,10 +229,10 @@ private final class LockStory {
             testbed.after(random.duration(upTo: .seconds(3))) { [unowned self] in launch() }
         }
         locks.append(lock)
-        lock.handle(.began)
+        lock.handle(.started)
     }
 
-    func play() {
+    func run() {
         for _ in 0..<6 {
             testbed.advance(by: random.duration(in: .seconds(2) ..< .seconds(20)))
             switch random.below(5) {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import FakeConsulTestSupport
 import Scenarios
-import TestSupport
 import Testing
 
 @testable import fake_consul
@@ -19,8 +19,8 @@ struct WatchPlanTests {
     @Test func withoutHandler_theStateIsPrintedOnce() throws {
         let testbed = try Testbed(simulation: ["servers": .number(1)], configuration: "", seed: 1)
         testbed.request("PUT", "/v1/kv/counter", "1")
-        let watch = PlanActor(WatchPlan(subject: try Self.key(), hasHandler: false), on: testbed)
-        watch.handle(.began)
+        let watch = SimulatedPlanRunner(WatchPlan(subject: try Self.key(), hasHandler: false), on: testbed)
+        watch.handle(.started)
         testbed.advance(by: .seconds(1))
         expectEqual(watch.status, 0)
         expectEqual(watch.requests, 1)
@@ -30,13 +30,13 @@ struct WatchPlanTests {
 
     @Test func watch_exits_whenItsHandlerFails() throws {
         let testbed = try Testbed(simulation: ["servers": .number(1)], configuration: "", seed: 1)
-        let watch = PlanActor(WatchPlan(subject: try Self.service(), hasHandler: true), on: testbed)
+        let watch = SimulatedPlanRunner(WatchPlan(subject: try Self.service(), hasHandler: true), on: testbed)
         watch.onStart = { input, _ in
             expectEqual(input, "[]\n")
             return .init(failure: "exit status 3")
         }
 
-        watch.handle(.began)
+        watch.handle(.started)
         testbed.advance(by: .seconds(2))
         expectEqual(watch.status, 1)
         expectEqual(watch.errors, ["exit status 3"])
@@ -45,7 +45,7 @@ struct WatchPlanTests {
     @Test func serviceOfAnAgent_isFollowedByItsHash() throws {
         let testbed = try Testbed(simulation: ["servers": .number(1)], configuration: "", seed: 1)
         let subject = try WatchSubject("agent_service", ["service_id": "web-1"], tags: [])
-        let watch = PlanActor(WatchPlan(subject: subject, hasHandler: true), on: testbed)
+        let watch = SimulatedPlanRunner(WatchPlan(subject: subject, hasHandler: true), on: testbed)
         var ports: [String] = []
         watch.onStart = { input, variables in
             expectEqual(variables, ["CONSUL_INDEX=0"])
@@ -53,7 +53,7 @@ struct WatchPlanTests {
             return .init()
         }
 
-        watch.handle(.began)
+        watch.handle(.started)
         testbed.advance(by: .seconds(2))
         expect(ports.isEmpty)
         expect(!watch.errors.isEmpty)
@@ -75,7 +75,7 @@ struct WatchPlanTests {
     func watch_continues_afterAConsulFailure_withFewRequests(_ failure: String) throws {
         let testbed = try Testbed(simulation: ["servers": .number(3)], configuration: "", seed: 1)
         var values: [String] = []
-        let watch = PlanActor(WatchPlan(subject: try Self.key(), hasHandler: true), on: testbed)
+        let watch = SimulatedPlanRunner(WatchPlan(subject: try Self.key(), hasHandler: true), on: testbed)
         watch.onStart = { input, _ in
             let state = JSONValue.reading(Array((input ?? "").utf8))
             values.append(String(decoding: state?.bytes("Value") ?? [], as: UTF8.self))
@@ -88,7 +88,7 @@ struct WatchPlanTests {
             200
         )
 
-        watch.handle(.began)
+        watch.handle(.started)
         testbed.advance(by: .seconds(60))
         expectAtMost(watch.requests, 3 * 60)
 
@@ -100,17 +100,17 @@ struct WatchPlanTests {
 
     @Test(arguments: Effort.seeds(6))
     func watch_reportsTheLatestState_andNeverAnOlderOneAgain(_ seed: UInt64) throws {
-        let story = try WatchStory([Self.key(), Self.service()], seed: seed)
-        story.play()
-        for watch in story.watches {
+        let scenario = try WatchScenario([Self.key(), Self.service()], seed: seed)
+        scenario.run()
+        for watch in scenario.watches {
             expectEqual(watch.versions, watch.versions.sorted())
-            expectEqual(watch.versions.last, story.version(of: watch.subject))
+            expectEqual(watch.versions.last, scenario.version(of: watch.subject))
         }
     }
 }
 
 /// A key and a flapping check that keep changing while servers fail. Every agent serves a `consul watch` of each.
-private final class WatchStory {
+private final class WatchScenario {
     struct Watch {
         let subject: WatchSubject
         /// The `ModifyIndex` of each reported state.
@@ -140,7 +140,7 @@ private final class WatchStory {
 
     private func watch(_ subject: WatchSubject, at agent: Int) {
         let number = watches.count
-        let actor = PlanActor(WatchPlan(subject: subject, hasHandler: true), on: testbed, agent: agent)
+        let actor = SimulatedPlanRunner(WatchPlan(subject: subject, hasHandler: true), on: testbed, agent: agent)
         actor.onStart = { [unowned self] input, _ in
             let state = JSONValue.reading(Array((input ?? "").utf8)) ?? .null
             watches[number].versions.append(Self.version(of: state))
@@ -148,7 +148,7 @@ private final class WatchStory {
         }
 
         watches.append(Watch(subject: subject))
-        actor.handle(.began)
+        actor.handle(.started)
     }
 
     private static func version(of state: JSONValue) -> Int {
@@ -161,7 +161,7 @@ private final class WatchStory {
         Self.version(of: testbed.request("GET", subject.path + "?consistent")?.json ?? .null)
     }
 
-    func play() {
+    func run() {
         // Old data: a client agent may switch from a failed server to this follower.
         testbed.inject(Injection(.lag(.follower, by: .time(.seconds(3)))))
         write()

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import FakeConsulTestSupport
 import FakeConsulTesting
 import Foundation
-import TestSupport
 import Testing
 
 struct FakeConsulTraitTests {
@@ -42,7 +42,7 @@ struct FakeConsulTraitTests {
         let trait: FakeConsulTrait = .fakeConsul()
         let error = await #expect(throws: (any Error).self) {
             try await trait.provideScope(for: test, testCase: Test.Case.current) {
-                await seen.note(FakeConsul.current)
+                await seen.record(FakeConsul.current)
                 throw Failure()
             }
         }
@@ -98,7 +98,7 @@ private struct Failure: Error {}
 private actor Seen {
     private(set) var consul: FakeConsul?
 
-    func note(_ consul: FakeConsul) {
+    func record(_ consul: FakeConsul) {
         self.consul = consul
     }
 }

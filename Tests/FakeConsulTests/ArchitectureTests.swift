@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsulTestSupport
 import Foundation
-import TestSupport
 import Testing
 
 @testable import FakeConsul
@@ -17,7 +17,7 @@ struct ArchitectureTests {
         let banned = [
             "import Foundation",
             "import Dispatch",
-            "import LibC",
+            "import FakeConsulLibC",
             "Date()",
             "UUID()",
             "Task {",
@@ -64,17 +64,19 @@ struct ArchitectureTests {
         }
     }
 
-    /// All other files are the same on Linux and macOS: they import LibC.
+    /// All other files are the same on Linux and macOS: they import FakeConsulLibC.
     @Test(arguments: SourceFile.all(under: "Sources") + SourceFile.all(under: "Tests"))
     func platformsDifferInFewFiles(_ file: SourceFile) {
-        if file.path.hasPrefix("Sources/LibC/") || file.path.hasPrefix("Sources/FakeConsul/Shell/IO/Platform/") {
+        if file.path.hasPrefix("Sources/FakeConsulLibC/")
+            || file.path.hasPrefix("Sources/FakeConsul/Shell/IO/Platform/")
+        {
             return
         }
 
         let code = file.code
         for name in ["import Glibc", "import Darwin", "canImport(Glibc)", "canImport(Darwin)", "#if os("]
         where code.contains(name) {
-            Issue.record("\(file.path) has \(name); import LibC, and put differences into Shell/IO/Platform")
+            Issue.record("\(file.path) has \(name); import FakeConsulLibC, and put differences into Shell/IO/Platform")
         }
     }
 
@@ -165,6 +167,6 @@ struct ArchitectureTests {
     func recordedResponses_matchTheDocumentedCount(_ page: String) throws {
         let claim = try require(SourceFile.text(at: page).firstMatch(of: /more than ([\d,]+) recorded answers/))
         let claimed = try require(Int(claim.1.filter { $0 != "," }))
-        expectGreaterThan(ContractCase.answerCount(), claimed)
+        expectGreaterThan(ContractCase.responseCount(), claimed)
     }
 }

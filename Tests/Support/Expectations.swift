@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 import Testing
 
 // Functions in place of the macros `#expect` and `#require`, which made the tests' build take twice as long. They

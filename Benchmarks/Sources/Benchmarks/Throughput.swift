@@ -18,7 +18,7 @@ enum Throughput {
     static func run(seconds: Double) async throws {
         let bare = try BareResponder()
         let consul = try await FakeConsul.start(seed: 1)
-        await consul.worksAsDeployed()
+        await consul.useProductionSettings()
         await consul.kv.put("bench/key", "a value of some length, as configuration has")
 
         for number in 0..<10 {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 /// Implements `fake-consul run`, which runs a simulation for the lifetime of one command.
 extension AgentProcess {
@@ -13,11 +13,11 @@ extension AgentProcess {
     ///   - onReady: called when the agents are ready. It must call `start` to launch the command.
     package func run(
         _ command: [String],
-        afterwards conclude: ((Int32) -> Void)? = nil,
-        beginning begin: @escaping (Testbed, _ start: @escaping () -> Void) -> Void = { $1() }
+        onExit: ((Int32) -> Void)? = nil,
+        onReady: @escaping (Testbed, _ start: @escaping () -> Void) -> Void = { $1() }
     ) -> Int32 {
-        if let refusal = self.begin() {
-            complain(refusal)
+        if let errorMessage = self.startBackgroundWork() {
+            printError(errorMessage)
             host.close()
             return 1
         }
@@ -32,7 +32,7 @@ extension AgentProcess {
             [SIGCHLD, SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2],
             on: loop
         ) { signal in
-            guard let running = child else { return self.end(with: 128 + signal) }
+            guard let running = child else { return self.stop(with: 128 + signal) }
 
             if signal != SIGCHLD {
                 return running.forward(signal)
@@ -41,42 +41,42 @@ extension AgentProcess {
             guard let status = running.collectStatus() else { return }
 
             child = nil
-            if let conclude {
-                conclude(status)
+            if let onExit {
+                onExit(status)
             } else {
-                self.end(with: status)
+                self.stop(with: status)
             }
         }
 
         host.onFailure = { [unowned self] reason in
-            complain(reason)
+            printError(reason)
             child?.forward(SIGTERM)
-            end(with: 1)
+            stop(with: 1)
         }
 
         whenReady { [unowned self] in
             writeReadyFile()
-            begin(makeTestbed()) { [unowned self] in
+            onReady(makeTestbed()) { [unowned self] in
                 do throws(IOError) {
                     child = try ChildProcess(
                         inForeground: command,
                         environment: host.environmentForPrograms
                     )
                 } catch {
-                    complain(error.message)
-                    end(with: 127)
+                    printError(error.message)
+                    stop(with: 127)
                 }
             }
         }
 
         let status = run(until: signals)
         if status != 0 && !configuration.simulation.recording.isEmpty {
-            complain(
+            printError(
                 "the command ended with status \(status); to see what happened: "
                     + "fake-consul replay \(configuration.simulation.recording)"
             )
         } else if status != 0 && configuration.simulation.seed == nil {
-            complain("the command ended with status \(status); -sim-seed \(seed) starts the same simulation again")
+            printError("the command ended with status \(status); -sim-seed \(seed) starts the same simulation again")
         }
 
         return status
@@ -103,8 +103,8 @@ extension AgentProcess {
         return testbed
     }
 
-    private func complain(_ words: String) {
-        _ = try? Files.write(STDERR_FILENO, Array("fake-consul run: \(words)\n".utf8), "stderr")
+    private func printError(_ message: String) {
+        _ = try? Files.write(STDERR_FILENO, Array("fake-consul run: \(message)\n".utf8), "stderr")
     }
 }
 

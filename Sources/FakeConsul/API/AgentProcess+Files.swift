@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 /// Manages the files of a running agent: its PID file, the watched configuration files, and the server metadata.
 extension AgentProcess {
     /// Writes the PID file and starts watching the configuration files (`auto_reload_config`).
-    func attendFiles() throws(IOError) {
+    func startFileHandling() throws(IOError) {
         let path = configuration.identity.pidFile
         if !path.isEmpty {
             do throws(IOError) {
@@ -17,38 +17,38 @@ extension AgentProcess {
             }
         }
 
-        keepServerMetadata()
+        writeServerMetadata()
         if configuration.agent.autoReload {
-            followFiles(after: fileStamps)
+            watchFiles(after: fileFingerprints)
         }
     }
 
     /// Fingerprints of the configuration files and certificates, used to detect changes.
-    private var fileStamps: [String] {
+    private var fileFingerprints: [String] {
         let tls = configuration.tls
         let certificates = [tls.internalRPC, tls.grpc, tls.https].flatMap { [$0.keyFile, $0.certFile] }
-        return (configurationPaths + certificates.filter { !$0.isEmpty }).flatMap { Files.stamps(of: $0) }
+        return (configurationPaths + certificates.filter { !$0.isEmpty }).flatMap { Files.fingerprints(of: $0) }
     }
 
     /// Reloads the configuration once its files have stopped changing. Like Consul, waits a second for further changes.
-    private func followFiles(after seen: [String], hasChanged: Bool = false) {
+    private func watchFiles(after seen: [String], hasChanged: Bool = false) {
         loop.schedule(after: .seconds(1)) { [weak self] in
             guard let self else { return }
-            let stamps = fileStamps
-            if hasChanged && stamps == seen {
+            let fingerprints = fileFingerprints
+            if hasChanged && fingerprints == seen {
                 _ = reloadConfiguration()
             }
-            followFiles(after: stamps, hasChanged: stamps != seen)
+            watchFiles(after: fingerprints, hasChanged: fingerprints != seen)
         }
     }
 
     /// Records each server's last-seen time once an hour (`server_rejoin_age_max`).
-    private func keepServerMetadata() {
+    private func writeServerMetadata() {
         for (agent, directory) in host.directories where host.plan.agents[agent].identity.isServer {
             let text = "{\"last_seen_unix\":\(loop.clock.now.seconds)}\n"
             try? Files.replace(directory.metadataPath, with: Array(text.utf8), syncs: false)
         }
-        loop.schedule(after: .seconds(3600)) { [weak self] in self?.keepServerMetadata() }
+        loop.schedule(after: .seconds(3600)) { [weak self] in self?.writeServerMetadata() }
     }
 
     // MARK: Requests, timers and handlers for the `watches` of the configuration
@@ -79,25 +79,25 @@ extension AgentProcess {
             throw FormatError("watch plans require an HTTP or HTTPS endpoint")
         }
 
-        stopWatches = try watching?(self, configuration.watches)
+        stopWatches = try watchStarter?(self, configuration.watches)
     }
 
     /// Sends the agent a request, as a client would.
     ///
     /// - Parameter completion: called once. The status and the index are 0 if there was no response.
-    package func ask(
+    package func sendRequest(
         _ target: String,
         token: String,
-        answer: @escaping (_ status: Int, _ index: UInt64, _ text: String) -> Void
+        completion: @escaping (_ status: Int, _ index: UInt64, _ text: String) -> Void
     ) {
         let headers = token.isEmpty ? [] : [(name: "X-Consul-Token", value: token)]
         guard let request = Request(method: "GET", target: target, headers: headers, body: []) else {
-            return answer(0, 0, "invalid URL \(target)")
+            return completion(0, 0, "invalid URL \(target)")
         }
 
         host.send(request) { response in
             let index = response?.headers[.consulIndex].flatMap { UInt64($0) } ?? 0
-            answer(response?.status.code ?? 0, index, response.map { GoText.string($0.body) } ?? "EOF")
+            completion(response?.status.code ?? 0, index, response.map { GoText.string($0.body) } ?? "EOF")
         }
     }
 
@@ -110,13 +110,13 @@ extension AgentProcess {
         loop.schedule(after: delay, action)
     }
 
-    package func report(_ words: String, isWarning: Bool = false) {
-        say(isWarning ? .warn : .error, words)
+    package func report(_ message: String, isWarning: Bool = false) {
+        writeLog(isWarning ? .warn : .error, message)
     }
 
     /// Runs a watch's handler, and writes its failure and its output to the agent's log.
     package func handle(
-        _ news: String,
+        _ update: String,
         index: UInt64,
         with handler: WatchHandler,
         then done: @escaping () -> Void
@@ -128,9 +128,9 @@ extension AgentProcess {
             // Use a file, because a pipe would block when it is full. `/bin/sh` redirects it to standard input.
             let path = "\(Environment["TMPDIR"] ?? "/tmp")/consul-watch-\(UInt64.random(in: 0 ... .max))"
             do throws(IOError) {
-                try Files.replace(path, with: Array(news.utf8), syncs: false)
+                try Files.replace(path, with: Array(update.utf8), syncs: false)
             } catch {
-                say(.error, "Failed to setup watch", ["error": error.message])
+                writeLog(.error, "Failed to setup watch", ["error": error.message])
                 return loop.later(done)
             }
 
@@ -143,26 +143,26 @@ extension AgentProcess {
                 timeout: .seconds(1 << 30)
             )
         case .http(let url, let method, let headers, let timeout, let verifies):
-            let own = [("Content-Type", ["application/json"]), ("X-Consul-Index", ["\(index)"])] + headers
+            let allHeaders = [("Content-Type", ["application/json"]), ("X-Consul-Index", ["\(index)"])] + headers
             let probe = HTTPProbe(
                 url: url,
                 method: method,
-                headers: own.map { HTTPProbeHeader(name: $0.0, values: $0.1) },
-                body: news,
+                headers: allHeaders.map { HTTPProbeHeader(name: $0.0, values: $0.1) },
+                body: update,
                 tls: ProbeTLS(skipsVerification: !verifies)
             )
             request = ProbeRequest(kind: .http(probe), timeout: timeout)
         }
 
-        lastHandler += 1
-        handlers.start(request, as: ProbeID(lastHandler)) { [unowned self] result in
+        lastHandlerID += 1
+        handlers.start(request, as: ProbeID(lastHandlerID)) { [unowned self] result in
             if let file {
                 try? Files.remove(file)
             }
 
-            let isFine = result.status == .passing
-            let words = isFine ? "watch handler output" : "Failed to run watch handler"
-            say(isFine ? .debug : .error, words, ["watch_handler": handler.name, "output": result.output])
+            let succeeded = result.status == .passing
+            let message = succeeded ? "watch handler output" : "Failed to run watch handler"
+            writeLog(succeeded ? .debug : .error, message, ["watch_handler": handler.name, "output": result.output])
             done()
         }
     }
@@ -170,12 +170,12 @@ extension AgentProcess {
 
 extension Files {
     /// Returns a fingerprint for a file, or for a directory and each file in it. It changes when the file does.
-    fileprivate static func stamps(of path: String) -> [String] {
+    fileprivate static func fingerprints(of path: String) -> [String] {
         let names = isDirectory(path) ? (try? names(in: path)) ?? [] : []
-        return [stamp(of: path)] + names.map { stamp(of: path + "/" + $0) }
+        return [fingerprint(of: path)] + names.map { fingerprint(of: path + "/" + $0) }
     }
 
-    private static func stamp(of path: String) -> String {
+    private static func fingerprint(of path: String) -> String {
         var status = stat()
         guard stat(path, &status) == 0 else { return path }
         let time = Platform.modificationTime(of: status)

@@ -3,7 +3,7 @@
 /// Writes the ready file (`-sim-ready-file`), which lists the agents' addresses.
 extension AgentProcess {
     /// The interval between two checks for a leader.
-    private static let pause = Duration.milliseconds(20)
+    private static let pollInterval = Duration.milliseconds(20)
 
     /// Calls the closure when every datacenter that can elect a leader has one. Does not wait if the simulation starts
     /// paused or cold.
@@ -12,15 +12,15 @@ extension AgentProcess {
         if settings.startsPaused || settings.startsCold || host.hasLeaders {
             return body()
         }
-        loop.schedule(after: Self.pause) { [weak self] in self?.whenReady(body) }
+        loop.schedule(after: Self.pollInterval) { [weak self] in self?.whenReady(body) }
     }
 
     /// Notifies systemd that the agents are ready, and writes the ready file.
-    func announce() {
+    func announceReady() {
         isReady = true
         // The startup log may have pushed the banner off the screen.
-        say(.info, "Watch and break this simulation", ["page": "http://\(host.simAddress)"])
-        notifier?.tell(.ready)
+        writeLog(.info, "Watch and break this simulation", ["page": "http://\(host.simAddress)"])
+        notifier?.notify(.ready)
         writeReadyFile()
     }
 
@@ -33,8 +33,8 @@ extension AgentProcess {
         do throws(IOError) {
             try Files.replace(path, with: host.readyFile + [0x0a], syncs: false, mode: 0o644)
         } catch {
-            say(.error, Self.explanation(ofReadyFile: error))
-            end(with: 1)
+            writeLog(.error, Self.errorMessage(ofReadyFile: error))
+            stop(with: 1)
         }
     }
 
@@ -46,11 +46,11 @@ extension AgentProcess {
         do throws(IOError) {
             try Files.requireReplaceable(path)
         } catch {
-            throw FakeConsul.StartError(explanation(ofReadyFile: error))
+            throw FakeConsul.StartError(errorMessage(ofReadyFile: error))
         }
     }
 
-    private static func explanation(ofReadyFile error: IOError) -> String {
+    private static func errorMessage(ofReadyFile error: IOError) -> String {
         "Cannot write the ready file: \(error.message)"
     }
 }
@@ -66,7 +66,7 @@ extension Host {
     }
 
     var hasLeaders: Bool {
-        Set(plan.electors.map(\.identity.datacenter)).allSatisfy { leader(of: $0) != nil }
+        Set(plan.electableServers.map(\.identity.datacenter)).allSatisfy { leader(of: $0) != nil }
     }
 
     /// The names of the datacenters, in the order of their first agents.
@@ -77,7 +77,7 @@ extension Host {
             (name: $0, address: leader(of: $0)?.identity.serverAddress ?? "")
         }
         let file: JSONMembers = [
-            "agents": plan.agents.indices.filter { !silentAgents.contains($0) }.map(describe),
+            "agents": plan.agents.indices.filter { !agentsWithoutListeners.contains($0) }.map(describe),
             "instances": world.cluster.instanceStates.map(describe),
             "sim_addr": simAddress,
             "leader": leaders.first?.address ?? "",
@@ -105,9 +105,10 @@ extension Host {
             let http = addresses(of: agent).joined(separator: " ")
             let https = secureAddresses(of: agent).joined(separator: " ")
             let dns = dnsAddresses(of: agent).map { ", DNS: " + $0 }.joined()
-            let place = "\(identity.isServer ? "server" : "client") in '\(identity.datacenter)' at \(identity.address)"
+            let location =
+                "\(identity.isServer ? "server" : "client") in '\(identity.datacenter)' at \(identity.address)"
             let ports = "HTTP: \(http.isEmpty ? "none" : http)\(https.isEmpty ? "" : ", HTTPS: " + https)\(dns)"
-            lines.append((plan.name, "\(place) (\(ports))"))
+            lines.append((plan.name, "\(location) (\(ports))"))
         }
 
         for group in groups {
@@ -122,7 +123,7 @@ extension Host {
             .map { "    " + AgentConfiguration.aligned($0.0) + ": " + $0.1 }
             .joined(separator: "\n")
 
-        return "==> Starting a simulated Consul cluster...\n" + body + "\n" + bannerEnd
+        return "==> Starting a simulated Consul cluster...\n" + body + "\n" + bannerFooter
     }
 
     /// A line for each service that has instances: `web: 5 instances, 127.64.0.1:8080 to 127.64.0.5:8080`.
@@ -131,9 +132,9 @@ extension Host {
         return plan.agents[0].configuration.simulation.instances
             .map { group in
                 let own = instances.of(group.service).map(\.location)
-                let places = own.count > 1 ? "\(own[0]) to \(own[own.count - 1])" : own[0]
-                let words = "\(own.count) instance\(own.count > 1 ? "s" : ""), \(places)"
-                return "    " + AgentConfiguration.aligned(group.service) + ": " + words + "\n"
+                let locations = own.count > 1 ? "\(own[0]) to \(own[own.count - 1])" : own[0]
+                let message = "\(own.count) instance\(own.count > 1 ? "s" : ""), \(locations)"
+                return "    " + AgentConfiguration.aligned(group.service) + ": " + message + "\n"
             }
             .joined()
     }
@@ -149,7 +150,7 @@ extension Host {
 
     /// The end of the banner: the timing, the instances, the web UI's address, a line to paste into a shell, and
     /// Consul's last line before the log.
-    var bannerEnd: String {
+    var bannerFooter: String {
         let port = RunningSimulation.ports.lowerBound
         let shell =
             isSimPortTaken

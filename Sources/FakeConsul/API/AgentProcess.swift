@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 /// The process behind `fake-consul agent`, which runs a single agent or a whole simulated cluster.
 package final class AgentProcess {
@@ -12,9 +12,9 @@ package final class AgentProcess {
     private let reload: () throws -> AgentConfiguration
     /// The configuration files and directories that `auto_reload_config` watches.
     let configurationPaths: [String]
-    let watching: WatchStarter?
+    let watchStarter: WatchStarter?
     var stopWatches: (() -> Void)?
-    var lastHandler: UInt64 = 0
+    var lastHandlerID: UInt64 = 0
     private(set) lazy var handlers = ExternalTasks(loop: loop, tls: host.probeTLS)
     private(set) var exitStatus: Int32 = 0
     /// True once a signal has made the agent leave its cluster.
@@ -34,9 +34,9 @@ package final class AgentProcess {
     package init(
         _ configuration: AgentConfiguration,
         warnings: [String] = [],
-        scenarios: ScenarioShelf? = nil,
+        scenarios: ScenarioLibrary? = nil,
         configurationPaths: [String] = [],
-        watching: WatchStarter? = nil,
+        watchStarter: WatchStarter? = nil,
         reload: @escaping () throws -> AgentConfiguration
     ) throws(FakeConsul.StartError) {
         try Self.checkReadyFile(of: configuration)
@@ -44,7 +44,7 @@ package final class AgentProcess {
         self.configuration = configuration
         self.reload = reload
         self.configurationPaths = configurationPaths
-        self.watching = watching
+        self.watchStarter = watchStarter
         seed = configuration.simulation.seed ?? SystemRandomNumberGenerator.seed()
         cluster = ClusterPlan(configuration, seed: seed)
 
@@ -58,7 +58,7 @@ package final class AgentProcess {
 
         do throws(IOError) {
             try listen()
-            try host.startSharing(configuration)
+            try host.startReplication(configuration)
         } catch {
             throw FakeConsul.StartError("Failed to start listeners: \(error.message)")
         }
@@ -66,19 +66,19 @@ package final class AgentProcess {
         host.startAuditAndMetrics(configuration)
         host.scenarios = scenarios
         host.onFailure = { [unowned self] reason in
-            say(.error, reason)
-            end(with: 1)
+            writeLog(.error, reason)
+            stop(with: 1)
         }
 
         host.onReload = { [unowned self] in reloadConfiguration(of: $0) }
         // If a client made the agent leave, send the response before the process exits.
-        host.onStop = { [unowned self] status in loop.later { [unowned self] in end(with: status) } }
+        host.onStop = { [unowned self] status in loop.later { [unowned self] in stop(with: status) } }
 
         for warning in warnings {
-            say(.warn, warning)
+            writeLog(.warn, warning)
         }
 
-        warnOfForeignFiles()
+        warnAboutRealConsulFiles()
     }
 
     private static func makeHost(
@@ -90,7 +90,7 @@ package final class AgentProcess {
         var nodeIDs: [String] = []
         var directories: [Int: DataDirectory] = [:]
         for member in cluster.members {
-            let hostID = cluster.isLone && !configuration.identity.disableHostNodeID ? Machine.nodeID : nil
+            let hostID = cluster.isSingleAgent && !configuration.identity.disableHostNodeID ? Machine.nodeID : nil
             let newID = hostID ?? cluster.drawnNodeID(of: member)
             let path = cluster.configuration(of: member, from: configuration).identity.dataDirectory
             guard !configuration.isDevMode, !path.isEmpty else {
@@ -118,22 +118,22 @@ package final class AgentProcess {
             }
         }
 
-        plan.meetsProcesses = plan.agents.count == 1 && !plan.hasInstances
+        plan.isMultiProcess = plan.agents.count == 1 && !plan.hasInstances
         plan.recording = try RecordingFile.open(configuration.simulation)
 
         // With `-dev`, Consul looks for operator-provided files in the working directory.
-        return Host(loop: loop, plan: plan, directories: directories, administratorFolder: ".")
+        return Host(loop: loop, plan: plan, directories: directories, operatorDirectory: ".")
     }
 
     /// Warns about files from a real Consul, because a user who replaces a real agent may expect its data to be loaded.
-    private func warnOfForeignFiles() {
+    private func warnAboutRealConsulFiles() {
         for agent in host.plan.agents.indices {
-            let files = host.directories[agent]?.foreignFiles ?? []
+            let files = host.directories[agent]?.realConsulFiles ?? []
             if files.isEmpty {
                 continue
             }
             let message = "The data directory has the state of a real Consul. It is neither read nor changed"
-            say(.warn, message, ["files": files.joined(separator: " ")], at: agent)
+            writeLog(.warn, message, ["files": files.joined(separator: " ")], at: agent)
         }
     }
 
@@ -160,34 +160,34 @@ package final class AgentProcess {
             try host.listenForDNS(at: usable(configuration.addresses.dns), of: agent)
         }
 
-        try host.listenForCalls()
+        try host.listenForInstances()
         try host.listenForControl(configuration.simulation, httpPort: configuration.ports.http)
         configuration.identity.nodeID = host.plan.agents[0].identity.nodeID
-        Self.settle(&configuration.ports.http, by: host.addresses(of: 0))
-        Self.settle(&configuration.ports.https, by: host.secureAddresses(of: 0))
-        Self.settle(&configuration.ports.dns, by: host.dnsAddresses(of: 0))
+        Self.resolvePort(&configuration.ports.http, by: host.addresses(of: 0))
+        Self.resolvePort(&configuration.ports.https, by: host.secureAddresses(of: 0))
+        Self.resolvePort(&configuration.ports.dns, by: host.dnsAddresses(of: 0))
     }
 
     /// Replaces port 0 with the port that the system chose.
-    private static func settle(_ port: inout Int, by served: [String]) {
+    private static func resolvePort(_ port: inout Int, by addresses: [String]) {
         guard port == 0,
-            let found = served.first?.split(separator: ":").last.flatMap({ Int($0) })
+            let boundPort = addresses.first?.split(separator: ":").last.flatMap({ Int($0) })
         else {
             return
         }
-        port = found
+        port = boundPort
     }
 
     /// Prints Consul's banner and serves requests until a signal or a client stops the agent.
     ///
     /// - Returns: the exit status for the process.
     package func run() -> Int32 {
-        let banner = cluster.isLone ? configuration.banner(ending: host.bannerEnd) : host.banner(seed: seed)
+        let banner = cluster.isSingleAgent ? configuration.banner(ending: host.bannerFooter) : host.banner(seed: seed)
         _ = try? Files.write(STDOUT_FILENO, Array((banner + "\n").utf8), "stdout")
 
-        if let refusal = begin() {
-            log.forget()
-            say(.error, "Error starting agent", ["error": refusal])
+        if let errorMessage = startBackgroundWork() {
+            log.skipPending()
+            writeLog(.error, "Error starting agent", ["error": errorMessage])
             log.flush()
             host.close()
             return 1
@@ -196,26 +196,26 @@ package final class AgentProcess {
         loop.add(log)
         let handled = [SIGINT, SIGTERM, SIGHUP, SIGUSR1, SIGUSR2]
         let signals = SignalSource(handled, on: loop) { [unowned self] in received($0) }
-        whenReady { [unowned self] in announce() }
+        whenReady { [unowned self] in announceReady() }
         return run(until: signals)
     }
 
     /// Starts the watches and the file handling. Returns an error message if the configuration is invalid.
-    func begin() -> String? {
-        if let refusal = configuration.startRefusal ?? host.ownAgents.first?.local.refusedDefinition {
-            return refusal
+    func startBackgroundWork() -> String? {
+        if let errorMessage = configuration.startupError ?? host.ownAgents.first?.local.definitionError {
+            return errorMessage
         }
 
         do {
             try startWatches(configuration)
-            try attendFiles()
+            try startFileHandling()
             return nil
         } catch {
-            return Self.words(of: error)
+            return Self.errorMessage(of: error)
         }
     }
 
-    private static func words(of error: any Error) -> String {
+    private static func errorMessage(of error: any Error) -> String {
         (error as? FormatError)?.message ?? "\(error)"
     }
 
@@ -231,13 +231,13 @@ package final class AgentProcess {
         return exitStatus
     }
 
-    func say(
+    func writeLog(
         _ level: LogLevel,
         _ message: String,
         _ values: KeyValuePairs<String, String> = [:],
         at agent: Int = 0
     ) {
-        host.say(level, message, values, at: agent)
+        host.writeLog(level, message, values, at: agent)
     }
 
     // MARK: Shutdown
@@ -248,19 +248,19 @@ package final class AgentProcess {
             return signal == SIGUSR1 ? printMetrics() : ()
         }
 
-        say(.info, "Caught", ["signal": Self.name(of: signal)])
+        writeLog(.info, "Caught", ["signal": Self.name(of: signal)])
         if signal == SIGHUP {
             return _ = reloadConfiguration()
         }
 
         if isLeaving {
-            say(.info, "Caught second signal, Exiting", ["signal": Self.name(of: signal)])
+            writeLog(.info, "Caught second signal, Exiting", ["signal": Self.name(of: signal)])
             return shutDown(status: 1)
         }
 
         let leave = configuration.leave
         let isGraceful = signal == SIGINT ? !leave.skipOnInterrupt : leave.onTerminate
-        say(
+        writeLog(
             .info,
             isGraceful ? "Gracefully shutting down agent..." : "Graceful shutdown disabled. Exiting"
         )
@@ -268,7 +268,7 @@ package final class AgentProcess {
         if isGraceful, host.leaveCluster() {
             isLeaving = true
             loop.schedule(after: Cluster.gracefulTimeout) { [weak self] in
-                self?.say(.info, "Timeout on graceful leave. Exiting")
+                self?.writeLog(.info, "Timeout on graceful leave. Exiting")
                 self?.shutDown(status: 1)
             }
             return
@@ -276,7 +276,7 @@ package final class AgentProcess {
 
         // There are no other processes to notify of the leave.
         if isGraceful {
-            say(.info, "Graceful exit completed")
+            writeLog(.info, "Graceful exit completed")
         }
 
         shutDown(status: isGraceful ? 0 : 1)
@@ -285,11 +285,11 @@ package final class AgentProcess {
     /// Responds to pending requests, and exits.
     private func shutDown(status: Int32) {
         if host.terminateInCluster() {
-            loop.schedule(after: .milliseconds(500)) { [weak self] in self?.end(with: status) }
+            loop.schedule(after: .milliseconds(500)) { [weak self] in self?.stop(with: status) }
             return
         }
         host.shutDownOwnAgents()
-        end(with: status)
+        stop(with: status)
     }
 
     private func printMetrics() {
@@ -304,9 +304,9 @@ package final class AgentProcess {
     }
 
     /// Stops the loop, so that `run` returns the status.
-    package func end(with status: Int32) {
+    package func stop(with status: Int32) {
         if isReady {
-            notifier?.tell(.stopping)
+            notifier?.notify(.stopping)
         }
         exitStatus = status
         loop.stop()
@@ -326,11 +326,11 @@ package final class AgentProcess {
     /// the configuration unchanged.
     func reloadConfiguration(of agent: Int? = nil) -> String? {
         if isReady {
-            notifier?.tell(.reloading)
+            notifier?.notify(.reloading)
         }
         defer {
             if isReady {
-                notifier?.tell(.ready)
+                notifier?.notify(.ready)
             }
         }
 
@@ -338,7 +338,7 @@ package final class AgentProcess {
             agent.map { [number = $0.number] in $0 == number } ?? !host.refusesConnections(to: $0.number)
         }
         for member in members {
-            say(.info, "Reloading configuration...", at: member.number)
+            writeLog(.info, "Reloading configuration...", at: member.number)
         }
 
         do {
@@ -350,31 +350,31 @@ package final class AgentProcess {
             }
 
             for member in members {
-                let own = cluster.configuration(of: member, from: new)
+                let memberConfiguration = cluster.configuration(of: member, from: new)
                 do throws(IOError) {
-                    try host.reload(member.number, with: own)
+                    try host.reload(member.number, with: memberConfiguration)
                 } catch {
                     throw FormatError("Failed reloading services: \(error.message)")
                 }
 
-                if let refusal = host.ownAgent(member.number).local.refusedDefinition {
-                    throw FormatError("Failed reloading services: \(refusal)")
+                if let errorMessage = host.ownAgent(member.number).local.definitionError {
+                    throw FormatError("Failed reloading services: \(errorMessage)")
                 }
             }
 
             do {
                 try startWatches(new)
             } catch {
-                throw FormatError("Failed reloading watches: \(Self.words(of: error))")
+                throw FormatError("Failed reloading watches: \(Self.errorMessage(of: error))")
             }
 
             return nil
         } catch {
-            let words = Self.words(of: error)
+            let message = Self.errorMessage(of: error)
             for member in members {
-                say(.error, "Reload config failed", ["error": words], at: member.number)
+                writeLog(.error, "Reload config failed", ["error": message], at: member.number)
             }
-            return words
+            return message
         }
     }
 }

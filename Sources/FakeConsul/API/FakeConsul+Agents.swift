@@ -95,7 +95,7 @@ extension FakeConsul {
         /// ```swift
         /// await consul.first.withToken(secret).kv.put("config/color", "blue")
         /// ```
-        public func bearing(_ token: String) -> Agent {
+        public func withToken(_ token: String) -> Agent {
             var agent = self
             agent.token = token
             return agent
@@ -111,27 +111,27 @@ extension FakeConsul {
             _ target: String,
             headers: [(name: String, value: String)] = [],
             body: [UInt8] = []
-        ) async -> HTTPAnswer {
-            await consul.send(method, target, headers: withToken(headers), body: body, toAgent: number)
+        ) async -> ConsulResponse {
+            await consul.send(method, target, headers: addingToken(headers), body: body, toAgent: number)
         }
 
         /// Sends a request, and auto-advances a paused clock if the request needs virtual time to complete.
         ///
         /// A failed read is retried for a while, because the agent may not know yet that its leader is gone.
         @discardableResult
-        func ask(_ method: String, _ target: String, body: [UInt8] = []) async -> HTTPAnswer {
-            var answer = await consul.hurrying { await send(method, target, body: body) }
-            guard method == "GET", answer.status >= 500 else { return answer }
+        func sendAutoAdvancing(_ method: String, _ target: String, body: [UInt8] = []) async -> ConsulResponse {
+            var response = await consul.withAutoAdvance { await send(method, target, body: body) }
+            guard method == "GET", response.status >= 500 else { return response }
 
             try? await consul.wait(within: .seconds(15)) {
-                answer = await send(method, target, body: body)
-                return answer.status < 500
+                response = await send(method, target, body: body)
+                return response.status < 500
             }
 
-            return answer
+            return response
         }
 
-        private func withToken(_ headers: [(name: String, value: String)]) -> [(name: String, value: String)] {
+        private func addingToken(_ headers: [(name: String, value: String)]) -> [(name: String, value: String)] {
             let name = HTTPHeader.consulToken.name
             if token.isEmpty || headers.contains(where: { $0.name.equalsIgnoringASCIICase(name) }) {
                 return headers
@@ -164,7 +164,7 @@ extension FakeConsul {
         guard let host else { throw StartError("the simulation was stopped") }
 
         do throws(IOError) {
-            try host.listen(asked: number)
+            try host.listen(onDemand: number)
         } catch {
             throw StartError(error.message)
         }
@@ -251,22 +251,22 @@ extension FakeConsul {
     /// Registers a service with the first agent.
     ///
     /// - Throws: `RequestError` with Consul's message if the agent rejects the service.
-    public func register(_ service: Service) async throws(Refusal) {
+    public func register(_ service: Service) async throws(RequestError) {
         try await first.register(service)
     }
 
     /// Removes a service and its checks from the first agent.
-    public func deregister(service id: String) async throws(Refusal) {
+    public func deregister(service id: String) async throws(RequestError) {
         try await first.deregister(service: id)
     }
 
     /// Sets the status of a TTL check on the first agent. Checks created by `register` have a TTL of 24 hours.
-    public func setCheck(_ id: String, _ health: Health, output: String = "") async throws(Refusal) {
+    public func setCheck(_ id: String, _ health: Health, output: String = "") async throws(RequestError) {
         try await first.setCheck(id, health, output: output)
     }
 
     /// An error response from an agent.
-    public struct Refusal: Error, CustomStringConvertible, Sendable {
+    public struct RequestError: Error, CustomStringConvertible, Sendable {
         /// The HTTP status code.
         public let status: Int
         /// Consul's error message.
@@ -284,12 +284,12 @@ extension FakeConsul.Agent {
     /// Registers a service with the agent.
     ///
     /// - Throws: `RequestError` with Consul's message if the agent rejects the service.
-    public func register(_ service: FakeConsul.Service) async throws(FakeConsul.Refusal) {
+    public func register(_ service: FakeConsul.Service) async throws(FakeConsul.RequestError) {
         try await put("/v1/agent/service/register", service.json)
     }
 
     /// Removes a service and its checks from the agent.
-    public func deregister(service id: String) async throws(FakeConsul.Refusal) {
+    public func deregister(service id: String) async throws(FakeConsul.RequestError) {
         try await put("/v1/agent/service/deregister/" + PercentEncoding.encodePath(id), nil)
     }
 
@@ -298,15 +298,15 @@ extension FakeConsul.Agent {
         _ id: String,
         _ health: FakeConsul.Health,
         output: String = ""
-    ) async throws(FakeConsul.Refusal) {
+    ) async throws(FakeConsul.RequestError) {
         let body: JSONMembers = ["Status": health.rawValue, "Output": output]
         try await put("/v1/agent/check/update/" + PercentEncoding.encodePath(id), body.document)
     }
 
-    private func put(_ target: String, _ body: JSONValue?) async throws(FakeConsul.Refusal) {
-        let answer = await ask("PUT", target, body: Array((body?.orderedJSON ?? "").utf8))
-        if answer.status != 200 {
-            throw FakeConsul.Refusal(status: answer.status, description: answer.text)
+    private func put(_ target: String, _ body: JSONValue?) async throws(FakeConsul.RequestError) {
+        let response = await sendAutoAdvancing("PUT", target, body: Array((body?.orderedJSON ?? "").utf8))
+        if response.status != 200 {
+            throw FakeConsul.RequestError(status: response.status, description: response.text)
         }
     }
 }

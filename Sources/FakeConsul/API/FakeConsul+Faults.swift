@@ -14,8 +14,8 @@ extension FakeConsul {
     public func inject(
         _ fault: Fault,
         for lifetime: Duration? = nil
-    ) throws(FaultRefusal) -> FaultHandle {
-        guard let host else { throw FaultRefusal("the simulation was stopped") }
+    ) throws(FaultError) -> FaultHandle {
+        guard let host else { throw FaultError("the simulation was stopped") }
         return FaultHandle(state: try host.inject(Injection(fault, lifetime: lifetime)), consul: self)
     }
 
@@ -26,7 +26,7 @@ extension FakeConsul {
         _ body: () async throws -> Result
     ) async throws -> Result {
         let handle = try await inject(fault)
-        return try await ending({ await handle.undo() }, body)
+        return try await withCleanup({ await handle.undo() }, body)
     }
 
     /// Undoes a fault. Returns false if it is no longer active.
@@ -58,13 +58,13 @@ extension FakeConsul {
     ///
     /// - Returns: the names of the candidates.
     @discardableResult
-    public func forceElection(of candidate: Selector = .follower) throws(FaultRefusal) -> [String] {
-        guard let host else { throw FaultRefusal("the simulation was stopped") }
+    public func forceElection(of candidate: Selector = .follower) throws(FaultError) -> [String] {
+        guard let host else { throw FaultError("the simulation was stopped") }
 
-        let order = Fact.control("POST", "/sim/v1/elections") { json in
+        let input = Input.control("POST", "/sim/v1/elections") { json in
             json.object { $0.member("candidate", candidate.description) }
         }
-        return try host.change(as: order) { (world) throws(FaultRefusal) in
+        return try host.change(as: input) { (world) throws(FaultError) in
             try world.cluster.forceElection(of: candidate)
         }
     }
@@ -98,10 +98,10 @@ extension FakeConsul {
     @discardableResult
     public func fail(_ failure: Failure) throws(SettingError) -> FailureHandle {
         guard let host else { throw SettingError("the simulation was stopped") }
-        let order = Fact.control("POST", "/sim/v1/failures") { json in
+        let input = Input.control("POST", "/sim/v1/failures") { json in
             json.object { $0.member("name", failure.name) }
         }
-        try host.change(as: order) { (world) throws(SettingError) in try world.fail(failure) }
+        try host.change(as: input) { (world) throws(SettingError) in try world.fail(failure) }
         return FailureHandle(name: failure.name, consul: self)
     }
 
@@ -185,8 +185,8 @@ extension FakeConsul {
         public var rules: [State] {
             get async {
                 await consul.run { consul in
-                    (consul.host?.world.wire.desk.entries ?? []).map {
-                        State(rule: $0.rule, matched: $0.matched, acted: $0.acted)
+                    (consul.host?.world.wire.ruleTable.entries ?? []).map {
+                        State(rule: $0.rule, matched: $0.matched, acted: $0.applied)
                     }
                 }
             }
@@ -199,14 +199,14 @@ extension FakeConsul {
             _ body: () async throws -> Result
         ) async throws -> Result {
             let id = try await add(rule)
-            return try await ending({ await remove(id) }, body)
+            return try await withCleanup({ await remove(id) }, body)
         }
     }
 
     private func addWireRule(_ rule: WireRule) throws(SettingError) -> String {
         guard let host else { throw SettingError("the simulation was stopped") }
-        let order = Fact.control("POST", "/sim/v1/wire", rule.write(to:))
-        return try host.change(as: order) { (world) throws(SettingError) in try world.addRule(rule) }
+        let input = Input.control("POST", "/sim/v1/wire", rule.write(to:))
+        return try host.change(as: input) { (world) throws(SettingError) in try world.addRule(rule) }
     }
 }
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 extension FakeConsul {
     /// Calls a closure on the simulation's thread, with direct control over the simulation.
     ///
     /// - Parameter body: must call `done` exactly once, possibly later. Do not stop the simulation before then.
     /// - Returns: the value passed to `done`, or nil if the simulation has already stopped.
-    package func direct<Result: Sendable>(
+    package func withTestbed<Result: Sendable>(
         _ body: @escaping @Sendable (Testbed, ProgramLauncher, _ done: @escaping (Result) -> Void) -> Void
     ) async -> Result? {
         guard let host else { return nil }
@@ -33,7 +33,7 @@ package final class ProgramLauncher {
     private var programs: [RunningProgram] = []
 
     /// How long programs get to exit after SIGTERM.
-    private static let patience = Duration.seconds(10)
+    private static let gracePeriod = Duration.seconds(10)
 
     init(_ host: Host) {
         self.host = host
@@ -48,10 +48,10 @@ package final class ProgramLauncher {
         _ command: [String],
         with variables: [String] = [],
         limit: Duration? = nil,
-        ended: @escaping (_ status: Int32, _ output: String) -> Void
+        onExit: @escaping (_ status: Int32, _ output: String) -> Void
     ) {
-        let program = RunningProgram(on: host.loop, ended)
-        programs.removeAll(where: \.isGone)
+        let program = RunningProgram(on: host.loop, onExit)
+        programs.removeAll(where: \.isFinished)
         programs.append(program)
         program.start(command, variables + host.environmentForPrograms)
 
@@ -65,16 +65,16 @@ package final class ProgramLauncher {
     }
 
     /// Terminates all programs and their children, and kills those that don't exit in time. Then calls `done`.
-    package func endAll(_ done: @escaping () -> Void) {
+    package func terminateAll(_ done: @escaping () -> Void) {
         for program in programs {
-            program.interrupt()
+            program.terminate()
         }
-        awaitEnd(until: host.loop.clock.now + Self.patience, done)
+        waitForExit(until: host.loop.clock.now + Self.gracePeriod, done)
     }
 
-    private func awaitEnd(until deadline: Instant, _ done: @escaping () -> Void) {
+    private func waitForExit(until deadline: Instant, _ done: @escaping () -> Void) {
         if programs.contains(where: { !$0.hasExited }), host.loop.clock.now < deadline {
-            host.loop.schedule(after: .milliseconds(50)) { [self] in awaitEnd(until: deadline, done) }
+            host.loop.schedule(after: .milliseconds(50)) { [self] in waitForExit(until: deadline, done) }
             return
         }
 
@@ -86,9 +86,9 @@ package final class ProgramLauncher {
     }
 
     /// Wraps a closure so that any thread can call it. The closure runs on the simulation's thread.
-    package func callback(_ ended: @escaping (Int32, String) -> Void) -> @Sendable (Int32, String) -> Void {
-        nonisolated(unsafe) let ended = ended
-        return { [loop = host.loop] status, output in loop.perform { ended(status, output) } }
+    package func callback(_ onExit: @escaping (Int32, String) -> Void) -> @Sendable (Int32, String) -> Void {
+        nonisolated(unsafe) let onExit = onExit
+        return { [loop = host.loop] status, output in loop.perform { onExit(status, output) } }
     }
 
     // MARK: Ports
@@ -125,19 +125,19 @@ package final class ProgramLauncher {
 /// A program that runs in its own process group.
 private final class RunningProgram: ReadinessHandler {
     private let loop: EventLoop
-    private var ended: ((Int32, String) -> Void)?
+    private var onExit: ((Int32, String) -> Void)?
     private var child: ChildProcess?
     private var isOutputOpen = false
     private var output: [UInt8] = []
     private(set) var hasExited = false
     /// True once the program has exited and none of its children holds its output open.
-    var isGone: Bool { hasExited && !isOutputOpen }
+    var isFinished: Bool { hasExited && !isOutputOpen }
 
-    private static let mostOutput = 64 << 10
+    private static let maxOutputSize = 64 << 10
 
-    init(on loop: EventLoop, _ ended: @escaping (Int32, String) -> Void) {
+    init(on loop: EventLoop, _ onExit: @escaping (Int32, String) -> Void) {
         self.loop = loop
-        self.ended = ended
+        self.onExit = onExit
     }
 
     func start(_ command: [String], _ environment: [String]) {
@@ -159,7 +159,7 @@ private final class RunningProgram: ReadinessHandler {
 
     private func finish(_ status: Int32) {
         hasExited = true
-        ended.take()?(status, String(decoding: output, as: UTF8.self))
+        onExit.take()?(status, String(decoding: output, as: UTF8.self))
     }
 
     func ready(_ readiness: Readiness) {
@@ -168,11 +168,11 @@ private final class RunningProgram: ReadinessHandler {
 
     private func read() {
         for _ in 0..<16 {
-            guard isOutputOpen, let bytes = child?.read(most: 16 << 10) else { return }
+            guard isOutputOpen, let bytes = child?.read(maxBytes: 16 << 10) else { return }
             if bytes.isEmpty {
                 return closeOutput()
             }
-            output = (output + bytes).suffix(Self.mostOutput)
+            output = (output + bytes).suffix(Self.maxOutputSize)
         }
 
         // A program that prints continuously must not starve the simulation.
@@ -185,7 +185,7 @@ private final class RunningProgram: ReadinessHandler {
         loop.close(child.output)
     }
 
-    func interrupt() {
+    func terminate() {
         child.map { ChildProcess.send(SIGTERM, to: -$0.id) }
     }
 

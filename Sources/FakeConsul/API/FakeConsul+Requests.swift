@@ -16,7 +16,7 @@ extension FakeConsul {
         headers: [(name: String, value: String)] = [],
         body: [UInt8] = [],
         to agent: String? = nil
-    ) async -> HTTPAnswer {
+    ) async -> ConsulResponse {
         let number = agent.map { self.agent($0).number } ?? 0
         return await send(method, target, headers: headers, body: body, toAgent: number)
     }
@@ -27,28 +27,28 @@ extension FakeConsul {
         headers: [(name: String, value: String)],
         body: [UInt8],
         toAgent number: Int
-    ) async -> HTTPAnswer {
-        guard let host else { return HTTPAnswer(nil) }
+    ) async -> ConsulResponse {
+        guard let host else { return ConsulResponse(nil) }
         guard let request = Request(method: method, target: target, headers: headers, body: body) else {
-            return HTTPAnswer(Response(status: .badRequest))
+            return ConsulResponse(Response(status: .badRequest))
         }
 
         return await withCheckedContinuation { continuation in
-            host.send(request, to: number) { continuation.resume(returning: HTTPAnswer($0)) }
+            host.send(request, to: number) { continuation.resume(returning: ConsulResponse($0)) }
         }
     }
 
     /// Runs `body`, and auto-advances a paused clock whenever a request waits for a retry or a timeout.
-    func hurrying<Result>(
+    func withAutoAdvance<Result>(
         isolation: isolated (any Actor)? = #isolation,
         _ body: () async throws -> Result
     ) async rethrows -> Result {
-        await hurry(1)
-        return try await ending({ await hurry(-1) }, body)
+        await adjustAutoAdvanceCount(1)
+        return try await withCleanup({ await adjustAutoAdvanceCount(-1) }, body)
     }
 
-    private func hurry(_ change: Int) {
-        host?.hurriedCalls += change
+    private func adjustAutoAdvanceCount(_ change: Int) {
+        host?.autoAdvanceCount += change
     }
 
     /// The KV store, as the first agent sees it.
@@ -94,7 +94,7 @@ extension FakeConsul {
         /// Sets a key to a binary value.
         @discardableResult
         public func put(_ key: String, bytes: [UInt8], flags: UInt64 = 0) async -> Bool {
-            await agent.ask("PUT", target(key, "flags=\(flags)"), body: bytes).text.hasPrefix("true")
+            await agent.sendAutoAdvancing("PUT", target(key, "flags=\(flags)"), body: bytes).text.hasPrefix("true")
         }
 
         /// Returns the key's value and metadata, or nil if the key does not exist.
@@ -111,12 +111,12 @@ extension FakeConsul {
 
         /// Deletes a key. Does nothing if it does not exist.
         public func delete(_ key: String) async {
-            await agent.ask("DELETE", target(key))
+            await agent.sendAutoAdvancing("DELETE", target(key))
         }
 
         /// Deletes all keys that begin with the prefix.
         public func deleteTree(_ prefix: String) async {
-            await agent.ask("DELETE", target(prefix, "recurse"))
+            await agent.sendAutoAdvancing("DELETE", target(prefix, "recurse"))
         }
 
         private func target(_ key: String, _ query: String = "") -> String {
@@ -124,9 +124,9 @@ extension FakeConsul {
         }
 
         private func pairs(_ target: String) async -> [Pair] {
-            let answer = await agent.ask("GET", target)
-            guard answer.status == 200,
-                case .array(let elements)? = try? JSONParser.parse(answer.body)
+            let response = await agent.sendAutoAdvancing("GET", target)
+            guard response.status == 200,
+                case .array(let elements)? = try? JSONParser.parse(response.body)
             else {
                 return []
             }
@@ -169,10 +169,10 @@ extension FakeConsul {
             await consul.run { consul in
                 consul.host?.world.journalReader.verify(JournalCheck(match, expectation))
                     ?? JournalVerdict(
-                        holds: false,
+                        passed: false,
                         count: 0,
                         reason: "the simulation was stopped",
-                        breaking: []
+                        violations: []
                     )
             }
         }
@@ -185,14 +185,14 @@ extension FakeConsul {
         }
 
         /// Sets the number of requests that the journal keeps, from 0 to 1,000,000.
-        public func keep(_ capacity: Int) async {
+        public func setCapacity(_ capacity: Int) async {
             await consul.run { $0.host?.world.cluster.journal.resize(to: capacity) }
         }
 
         /// Removes all entries. The numbering of entries is not reset.
         public func clear() async {
             await consul.run { consul in
-                consul.host?.change(as: .control("DELETE", "/sim/v1/journal")) { $0.cluster.journal.forget() }
+                consul.host?.change(as: .control("DELETE", "/sim/v1/journal")) { $0.cluster.journal.clear() }
             }
         }
     }
@@ -205,7 +205,7 @@ extension FakeConsul {
 
     /// Makes the first agent send compact JSON and stop logging individual requests, as in production. For
     /// `Benchmarks/` only.
-    @_spi(Benchmarks) public func worksAsDeployed() {
+    @_spi(Benchmarks) public func useProductionSettings() {
         host?.world.cluster.agents[0].configuration.isDevMode = false
         host?.world.cluster.agents[0].configuration.log.levelName = "INFO"
     }

@@ -28,7 +28,7 @@ extension FakeConsul {
     ///
     /// - Parameter duration: how far to advance. A negative duration does nothing.
     public func advance(by duration: Duration) async {
-        _ = await jump(by: duration, .lapse)
+        _ = await performAdvance(by: duration, .lapse)
     }
 
     /// Advances the clock, and sends heartbeats on behalf of clients in the meantime.
@@ -40,17 +40,17 @@ extension FakeConsul {
     ///
     /// - Parameter heartbeats: the sessions and TTL checks to renew while the clock advances.
     /// - Throws: `FaultError` if `heartbeats` excludes an unknown client. In that case, the clock does not move.
-    public func advance(by duration: Duration, heartbeats: Heartbeats) async throws(FaultRefusal) {
-        try await jump(by: duration, heartbeats).get()
+    public func advance(by duration: Duration, heartbeats: Heartbeats) async throws(FaultError) {
+        try await performAdvance(by: duration, heartbeats).get()
     }
 
-    private func jump(
+    private func performAdvance(
         by duration: Duration,
         _ heartbeats: Heartbeats
-    ) async -> Result<Void, FaultRefusal> {
+    ) async -> Result<Void, FaultError> {
         guard let host, duration > .zero else { return .success(()) }
         return await withCheckedContinuation { continuation in
-            host.jump(.by(duration), heartbeats, limit: .max) { continuation.resume(returning: $0) }
+            host.advanceClock(.by(duration), heartbeats, limit: .max) { continuation.resume(returning: $0) }
         }
     }
 
@@ -60,12 +60,12 @@ extension FakeConsul {
     /// - Returns: the virtual time of the event.
     /// - Throws: `FaultError` if there is no next event.
     @discardableResult
-    public func advanceToNextEvent(heartbeats: Heartbeats = .lapse) async throws(FaultRefusal) -> Instant {
-        guard let host else { throw FaultRefusal("the simulation was stopped") }
+    public func advanceToNextEvent(heartbeats: Heartbeats = .lapse) async throws(FaultError) -> Instant {
+        guard let host else { throw FaultError("the simulation was stopped") }
         guard let next = host.nextEvent else { throw .noNextEvent }
 
         let outcome = await withCheckedContinuation { continuation in
-            host.jump(.nextEvent(limit: next), heartbeats) { continuation.resume(returning: $0) }
+            host.advanceClock(.nextEvent(limit: next), heartbeats) { continuation.resume(returning: $0) }
         }
         try outcome.get()
         return now
@@ -118,7 +118,7 @@ extension FakeConsul {
                 loop.perform { sleep.cancel(on: loop.core as? Host) }
             }
 
-            loop.perform { (loop.core as? Host)?.sleeperRuns() }
+            loop.perform { (loop.core as? Host)?.sleeperDidResume() }
         }
     }
 

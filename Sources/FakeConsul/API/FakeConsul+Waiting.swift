@@ -17,7 +17,7 @@ extension FakeConsul {
     /// - Throws: `WaitError` on timeout, with the state that was found instead; `CancellationError` if the task is
     ///   cancelled.
     public func wait(for condition: Condition, within limit: Duration = .seconds(30)) async throws {
-        try await wait(within: limit, cause: condition.cause) { condition.shortfall(self) }
+        try await wait(within: limit, cause: condition.cause) { condition.unmet(self) }
     }
 
     /// Waits until `condition` returns true. A thrown error counts as false.
@@ -38,7 +38,7 @@ extension FakeConsul {
         try await wait(within: limit, cause: .either) {
             var problem = ""
             do {
-                if try await hurrying(condition) {
+                if try await withAutoAdvance(condition) {
                     return nil
                 }
             } catch {
@@ -46,7 +46,7 @@ extension FakeConsul {
             }
 
             let name = description.map { "\"\($0)\"" } ?? "the condition"
-            return Shortfall(missing: name + " was still false after", instead: problem + (await summary))
+            return UnmetCondition(missing: name + " was still false after", actual: problem + (await summary))
         }
     }
 
@@ -60,14 +60,14 @@ extension FakeConsul {
         within limit: Duration,
         cause: Condition.Cause,
         isolation: isolated (any Actor)? = #isolation,
-        _ shortfall: () async throws -> Shortfall?
+        _ unmet: () async throws -> UnmetCondition?
     ) async throws {
         let wait = await Wait(cause: cause, start: now, realStart: loop.clock.now, limit: limit)
-        while let shortfall = try await shortfall() {
+        while let unmet = try await unmet() {
             try Task.checkCancellation()
             guard await awaitProgress(wait) else {
-                let instead = await isStopped ? "the simulation was stopped" : shortfall.instead
-                throw WaitError(description: "\(shortfall.missing) \(GoDuration.format(limit)): \(instead)")
+                let actual = await isStopped ? "the simulation was stopped" : unmet.actual
+                throw WaitError(description: "\(unmet.missing) \(GoDuration.format(limit)): \(actual)")
             }
         }
     }
@@ -82,22 +82,22 @@ extension FakeConsul {
     }
 
     /// How long clients must have been idle before a wait advances the paused clock.
-    private static let quiet = Duration.milliseconds(50)
+    private static let idleThreshold = Duration.milliseconds(50)
 
     /// Advances the clock, or waits for a change that may meet the condition. Returns false on timeout.
     private func awaitProgress(_ wait: Wait) async -> Bool {
         guard let host else { return false }
 
         let realNow = loop.clock.now
-        let mayTakeTime = wait.cause != .clients && host.now < wait.start + wait.limit
-        let mayTakeClients = wait.cause != .time && realNow < wait.realStart + wait.limit
-        guard mayTakeTime || mayTakeClients else { return false }
+        let canWaitForTime = wait.cause != .clients && host.now < wait.start + wait.limit
+        let canWaitForClients = wait.cause != .time && realNow < wait.realStart + wait.limit
+        guard canWaitForTime || canWaitForClients else { return false }
 
-        let areClientsQuiet = realNow - max(host.lastTraffic, wait.realStart) >= Self.quiet
-        let jumps = mayTakeTime && host.clock.isPaused && (wait.cause == .time || areClientsQuiet)
+        let areClientsIdle = realNow - max(host.lastTraffic, wait.realStart) >= Self.idleThreshold
+        let shouldAdvance = canWaitForTime && host.clock.isPaused && (wait.cause == .time || areClientsIdle)
         await withCheckedContinuation { continuation in
-            if jumps {
-                host.jump(.nextEvent(limit: wait.start + wait.limit)) { _ in continuation.resume() }
+            if shouldAdvance {
+                host.advanceClock(.nextEvent(limit: wait.start + wait.limit)) { _ in continuation.resume() }
             } else {
                 host.onChange { continuation.resume() }
             }
@@ -115,7 +115,7 @@ extension FakeConsul {
 
         let cause: Cause
         /// Returns nil once the condition is met.
-        let shortfall: @Sendable (isolated FakeConsul) -> Shortfall?
+        let unmet: @Sendable (isolated FakeConsul) -> UnmetCondition?
 
         /// The first datacenter has a leader.
         public static let leader = Condition(cause: .time) { consul in
@@ -136,14 +136,14 @@ extension FakeConsul {
         /// At least `count` clients are waiting in blocking queries.
         public static func blockedQueries(_ count: Int) -> Condition {
             Condition(cause: .clients) { consul in
-                Shortfall(of: "blocked query", "blocked queries", count, found: consul.blockedQueries)
+                UnmetCondition(of: "blocked query", "blocked queries", count, found: consul.blockedQueries)
             }
         }
 
         /// At least `count` clients are sleeping on the simulation's `clock`.
         public static func sleepers(_ count: Int) -> Condition {
             Condition(cause: .clients) { consul in
-                Shortfall(
+                UnmetCondition(
                     of: "sleeping client",
                     "sleeping clients",
                     count,
@@ -154,22 +154,22 @@ extension FakeConsul {
     }
 
     /// The reason why a condition is not met.
-    struct Shortfall: Sendable {
+    struct UnmetCondition: Sendable {
         /// The part of the error message before the timeout, such as `no leader within`.
         var missing: String
-        var instead: String
+        var actual: String
     }
 
-    private func missingLeader(of datacenter: String) -> Shortfall? {
+    private func missingLeader(of datacenter: String) -> UnmetCondition? {
         if leader(of: datacenter) != nil {
             return nil
         }
         let servers = cluster.agents.filter { $0.isServer && $0.datacenter == datacenter }
         let found = servers.isEmpty ? "no datacenter \(datacenter)" : Self.summary(of: servers)
-        return Shortfall(missing: "no leader within", instead: found)
+        return UnmetCondition(missing: "no leader within", actual: found)
     }
 
-    private func missingInstances(of service: String, _ count: Int) -> Shortfall? {
+    private func missingInstances(of service: String, _ count: Int) -> UnmetCondition? {
         var watch = WatchSet(isRecording: false)
         let instances = catalogStore?.checkServiceNodes(service, watch: &watch).value ?? []
         let found = instances.map { instance in
@@ -179,12 +179,12 @@ extension FakeConsul {
                 + (checks.isEmpty ? "passing" : checks.joined(separator: ", "))
         }
 
-        return Shortfall(
+        return UnmetCondition(
             of: "healthy instance of \(service)",
             "healthy instances of \(service)",
             count,
             found: instances.count(where: \.isPassing),
-            instead: found.isEmpty ? "none is registered" : found.joined(separator: "; ")
+            actual: found.isEmpty ? "none is registered" : found.joined(separator: "; ")
         )
     }
 
@@ -222,13 +222,13 @@ extension FakeConsul {
     }
 }
 
-extension FakeConsul.Shortfall {
+extension FakeConsul.UnmetCondition {
     /// Returns nil if `found` is at least `count`.
-    fileprivate init?(of one: String, _ many: String, _ count: Int, found: Int, instead: String? = nil) {
+    fileprivate init?(of singular: String, _ plural: String, _ count: Int, found: Int, actual: String? = nil) {
         if found >= count {
             return nil
         }
-        missing = (count == 1 ? "no \(one)" : "fewer than \(count) \(many)") + " within"
-        self.instead = instead ?? "found \(found)"
+        missing = (count == 1 ? "no \(singular)" : "fewer than \(count) \(plural)") + " within"
+        self.actual = actual ?? "found \(found)"
     }
 }

@@ -136,25 +136,25 @@ public actor FakeConsul {
             simulation["datacenters"] = .value(.object(members))
         }
 
-        var settled: AgentConfiguration
+        var resolved: AgentConfiguration
         do throws(FormatError) {
-            settled = try .development(configuration, simulation: simulation)
+            resolved = try .development(configuration, simulation: simulation)
         } catch {
             throw StartError(error.message)
         }
 
-        try checkMemory(for: settled)
-        settled.tls.certificateEnd = TLSMaterial.certificateEnd(settled.tls.internalRPC)
-        let seed = seed ?? settled.simulation.seed ?? SystemRandomNumberGenerator.seed()
+        try checkMemory(for: resolved)
+        resolved.tls.certificateExpiry = TLSMaterial.certificateExpiry(resolved.tls.internalRPC)
+        let seed = seed ?? resolved.simulation.seed ?? SystemRandomNumberGenerator.seed()
         do throws(IOError) {
-            return try start(settled, port: port, seed: seed)
+            return try start(resolved, port: port, seed: seed)
         } catch {
             throw StartError(error.message)
         }
     }
 
     static func checkMemory(for configuration: AgentConfiguration) throws(StartError) {
-        let bytes = Memory.least(agents: configuration.simulation.shape?.agentCount ?? 1)
+        let bytes = Memory.minimumBytes(agents: configuration.simulation.shape?.agentCount ?? 1)
         if let shortage = Memory.shortage(of: bytes) {
             throw StartError(shortage)
         }
@@ -203,7 +203,7 @@ public actor FakeConsul {
             try host.listenForDNS(at: ports.dns >= 0 ? [.tcp(ip: "127.0.0.1", port: 0)] : [], of: number)
         }
 
-        try host.listenForCalls()
+        try host.listenForInstances()
         try host.listenForControl(settings, httpPort: port)
         return host.plan.agents.indices.map { AgentInfo($0, of: host) }
     }
@@ -285,21 +285,21 @@ public func withFakeConsul<Result>(
         recording: recording
     )
 
-    return try await ending({ await consul.stop() }) { try await body(consul) }
+    return try await withCleanup({ await consul.stop() }) { try await body(consul) }
 }
 
 /// Runs `body` and then `cleanup`, even if `body` throws.
-func ending<Result>(
-    _ end: () async -> Void,
+func withCleanup<Result>(
+    _ cleanup: () async -> Void,
     isolation: isolated (any Actor)? = #isolation,
     _ body: () async throws -> Result
 ) async rethrows -> Result {
     do {
         let result = try await body()
-        await end()
+        await cleanup()
         return result
     } catch {
-        await end()
+        await cleanup()
         throw error
     }
 }
@@ -309,14 +309,14 @@ extension FakeConsul {
     ///
     /// - Returns: a hint for the test report, with the seed that reproduces the run and the command that replays the
     ///   recording.
-    package nonisolated func noteFailure() -> String {
+    package nonisolated func markTestFailed() -> String {
         hasFailed { $0 = true }
-        let words = "FakeConsul ran with seed: \(seed)"
-        return recording.isEmpty ? words : words + "; to see what happened: fake-consul replay \(recording)"
+        let message = "FakeConsul ran with seed: \(seed)"
+        return recording.isEmpty ? message : message + "; to see what happened: fake-consul replay \(recording)"
     }
 
     /// Removes the recording of a finished test, unless the test has failed.
-    package nonisolated func noteEnd() {
+    package nonisolated func removeRecordingIfPassed() {
         if !recording.isEmpty, !hasFailed({ $0 }) {
             try? Files.remove(recording)
         }

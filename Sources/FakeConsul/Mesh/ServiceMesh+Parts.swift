@@ -17,10 +17,10 @@ extension ServiceMesh {
 
     static var complete: ServiceMesh {
         ServiceMesh(
-            duties: { leader in
+            routines: { leader in
                 (
                     first: [
-                        GatewayUpdates(of: leader),
+                        GatewayReconciler(of: leader),
                         CertificateAuthority(of: leader, under: leader),
                         PeeringStreams(of: leader),
                     ],

@@ -9,12 +9,12 @@ final class EmbeddedWorld: WorldDriver {
     /// Receives every effect before its client does. The closure performs the effects that leave the simulation, such
     /// as health probes.
     var onEffect: (Effect) -> Void = { _ in }
-    var maxEventsPerMove = World.maxEventsPerMove
+    var maxEventsPerAdvance = World.maxEventsPerAdvance
 
     private var plan: WorldPlan
     let requests = DirectRequests()
-    private var agenda = EventQueue<() -> Void>()
-    private var orders: [PendingOrder] = []
+    private var clientTimers = EventQueue<() -> Void>()
+    private var controlCommands: [PendingControlCommand] = []
     /// The rate that clients have set; nil while they have paused the clock.
     private var rate: Double? = 1
 
@@ -22,7 +22,7 @@ final class EmbeddedWorld: WorldDriver {
     init(_ plan: WorldPlan, now: Instant) {
         world = World(plan, now: now)
         self.plan = plan
-        self.plan.forgetData()
+        self.plan.discardData()
     }
 
     // MARK: Time
@@ -31,22 +31,22 @@ final class EmbeddedWorld: WorldDriver {
 
     /// The time of the next event in the cluster or of a client.
     var nextEvent: Instant? {
-        guard let next = agenda.next else { return world.cluster.machines.nextDeadline }
+        guard let next = clientTimers.next else { return world.cluster.machines.nextDeadline }
         return world.cluster.machines.nextDeadline.map { min($0, next) } ?? next
     }
 
     @discardableResult
     func after(_ delay: Duration, _ work: @escaping () -> Void) -> EventID {
-        agenda.schedule(at: now + delay, work)
+        clientTimers.schedule(at: now + delay, work)
     }
 
     func cancel(_ timer: EventID) {
-        agenda.cancel(timer)
+        clientTimers.cancel(timer)
     }
 
     /// Cancels all client timers, which releases whatever their closures capture.
     func cancelAll() {
-        agenda = EventQueue()
+        clientTimers = EventQueue()
     }
 
     func advance(by duration: Duration) {
@@ -72,35 +72,35 @@ final class EmbeddedWorld: WorldDriver {
 
     private func run(until time: Instant) {
         world.cluster.advance(to: time)
-        carryOut()
-        runAgenda()
+        perform()
+        runClientTimers()
     }
 
-    private func runAgenda() {
-        while let (_, work) = agenda.popNext(upTo: now) {
+    private func runClientTimers() {
+        while let (_, work) = clientTimers.popNext(upTo: now) {
             work()
-            carryOut()
+            perform()
         }
     }
 
     // MARK: Effects
 
     /// Performs all pending effects. Call this after changing the world directly.
-    func carryOut() {
-        carryOutEffects()
-        while !orders.isEmpty {
-            carryOut(orders.removeFirst())
-            carryOutEffects()
+    func perform() {
+        performEffects()
+        while !controlCommands.isEmpty {
+            perform(controlCommands.removeFirst())
+            performEffects()
         }
     }
 
-    private func carryOutEffects() {
-        world.carryOutEffects { carryOut($0) }
+    private func performEffects() {
+        world.performEffects { perform($0) }
     }
 
-    private func carryOut(_ effect: Effect) {
+    private func perform(_ effect: Effect) {
         onEffect(effect)
-        if requests.carryOut(effect, of: world) {
+        if requests.perform(effect, of: world) {
             return
         }
 
@@ -109,22 +109,22 @@ final class EmbeddedWorld: WorldDriver {
             requests.dropAll(to: agent)
         case .reload(let number, let agent):
             world.reload(agent, with: nil)
-            world.report(.reported(number, nil))
-        case .control(let id, let order, let answer):
-            orders.append(PendingOrder(id: id, order: order, answer: answer))
+            world.report(.effectCompleted(number, nil))
+        case .control(let id, let command, let respond):
+            controlCommands.append(PendingControlCommand(id: id, command: command, completion: respond))
         default:
             break
         }
     }
 
-    private func carryOut(_ pending: PendingOrder) {
-        let answer = { [unowned self] (outcome: Result<Void, FaultRefusal>) in
+    private func perform(_ pending: PendingControlCommand) {
+        let respond = { [unowned self] (outcome: Result<Void, FaultError>) in
             let clock = ClockState(isPaused: rate == nil, rate: rate ?? 0, now: now, nextEvent: nextEvent)
-            carryOut(.respond(pending.id, pending.answer(outcome.map { clock })))
+            perform(.respond(pending.id, pending.completion(outcome.map { clock })))
         }
 
-        do throws(FaultRefusal) {
-            switch pending.order {
+        do throws(FaultError) {
+            switch pending.command {
             case .readClock:
                 break
             case .pause:
@@ -132,47 +132,47 @@ final class EmbeddedWorld: WorldDriver {
             case .resume(let newRate):
                 rate = newRate
             case .advance(let duration, let heartbeats):
-                try jump(to: now + duration, heartbeats)
+                try advanceClock(to: now + duration, heartbeats)
             case .advanceToNextEvent(let heartbeats):
                 guard let next = nextEvent else { throw .noNextEvent }
-                try jump(to: next, heartbeats)
+                try advanceClock(to: next, heartbeats)
             case .sleep(let duration):
-                after(duration) { answer(.success(())) }
+                after(duration) { respond(.success(())) }
                 return
             case .reset:
                 reset()
             case .export(let target):
                 return ExporterScrape.run(target, on: self) { [unowned self] in
-                    carryOut(.respond(pending.id, $0))
+                    perform(.respond(pending.id, $0))
                 }
             case .watch, .play, .listen:
-                throw FaultRefusal("only a running process can do that")
+                throw FaultError("only a running process can do that")
             case .forward(let request, let agent):
                 send(request, to: agent) { [unowned self] in
-                    carryOut(.respond(pending.id, $1 ?? .badGateway))
+                    perform(.respond(pending.id, $1 ?? .badGateway))
                 }
                 return
             }
 
-            answer(.success(()))
+            respond(.success(()))
         } catch {
-            answer(.failure(error))
+            respond(.failure(error))
         }
     }
 
-    private func jump(to target: Instant, _ heartbeats: Heartbeats) throws(FaultRefusal) {
+    private func advanceClock(to target: Instant, _ heartbeats: Heartbeats) throws(FaultError) {
         try world.cluster.check(heartbeats)
         world.startHeartbeats(heartbeats)
         defer { world.stopHeartbeats() }
         repeat {
-            try world.move(
-                to: min(target, agenda.next ?? target),
-                atMost: maxEventsPerMove,
-                flush: carryOutEffects
+            try world.advance(
+                to: min(target, clientTimers.next ?? target),
+                atMost: maxEventsPerAdvance,
+                flush: performEffects
             )
 
-            carryOutEffects()
-            runAgenda()
+            performEffects()
+            runClientTimers()
         } while now < target
     }
 
@@ -184,7 +184,7 @@ final class EmbeddedWorld: WorldDriver {
 }
 
 /// A world without sockets, for measuring the core alone. For `Benchmarks/` only.
-@_spi(Benchmarks) public final class SilentWorld {
+@_spi(Benchmarks) public final class BenchmarkWorld {
     private let embedded: EmbeddedWorld
     private var counter = 0
 
@@ -212,7 +212,7 @@ final class EmbeddedWorld: WorldDriver {
     public func advance(by duration: Duration) -> Int {
         let before = cluster.trace.recorded
         cluster.advance(to: cluster.now + duration)
-        embedded.carryOut()
+        embedded.perform()
         return cluster.trace.recorded - before
     }
 
@@ -235,7 +235,7 @@ final class EmbeddedWorld: WorldDriver {
         counter += 1
         send("GET", "/v1/kv/\(key)?index=\(lastIndex)&wait=60s")
         send("PUT", "/v1/kv/\(key)", "value \(counter)")
-        precondition(cluster.parked.memberCount == 0, "the watcher of \(key) was not woken")
+        precondition(cluster.parked.waiterCount == 0, "the watcher of \(key) was not woken")
     }
 
     /// Starts a blocking query for a service's health, and changes the service's check to wake the query.
@@ -243,7 +243,7 @@ final class EmbeddedWorld: WorldDriver {
         counter += 1
         send("GET", "/v1/health/service/\(service)?index=\(lastIndex)&wait=60s")
         registerService(service, status: counter % 2 == 0 ? "passing" : "warning")
-        precondition(cluster.parked.memberCount == 0, "the watcher of \(service) was not woken")
+        precondition(cluster.parked.waiterCount == 0, "the watcher of \(service) was not woken")
     }
 
     private var lastIndex: UInt64 { cluster.agents[0].server?.store.appliedIndex ?? 0 }

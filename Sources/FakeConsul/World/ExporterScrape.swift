@@ -7,11 +7,11 @@ final class ExporterScrape {
     private unowned let driver: any WorldDriver
     private let finish: (String) -> Void
     private var metrics = MetricsPrometheus()
-    private var isFine = true
+    private var isUp = true
 
     /// The exporter's default timeout for each query (`--consul.timeout`). By default it also accepts stale responses
     /// (`--consul.allow_stale`).
-    private static let patience = Duration.milliseconds(500)
+    private static let timeout = Duration.milliseconds(500)
 
     private init(
         _ target: ExporterTarget,
@@ -27,73 +27,73 @@ final class ExporterScrape {
     static func run(
         _ target: ExporterTarget,
         on driver: any WorldDriver,
-        answer: @escaping (Response) -> Void
+        completion: @escaping (Response) -> Void
     ) {
         let scrape = ExporterScrape(target, driver) { text in
             let reply = Reply(body: .bytes(Array(text.utf8), contentType: MetricsPrometheus.contentType))
-            answer(Stamp.response(reply, form: ResponseForm()))
+            completion(QueryMetadata.response(reply, format: ResponseFormat()))
         }
-        scrape.askServices()
+        scrape.queryServices()
     }
 
     // MARK: Requests, in the exporter's order
 
     /// Sends a request. After an error, the scrape continues, but reports that the agent is not up.
-    private func ask(
-        _ question: String,
+    private func query(
+        _ requestTarget: String,
         _ use: @escaping (JSONValue) -> Void,
         then: @escaping () -> Void
     ) {
         let headers = target.token.isEmpty ? [] : [(name: HTTPHeader.consulToken.name, value: target.token)]
-        guard let request = Request(method: "GET", target: question, headers: headers, body: []) else {
-            isFine = false
+        guard let request = Request(method: "GET", target: requestTarget, headers: headers, body: []) else {
+            isUp = false
             return then()
         }
 
-        driver.send(request, to: target.agent, within: Self.patience) { [self] answer in
-            let isEmptyList = answer.status == 404 && question.hasPrefix("/v1/kv/")
-            if answer.status == 200 {
-                use(answer.json)
+        driver.send(request, to: target.agent, within: Self.timeout) { [self] response in
+            let isEmptyList = response.status == 404 && requestTarget.hasPrefix("/v1/kv/")
+            if response.status == 200 {
+                use(response.json)
             } else if !isEmptyList {
-                isFine = false
+                isUp = false
             }
 
             then()
         }
     }
 
-    private func askServices() {
+    private func queryServices() {
         var names: [String] = []
-        ask("/v1/catalog/services?stale") { [self] answer in
-            if case .object(let members) = answer {
+        query("/v1/catalog/services?stale") { [self] response in
+            if case .object(let members) = response {
                 names = members.map(\.name)
             }
             add(.services, Double(names.count))
         } then: { [self] in
             // A name that starts with a slash cannot be queried (consul#1096).
             let names = names.filter { !$0.hasPrefix("/") }
-            var left = names.count
+            var remaining = names.count
             if names.isEmpty {
-                return askOthers()
+                return queryOthers()
             }
 
             for name in names {
-                ask("/v1/health/service/" + PercentEncoding.encodePath(name) + "?stale") { [self] answer in
-                    addInstances(answer.elements, of: name)
+                query("/v1/health/service/" + PercentEncoding.encodePath(name) + "?stale") { [self] response in
+                    addInstances(response.elements, of: name)
                 } then: { [self] in
-                    left -= 1
-                    if left == 0 {
-                        askOthers()
+                    remaining -= 1
+                    if remaining == 0 {
+                        queryOthers()
                     }
                 }
             }
         }
     }
 
-    private typealias Question = (target: String, use: (JSONValue) -> Void)
+    private typealias Query = (target: String, use: (JSONValue) -> Void)
 
-    private func askOthers() {
-        var questions: [Question] = [
+    private func queryOthers() {
+        var queries: [Query] = [
             ("/v1/status/peers", { [self] in add(.raftPeers, Double($0.elements.count)) }),
             ("/v1/status/leader", { [self] in add(.raftLeader, $0.text.isEmpty ? 0 : 1) }),
             ("/v1/catalog/nodes?stale", { [self] in add(.lanMembers, Double($0.elements.count)) }),
@@ -104,19 +104,19 @@ final class ExporterScrape {
 
         if !target.prefix.isEmpty {
             let path = "/v1/kv/" + PercentEncoding.encodePath(target.prefix) + "?recurse&stale"
-            questions.append((path, { [self] in addValues($0.elements) }))
+            queries.append((path, { [self] in addValues($0.elements) }))
         }
 
-        ask(questions[...])
+        query(queries[...])
     }
 
-    private func ask(_ questions: ArraySlice<Question>) {
-        guard let next = questions.first else { return end() }
-        ask(next.target, next.use) { [self] in ask(questions.dropFirst()) }
+    private func query(_ queries: ArraySlice<Query>) {
+        guard let next = queries.first else { return end() }
+        query(next.target, next.use) { [self] in query(queries.dropFirst()) }
     }
 
     private func end() {
-        add(.up, isFine ? 1 : 0)
+        add(.up, isUp ? 1 : 0)
         finish(metrics.text)
     }
 

@@ -17,10 +17,10 @@ extension Testbed {
         by client: String = "",
         to agent: Int?,
         within limit: Duration,
-        answer: @escaping (HTTPAnswer) -> Void
+        completion: @escaping (ConsulResponse) -> Void
     ) {
         guard var request = request(method, target, body, token) else {
-            return answer(HTTPAnswer(.text("invalid request \(method) \(target)", .badRequest)))
+            return completion(ConsulResponse(.text("invalid request \(method) \(target)", .badRequest)))
         }
 
         if !client.isEmpty {
@@ -28,7 +28,7 @@ extension Testbed {
             request.userAgent = client
         }
 
-        driver.send(request, to: agent, within: limit, answer: answer)
+        driver.send(request, to: agent, within: limit, completion: completion)
     }
 
     private func request(
@@ -71,7 +71,7 @@ extension Testbed {
         of service: String,
         by client: String,
         within limit: Duration,
-        answer: @escaping (HTTPAnswer) -> Void
+        completion: @escaping (ConsulResponse) -> Void
     ) {
         let port = { [cluster] in
             cluster.instances.all.first { $0.settings.service == service }?.settings.port ?? 0
@@ -80,11 +80,11 @@ extension Testbed {
         guard let instance = cluster.instances.instance(at: location),
             instance.location == location
         else {
-            driver.world.missed(location, by: Request.ownAddress)
-            return answer(HTTPAnswer(nil))
+            driver.world.recordMissedCall(location, by: Request.inProcessAddress)
+            return completion(ConsulResponse(nil))
         }
 
-        send("GET", "/", by: client, to: instance.number, within: limit, answer: answer)
+        send("GET", "/", by: client, to: instance.number, within: limit, completion: completion)
     }
 
     /// Queries an agent's DNS server for the addresses of a name, such as `web.service.consul`.
@@ -96,25 +96,25 @@ extension Testbed {
         type: String = "A",
         at agent: Int,
         within limit: Duration,
-        answer: @escaping ([String]?, _ code: String) -> Void
+        completion: @escaping ([String]?, _ code: String) -> Void
     ) {
-        let question = DNSMessage(id: 1, asking: DNSName(name), DNSType(name: type) ?? .a)
+        let question = DNSMessage(id: 1, querying: DNSName(name), DNSType(name: type) ?? .a)
         guard let packet = DNSEncoder.encode(question, compresses: false) else {
-            return answer(nil, "invalid name")
+            return completion(nil, "invalid name")
         }
 
-        var isOver = false
+        var isDone = false
         let end = { (message: [UInt8]?) in
-            guard !isOver else { return }
-            isOver = true
+            guard !isDone else { return }
+            isDone = true
             let reply = message.flatMap { try? DNSDecoder.decode($0) }
             let isFailure = reply.map { $0.responseCode != 0 && $0.responseCode != 3 } ?? true
             let code = reply.map { DNSResponseCode.name(of: $0.responseCode) } ?? "no answer"
-            answer(isFailure ? nil : reply?.addresses, code)
+            completion(isFailure ? nil : reply?.addresses, code)
         }
 
-        driver.ask(packet, at: agent, answer: end)
-        if !isOver {
+        driver.sendDNS(packet, at: agent, completion: end)
+        if !isDone {
             driver.after(limit) { end(nil) }
         }
     }

@@ -2,7 +2,7 @@
 
 /// The observations that exams make of a program: its requests, locks, services, and calls to service instances.
 extension Testbed {
-    package func keepRequests(_ count: Int) {
+    package func setJournalCapacity(_ count: Int) {
         cluster.journal.resize(to: count)
     }
 
@@ -12,7 +12,8 @@ extension Testbed {
     /// itself.
     package func requests(after number: UInt64) -> [JournalEntry] {
         entries(after: number) {
-            $0.agent < Instance.first && ($0.client != Request.ownAddress || !$0.userAgent.isEmpty || $0.method == .dns)
+            $0.agent < Instance.first
+                && ($0.client != Request.inProcessAddress || !$0.userAgent.isEmpty || $0.method == .dns)
         }
     }
 
@@ -21,9 +22,9 @@ extension Testbed {
         entries(after: number) { $0.agent >= Instance.first }
     }
 
-    private func entries(after number: UInt64, where isMeant: (JournalRecord) -> Bool) -> [JournalEntry] {
+    private func entries(after number: UInt64, where isIncluded: (JournalRecord) -> Bool) -> [JournalEntry] {
         let reader = driver.world.journalReader
-        return cluster.journal.after(number).filter(isMeant).map {
+        return cluster.journal.after(number).filter(isIncluded).map {
             JournalEntry($0, agent: reader.name(of: $0.agent))
         }
     }
@@ -48,7 +49,7 @@ extension Testbed {
         for _ in 1...3 {
             cluster.addInstance(of: settings, at: agent, isRunning: true)
         }
-        driver.carryOut()
+        driver.perform()
     }
 
     /// The names of the simulated instances of these services whose checks all pass.

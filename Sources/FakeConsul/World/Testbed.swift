@@ -22,7 +22,7 @@ package final class Testbed {
     /// The names of the datacenters, sorted.
     package let datacenters: [String]
     /// The client agents, or the servers if there are none.
-    private let usualAgents: [Int]
+    private let defaultAgents: [Int]
     /// Called once after all events of one moment, if they may have changed the cluster.
     package var onChange: () -> Void = {}
     /// The data changes that trigger `onChange`. Changes of processes and leaders always do.
@@ -31,14 +31,14 @@ package final class Testbed {
     package var watchesRequests = false
 
     /// The metrics that agents expose to Prometheus; nil for all. Hundreds of scrapes are only fast with few metrics.
-    package var shownMetrics: [Metric]? {
-        get { cluster.shownMetrics }
-        set { cluster.shownMetrics = newValue }
+    package var exposedMetrics: [Metric]? {
+        get { cluster.exposedMetrics }
+        set { cluster.exposedMetrics = newValue }
     }
 
     /// Makes the agents expose the metrics that agents with a data directory have.
-    package func showDisks() {
-        cluster.showsDisks = true
+    package func exposeDiskMetrics() {
+        cluster.exposesDiskMetrics = true
     }
 
     /// Runs a command for a step. `done` gets the error, or nil if the command succeeded.
@@ -51,7 +51,7 @@ package final class Testbed {
     var counts: [String: (upTo: UInt64, count: Int)] = [:]
     /// Parsed requests, without body and token. They are cached because simulated clients repeat the same requests.
     var parsed: [String: Request] = [:]
-    private var isLooking = false
+    private var isChangePending = false
     /// The index of the newest change of the catalog that each server has applied.
     private var catalogIndexes: [MachineID: UInt64] = [:]
     /// The agents whose process has changed since `takeChangedAgents`.
@@ -65,7 +65,7 @@ package final class Testbed {
         }
         datacenters = Set(agents.map(\.datacenter)).sorted()
         let clients = agents.enumerated().filter { !$0.element.isServer }.map(\.offset)
-        usualAgents = clients.isEmpty ? Array(agents.indices) : clients
+        defaultAgents = clients.isEmpty ? Array(agents.indices) : clients
         let previous = cluster.observer
         cluster.observer = { [weak self] observation in
             previous?(observation)
@@ -77,11 +77,11 @@ package final class Testbed {
                 self?.changed()
             case .applied(let agent, _, _):
                 self?.applied(at: agent)
-            case .answered:
+            case .responded:
                 if self?.watchesRequests == true {
                     self?.changed()
                 }
-            case .saw, .asked, .fault:
+            case .saw, .receivedRequest, .fault:
                 break
             }
         }
@@ -103,10 +103,10 @@ package final class Testbed {
 
     /// Calls `onChange` once everything that is due now has happened.
     package func changed() {
-        guard !isLooking else { return }
-        isLooking = true
+        guard !isChangePending else { return }
+        isChangePending = true
         driver.after(.zero) { [weak self] in
-            self?.isLooking = false
+            self?.isChangePending = false
             self?.onChange()
         }
     }
@@ -139,8 +139,8 @@ extension Testbed {
     }
 
     /// Returns the server that a client agent tries first; nil for a server.
-    package func askedServer(of agent: Int) -> Int? {
-        cluster.agents[agent].askedServer
+    package func preferredServer(of agent: Int) -> Int? {
+        cluster.agents[agent].preferredServer
     }
 
     /// The running leader of a datacenter that a quorum of its Raft group follows.
@@ -208,9 +208,9 @@ extension Testbed {
     /// Returns the agents that a selector names. Without a selector, returns the client agents, or the servers if there
     /// are no client agents.
     package func agents(for selector: Selector?) -> [Int] {
-        guard let selector else { return usualAgents }
-        var aim = Aim(at: cluster.roster, random: SeededRandom(seed: seed))
-        return (try? aim.agents(selector)) ?? []
+        guard let selector else { return defaultAgents }
+        var resolver = SelectorResolver(at: cluster.directory, random: SeededRandom(seed: seed))
+        return (try? resolver.agents(selector)) ?? []
     }
 
     /// The first running client agent, or else the first running server.
@@ -221,7 +221,7 @@ extension Testbed {
 
     /// The reason why the cluster has not converged; nil if it has. In a converged cluster, all servers of a datacenter
     /// follow one leader, and all agents see each other.
-    package var unrest: String? {
+    package var convergenceProblem: String? {
         for (datacenter, servers) in cluster.serversByDatacenter {
             guard let leader = leader(of: datacenter), let id = cluster.agents[leader].server?.id else {
                 return "\(datacenter) has no leader"
@@ -349,11 +349,11 @@ extension Testbed {
             case .probe(let id, _):
                 embedded.world.report(.probe(id, ProbeResult(status: .passing, output: "")))
             default:
-                _ = embedded.world.carryOutAlone(effect)
+                _ = embedded.world.performIsolated(effect)
             }
         }
 
-        embedded.carryOut()
+        embedded.perform()
     }
 
     /// Monday, 2026-01-05, 09:00 UTC. A fixed date, so that a seed gives the same run on every day.
@@ -382,11 +382,11 @@ extension Testbed {
     /// Validates a fault against the cluster's agents. It is not yet known which server will lead when it is injected.
     package func check(_ fault: Fault) throws(SettingError) {
         do throws(SettingError) {
-            try check { (aim) throws(FaultRefusal) in
+            try check { (resolver) throws(FaultError) in
                 if case .transferLeadership(let to?) = fault {
-                    _ = try Fault.candidates(to, &aim)
+                    _ = try Fault.candidates(to, &resolver)
                 } else {
-                    _ = try fault.target(&aim)
+                    _ = try fault.target(&resolver)
                 }
             }
         } catch {
@@ -395,7 +395,7 @@ extension Testbed {
     }
 
     package func check(_ selector: Selector) throws(SettingError) {
-        try check { (aim) throws(FaultRefusal) in _ = try aim.agents(selector) }
+        try check { (resolver) throws(FaultError) in _ = try resolver.agents(selector) }
     }
 
     package func check(_ rule: WireRule) throws(SettingError) {
@@ -406,10 +406,10 @@ extension Testbed {
         try driver.world.journalReader.check(match)
     }
 
-    private func check(_ take: (inout Aim) throws(FaultRefusal) -> Void) throws(SettingError) {
-        var aim = Aim(at: cluster.roster, random: SeededRandom(seed: 0))
-        do throws(FaultRefusal) {
-            try take(&aim)
+    private func check(_ take: (inout SelectorResolver) throws(FaultError) -> Void) throws(SettingError) {
+        var resolver = SelectorResolver(at: cluster.directory, random: SeededRandom(seed: 0))
+        do throws(FaultError) {
+            try take(&resolver)
         } catch {
             throw SettingError(error.description)
         }
@@ -427,15 +427,15 @@ extension Cluster {
 extension StateStore {
     var digest: UInt64 {
         var hash = FNV1a()
-        hash.add(snapshot.binaryForm)
+        hash.add(snapshot.binaryEncoding)
         return hash.value
     }
 }
 
 extension Fault {
     /// Removes the field name from a fault's error message, because scenarios name the first field after the fault.
-    package func inScenario(_ refusal: String) -> String {
-        let name = [kind, "to", "groups", "from and to"].first { refusal.hasPrefix($0 + ": ") }
-        return name.map { String(refusal.dropFirst($0.count + 2)) } ?? refusal
+    package func inScenario(_ errorMessage: String) -> String {
+        let name = [kind, "to", "groups", "from and to"].first { errorMessage.hasPrefix($0 + ": ") }
+        return name.map { String(errorMessage.dropFirst($0.count + 2)) } ?? errorMessage
     }
 }

@@ -7,29 +7,29 @@ extension World {
     /// - Parameters:
     ///   - location: the address, as `ip:port`.
     ///   - client: the caller's address.
-    func missed(_ location: String, by client: String) {
-        if divert(.missed(location, client: client)) {
+    func recordMissedCall(_ location: String, by client: String) {
+        if replicateOrRecord(.missedCall(location, client: client)) {
             return
         }
 
         guard let instance = cluster.instances.instance(at: location) else { return }
 
-        let isHome = instance.location == location
-        if isHome {
+        let isCurrentAddress = instance.location == location
+        if isCurrentAddress {
             instance.calls.add(at: cluster.now)
         } else {
-            instance.strays.add(at: cluster.now)
+            instance.staleCalls.add(at: cluster.now)
         }
 
-        let words = isHome ? "nobody answers at \(location)" : "\(instance.name) has left \(location)"
-        cluster.journal.missed(words, from: client, at: instance.number, now: cluster.now)
+        let message = isCurrentAddress ? "nobody answers at \(location)" : "\(instance.name) has left \(location)"
+        cluster.journal.recordFailedConnection(message, from: client, at: instance.number, now: cluster.now)
     }
 
     /// Delivers a request to an instance.
     func call(_ instance: Instance, _ request: Request, id: RequestID) {
         cluster.requests.accept(id)
         instance.calls.add(at: cluster.now)
-        cluster.note(.asked(agent: instance.number))
+        cluster.record(.receivedRequest(agent: instance.number))
         proceed(with: request, id: id, to: instance)
     }
 
@@ -38,7 +38,7 @@ extension World {
         let links = cluster.links
         if !links.passesBothWays(between: .outside, and: machine) {
             // Like TCP, the caller retries until it times out.
-            return later(.seconds(1), id, at: instance) { [unowned self] in
+            return scheduleCall(.seconds(1), id, at: instance) { [unowned self] in
                 proceed(with: request, id: id, to: instance)
             }
         }
@@ -56,11 +56,11 @@ extension World {
             break
         }
 
-        var answer = instance.answer
+        var response = instance.response
         var delay = instance.settings.delay
         switch instance.faults.gray {
-        case .error(let text)?: answer = Response(status: .internalServerError, body: Array(text.utf8))
-        case .stall(nil)?: return later(nil, id, at: instance) {}
+        case .error(let text)?: response = Response(status: .internalServerError, body: Array(text.utf8))
+        case .stall(nil)?: return scheduleCall(nil, id, at: instance) {}
         case .stall(let time?)?: delay += time
         case nil: break
         }
@@ -71,33 +71,33 @@ extension World {
         }
 
         let send = { [unowned self] in
-            cluster.note(.answered(agent: instance.number, status: answer.status.code))
-            if id.slot == RequestID.tunnelSlot, answer.status.code < 500 {
+            cluster.record(.responded(agent: instance.number, status: response.status.code))
+            if id.slot == RequestID.tunnelSlot, response.status.code < 500 {
                 // The connection is open until its end is reported, or the instance crashes.
                 cluster.requests.await(id, at: instance.number)
-                return cluster.effects.append(.begin(id, answer))
+                return cluster.effects.append(.begin(id, response))
             }
 
             cluster.requests.close(id)
-            cluster.effects.append(.respond(id, answer))
+            cluster.effects.append(.respond(id, response))
         }
 
         if delay > .zero {
-            later(delay, id, at: instance, send)
+            scheduleCall(delay, id, at: instance, send)
         } else {
             send()
         }
     }
 
     /// Handles the end of a tunneled connection to an instance.
-    func ended(_ id: RequestID, _ answer: Response) {
+    func tunnelClosed(_ id: RequestID, _ response: Response) {
         guard cluster.requests.arrived(id) else { return }
         cluster.requests.close(id)
-        cluster.effects.append(.respond(id, answer))
+        cluster.effects.append(.respond(id, response))
     }
 
     /// Continues a call after a delay, if the caller and the process still exist. With a nil delay, the call hangs.
-    private func later(
+    private func scheduleCall(
         _ time: Duration?,
         _ id: RequestID,
         at instance: Instance,

@@ -8,7 +8,7 @@ extension World {
     func fail(_ failure: Failure) throws(SettingError) {
         let setup = try produce(failure)
         failures.append(setup)
-        history.began(setup)
+        history.recordStart(setup)
     }
 
     /// Ends a failure, even if it was produced several times.
@@ -46,7 +46,7 @@ extension World {
         var setup = FailureSetup(name: failure.name)
         do throws(SettingError) {
             for step in try steps(of: failure) {
-                try carryOut(step, of: failure, into: &setup)
+                try perform(step, of: failure, into: &setup)
             }
         } catch {
             end(setup)
@@ -68,7 +68,7 @@ extension World {
         }
 
         for request in setup.requests {
-            order(request)
+            sendInternal(request)
         }
 
         if let flap = setup.flap {
@@ -96,7 +96,7 @@ extension World {
             return steps
         }
 
-        guard let steps = failure.alone else {
+        guard let steps = failure.singleAgent else {
             throw SettingError(
                 failure.servers == nil ? failure.summary : "\(failure.name) needs a cluster with several servers"
             )
@@ -105,14 +105,14 @@ extension World {
         return steps
     }
 
-    private func carryOut(
+    private func perform(
         _ step: FailureStep,
         of failure: Failure,
         into setup: inout FailureSetup
     ) throws(SettingError) {
         switch step {
         case .rule(var rule):
-            rule.id = freeRuleName(failure.name)
+            rule.id = unusedRuleName(failure.name)
             let datacenter = cluster.agents[0].identity.datacenter
             rule.match.query = rule.match.query.map { condition in
                 condition.rule == .equal("{datacenter}") ? .equal(condition.name, datacenter) : condition
@@ -121,17 +121,17 @@ extension World {
         case .fault(let fault):
             try inject(fault, into: &setup)
         case .request(let method, let target, let body, let undo):
-            order(method, target, body)
-            if let undo, let request = undoing(method, target, undo) {
+            sendInternal(method, target, body)
+            if let undo, let request = undoRequest(method, target, undo) {
                 setup.requests.append(request)
             }
-        case .work(.forgetRegistrations):
+        case .action(.forgetRegistrations):
             forgetRegistrations()
-        case .work(.expireChecks):
+        case .action(.expireChecks):
             for (number, agent) in cluster.agents.enumerated() {
                 for runner in agent.local.runners.all where runner.kind == .ttl {
                     let body = #"{"Status":"critical","Output":"TTL expired"}"#
-                    order(
+                    sendInternal(
                         "PUT",
                         "/v1/agent/check/update/" + escaped(runner.run.checkID),
                         body,
@@ -139,29 +139,29 @@ extension World {
                     )
                 }
             }
-        case .work(.destroySessions):
+        case .action(.destroySessions):
             let sessions = cluster.serverAgents.compactMap { $0.server?.store.sessions.all }.first ?? []
             for session in sessions {
-                order("PUT", "/v1/session/destroy/" + session.id)
+                sendInternal("PUT", "/v1/session/destroy/" + session.id)
             }
-        case .work(.abandonQueries):
+        case .action(.abandonQueries):
             for agent in cluster.serverAgents {
                 cluster.abandonQueries(on: agent)()
             }
             for agent in cluster.agents {
                 cluster.abandonViewQueries(of: agent)
             }
-        case .work(.lowerIndexes):
+        case .action(.lowerIndexes):
             try lowerIndexes(for: failure)
-        case .work(.cutDatacenters):
+        case .action(.cutDatacenters):
             let first = cluster.agents[0].identity.datacenter
             try inject(.partition([[Selector.all.in(first)]]), into: &setup)
-        case .work(.flapGossip):
-            let members = cluster.roster.members
+        case .action(.flapGossip):
+            let members = cluster.directory.members
             let flap = GossipFlap(of: members.firstIndex { !$0.isServer } ?? members.firstIndex { !$0.isLeader } ?? 0)
             setup.flap = flap
             flapGossip(flap, isOn: false)
-        case .work(.nothing):
+        case .action(.nothing):
             break
         }
     }
@@ -192,33 +192,33 @@ extension World {
 
     private func lowerIndexes(for failure: Failure) throws(SettingError) {
         for datacenter in Set(cluster.serverAgents.map(\.identity.datacenter)).sorted() {
-            var refusal: String? = "there is no leader"
+            var errorMessage: String? = "there is no leader"
             if let leader = cluster.leader(of: datacenter) {
-                refusal = nil
-                cluster.restoreLowerIndexes(on: leader) { refusal = $0?.message }
+                errorMessage = nil
+                cluster.restoreLowerIndexes(on: leader) { errorMessage = $0?.message }
             }
 
-            if let refusal {
-                throw SettingError("\(failure.name) needs a cluster that accepts writes: \(refusal)")
+            if let errorMessage {
+                throw SettingError("\(failure.name) needs a cluster that accepts writes: \(errorMessage)")
             }
         }
     }
 
     private func inject(_ fault: Fault, into setup: inout FailureSetup) throws(SettingError) {
-        do throws(FaultRefusal) {
+        do throws(FaultError) {
             setup.faults.append(try cluster.inject(Injection(fault)).id)
         } catch {
             throw SettingError(error.description)
         }
     }
 
-    private func freeRuleName(_ name: String) -> String {
-        if wire.desk.entry(name) == nil {
+    private func unusedRuleName(_ name: String) -> String {
+        if wire.ruleTable.entry(name) == nil {
             return name
         }
 
         var number = 2
-        while wire.desk.entry("\(name)-\(number)") != nil {
+        while wire.ruleTable.entry("\(name)-\(number)") != nil {
             number += 1
         }
 
@@ -231,11 +231,11 @@ extension World {
             // Simulated instances would re-register immediately.
             for (id, service) in state.services.pairs
             where service.service != nil && !service.isDeleted && cluster.instances.named(id) == nil {
-                order("PUT", "/v1/agent/service/deregister/" + escaped(id), at: number)
+                sendInternal("PUT", "/v1/agent/service/deregister/" + escaped(id), at: number)
             }
 
             for (id, check) in state.checks.pairs where check.check?.serviceID.isEmpty == true && !check.isDeleted {
-                order("PUT", "/v1/agent/check/deregister/" + escaped(id), at: number)
+                sendInternal("PUT", "/v1/agent/check/deregister/" + escaped(id), at: number)
             }
         }
     }
@@ -250,31 +250,31 @@ extension World {
     private static let slot: Int32 = -4
 
     /// The agent that clients use: the first client agent, or the first server if there is none.
-    private var clientsAgent: Int { cluster.agents.firstIndex { !$0.identity.isServer } ?? 0 }
+    private var defaultAgent: Int { cluster.agents.firstIndex { !$0.identity.isServer } ?? 0 }
 
     /// Sends a request that bypasses wire rules, the journal and ACLs.
     ///
     /// - Parameter agent: the receiver; nil for `defaultAgent`.
-    private func order(_ method: String, _ target: String, _ body: String = "", at agent: Int? = nil) {
-        let node = cluster.agents[agent ?? clientsAgent].identity.nodeName
+    private func sendInternal(_ method: String, _ target: String, _ body: String = "", at agent: Int? = nil) {
+        let node = cluster.agents[agent ?? defaultAgent].identity.nodeName
         let body = body.split(separator: "{node}", omittingEmptySubsequences: false).joined(separator: node)
         guard let request = Request(method: method, target: target, headers: [], body: Array(body.utf8)) else {
             return
         }
-        order(request, at: agent)
+        sendInternal(request, at: agent)
     }
 
-    private func order(_ request: Request, at agent: Int? = nil) {
-        lastOrder += 1
+    private func sendInternal(_ request: Request, at agent: Int? = nil) {
+        lastInternalRequest += 1
         var request = request
         request.headers.add(.consulToken, cluster.simulationToken)
-        ask(request, id: RequestID(slot: Self.slot, serial: lastOrder), at: agent ?? clientsAgent)
+        dispatch(request, id: RequestID(slot: Self.slot, serial: lastInternalRequest), at: agent ?? defaultAgent)
         cluster.settle()
     }
 
     /// Returns the request that undoes another one. `undo` is its target or, for a registration, the body that
     /// deregisters it.
-    private func undoing(_ method: String, _ target: String, _ undo: String) -> Request? {
+    private func undoRequest(_ method: String, _ target: String, _ undo: String) -> Request? {
         undo.hasPrefix("/")
             ? Request(method: method, target: undo, headers: [], body: [])
             : Request(

@@ -2,14 +2,14 @@
 
 /// The wire faults of a world: the rules, and the requests that matched one.
 struct Wire {
-    var desk: WireRuleTable
-    var cases: [RequestID: WireCase] = [:]
+    var ruleTable: WireRuleTable
+    var interceptions: [RequestID: WireInterception] = [:]
     /// The in-flight requests that no rule has matched, with their agents. A new rule may apply to them.
     var waiting: [RequestID: (request: Request, agent: Int)] = [:]
 
-    var isIdle: Bool { desk.isEmpty && cases.isEmpty }
+    var isIdle: Bool { ruleTable.isEmpty && interceptions.isEmpty }
 
-    mutating func noLongerWaiting(after effect: Effect) {
+    mutating func removeCompleted(after effect: Effect) {
         switch effect {
         case .respond(let id, _), .end(let id), .hangUp(let id, _, _), .drop(let id):
             waiting[id] = nil
@@ -22,20 +22,20 @@ struct Wire {
 }
 
 /// A request that matched a rule. It is kept until the client has its response.
-struct WireCase {
+struct WireInterception {
     enum Phase {
         /// Consul is working on the request.
-        case asked
+        case dispatched
         /// The request never gets a response.
         case hanging
         /// The response is ready, and is being delayed or sent slowly.
-        case answering
+        case responding
     }
 
-    let hit: WireRuleTable.Hit
+    let match: WireRuleTable.Match
     var request: Request
     let agent: Int
-    var phase = Phase.asked
+    var phase = Phase.dispatched
     /// The response that replaces Consul's.
     var substitute: Response?
     var timer: EventID?
@@ -51,31 +51,31 @@ extension Sequence<RequestID> {
 extension World {
     // MARK: Rules
 
-    var rules: [WireRuleTable.Entry] { wire.desk.entries }
+    var rules: [WireRuleTable.Entry] { wire.ruleTable.entries }
 
     /// Adds a rule after the others.
     ///
     /// - Returns: The rule's name.
     func addRule(_ rule: WireRule) throws(SettingError) -> String {
         try rule.match.check(among: cluster.agents.map(\.name), cluster.instances.all.map(\.name))
-        let entry = try wire.desk.add(rule, at: cluster.now)
+        let entry = try wire.ruleTable.add(rule, at: cluster.now)
         if let lifetime = entry.rule.lifetime {
             schedule(after: lifetime) { [unowned self] in
-                if let entry = wire.desk.remove(serial: entry.serial) {
-                    ended(entry)
+                if let entry = wire.ruleTable.remove(serial: entry.serial) {
+                    ruleEnded(entry)
                 }
             }
         }
 
-        history.began(entry)
+        history.recordStart(entry)
         if entry.refuses {
             updateListeners()
         }
 
-        if rule.alsoWaiting {
+        if rule.includesInFlight {
             for id in wire.waiting.keys.inOrder where cluster.requests.open.contains(id) {
                 if let (request, agent) = wire.waiting[id] {
-                    meet(request, id: id, at: agent, only: entry.serial)
+                    applyRule(request, id: id, at: agent, only: entry.serial)
                 }
             }
         }
@@ -89,38 +89,38 @@ extension World {
     /// - Returns: False if there is no such rule.
     @discardableResult
     func removeRule(_ id: String) -> Bool {
-        guard let entry = wire.desk.remove(id) else { return false }
-        ended(entry)
+        guard let entry = wire.ruleTable.remove(id) else { return false }
+        ruleEnded(entry)
         return true
     }
 
     func removeAllRules() {
-        for entry in wire.desk.entries {
+        for entry in wire.ruleTable.entries {
             removeRule(entry.rule.id)
         }
     }
 
-    func ended(_ entry: WireRuleTable.Entry) {
-        history.ended(entry, at: cluster.now)
+    func ruleEnded(_ entry: WireRuleTable.Entry) {
+        history.recordEnd(entry, at: cluster.now)
         if entry.refuses {
             updateListeners()
         }
 
-        for id in wire.cases.filter({ $0.value.hit.serial == entry.serial }).keys.inOrder {
-            guard let item = wire.cases[id] else { continue }
+        for id in wire.interceptions.filter({ $0.value.match.serial == entry.serial }).keys.inOrder {
+            guard let interception = wire.interceptions[id] else { continue }
 
-            if item.phase == .hanging {
-                wire.cases[id] = nil
+            if interception.phase == .hanging {
+                wire.interceptions[id] = nil
                 _ = cluster.clientHungUp(id)
                 cluster.effects.append(.hangUp(id, .reset, Response()))
-            } else if item.phase == .asked, item.substitute == nil {
-                forget(id)
-                var request = item.request
+            } else if interception.phase == .dispatched, interception.substitute == nil {
+                removeInterception(id)
+                var request = interception.request
                 request.hidesData = false
-                wire.waiting[id] = (request, item.agent)
+                wire.waiting[id] = (request, interception.agent)
 
-                if item.request.hidesData, !cluster.clientHungUp(id) {
-                    askAgain(request, id: id, at: item.agent)
+                if interception.request.hidesData, !cluster.clientHungUp(id) {
+                    redispatch(request, id: id, at: interception.agent)
                 }
             }
         }
@@ -129,7 +129,7 @@ extension World {
     /// Notifies the shell of the agents whose listeners must close or open.
     private func updateListeners() {
         for agent in Array(cluster.agents.indices) + cluster.instances.all.map(\.number) {
-            let refuses = wire.desk.refuses(cluster.name(of: agent), isInstance: agent >= Instance.first)
+            let refuses = wire.ruleTable.refuses(cluster.name(of: agent), isInstance: agent >= Instance.first)
             if refuses == refusingAgents.contains(agent) {
                 continue
             }
@@ -150,8 +150,8 @@ extension World {
     // MARK: Requests
 
     func receivedOnWire(_ request: Request, id: RequestID, at agent: Int) {
-        if !meet(request, id: id, at: agent) {
-            ask(request, id: id, at: agent)
+        if !applyRule(request, id: id, at: agent) {
+            dispatch(request, id: id, at: agent)
         }
     }
 
@@ -160,13 +160,13 @@ extension World {
     /// - Parameter serial: The only rule to try, for a request that Consul already has; nil for a new request.
     /// - Returns: False if no rule matches.
     @discardableResult
-    private func meet(
+    private func applyRule(
         _ request: Request,
         id: RequestID,
         at agent: Int,
         only serial: UInt64? = nil
     ) -> Bool {
-        let hit = wire.desk.hit(
+        let match = wire.ruleTable.match(
             request,
             agent: cluster.name(of: agent),
             isInstance: agent >= Instance.first,
@@ -174,71 +174,73 @@ extension World {
             only: serial
         )
 
-        guard let hit else { return false }
+        guard let match else { return false }
 
         wire.waiting[id] = nil
-        cluster.journal.met(id, rule: hit.rule)
-        var item = WireCase(hit: hit, request: request, agent: agent)
-        item.request.hidesData = hit.plan.hidesData && request.readsData
+        cluster.journal.recordRuleMatch(id, rule: match.rule)
+        var interception = WireInterception(match: match, request: request, agent: agent)
+        interception.request.hidesData = match.plan.hidesData && request.readsData
 
-        switch hit.plan.start {
-        case .consul, .refuse: item.substitute = hit.remembered
-        case .answer(let answer), .limit(_, let answer): item.substitute = response(answer, to: item)
-        case .hang: item.phase = .hanging
+        switch match.plan.handling {
+        case .consul, .refuse: interception.substitute = match.cachedResponse
+        case .respond(let substitute), .limit(_, let substitute):
+            interception.substitute = response(substitute, to: interception)
+        case .hang: interception.phase = .hanging
         }
 
-        begin(item, id, isNew: serial == nil)
+        begin(interception, id, isNew: serial == nil)
         return true
     }
 
-    private func begin(_ item: WireCase, _ id: RequestID, isNew: Bool) {
-        var item = item
-        let plan = item.hit.plan
+    private func begin(_ interception: WireInterception, _ id: RequestID, isNew: Bool) {
+        var interception = interception
+        let plan = interception.match.plan
 
         /// Withholds the request from Consul. Returns false if Consul executes it anyway.
         func withdraw() -> Bool {
             if isNew {
-                return !plan.carriesOut
+                return !plan.executesRequest
             }
-            if plan.carriesOut && item.request.method != .get || cluster.clientHungUp(id) {
+            if plan.executesRequest && interception.request.method != .get || cluster.clientHungUp(id) {
                 return false
             }
 
-            cluster.journal.woke(id, .rule, now: cluster.now)
+            cluster.journal.recordWake(id, .rule, now: cluster.now)
             return true
         }
 
-        if item.phase == .hanging {
-            wire.cases[id] = item
+        if interception.phase == .hanging {
+            wire.interceptions[id] = interception
             if !withdraw(), isNew {
-                ask(item.request, id: id, at: item.agent)
+                dispatch(interception.request, id: id, at: interception.agent)
             }
             return
         }
 
-        if let answer = item.substitute ?? (plan.manner.hidesAnswer ? Response() : nil), withdraw() {
-            return respond(with: answer, to: item, id)
+        if let substitute = interception.substitute ?? (plan.deliveryMode.hidesResponse ? Response() : nil), withdraw()
+        {
+            return respond(with: substitute, to: interception, id)
         }
-        if let (after, _) = plan.interrupt, item.blocks {
-            item.timer = schedule(after: after) { [unowned self] in interrupt(id) }
+        if let (after, _) = plan.interrupt, interception.blocks {
+            interception.timer = schedule(after: after) { [unowned self] in interrupt(id) }
         }
 
-        wire.cases[id] = item
+        wire.interceptions[id] = interception
         if isNew {
-            return ask(item.request, id: id, at: item.agent)
+            return dispatch(interception.request, id: id, at: interception.agent)
         }
-        if item.request.hidesData, !cluster.clientHungUp(id) {
-            askAgain(item.request, id: id, at: item.agent)
+        if interception.request.hidesData, !cluster.clientHungUp(id) {
+            redispatch(interception.request, id: id, at: interception.agent)
         }
     }
 
     /// Dispatches a waiting client's request again. A blocking query only waits for its remaining time.
-    private func askAgain(_ request: Request, id: RequestID, at agent: Int) {
+    private func redispatch(_ request: Request, id: RequestID, at agent: Int) {
         var request = request
         if let sent = cluster.journal.open(id)?.at {
             request.shortenWait(by: cluster.now - sent)
         }
-        ask(request, id: id, at: agent)
+        dispatch(request, id: id, at: agent)
     }
 
     /// Handles a client that has disconnected or will send nothing more.
@@ -246,19 +248,19 @@ extension World {
     /// - Returns: True if a response will still be sent; nil if the request did not match a rule.
     func clientHungUpOnWire(_ id: RequestID) -> Bool? {
         wire.waiting[id] = nil
-        guard let item = wire.cases[id] else { return nil }
+        guard let interception = wire.interceptions[id] else { return nil }
 
-        if item.phase == .asked, cluster.clientHungUp(id) {
+        if interception.phase == .dispatched, cluster.clientHungUp(id) {
             return true
         }
-        if item.phase == .hanging {
+        if interception.phase == .hanging {
             _ = cluster.clientHungUp(id)
         }
-        if let timer = item.timer {
+        if let timer = interception.timer {
             cluster.machines.cancel(timer)
         }
 
-        wire.cases[id] = nil
+        wire.interceptions[id] = nil
         return false
     }
 }
@@ -275,11 +277,11 @@ extension Request {
     fileprivate var readsData: Bool { method == .get && !path.starts(with: "/v1/acl/".utf8) }
 }
 
-extension WirePlan.Manner {
+extension WirePlan.DeliveryMode {
     /// True if the client receives no part of the actual response.
-    var hidesAnswer: Bool {
+    var hidesResponse: Bool {
         switch self {
-        case .whole, .wrongLength, .reset(.some): false
+        case .complete, .wrongLength, .reset(.some): false
         case .reset(nil), .emptyReply, .garbage: true
         }
     }

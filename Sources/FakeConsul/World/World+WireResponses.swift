@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: MIT
 
 extension World {
-    func throughWire(_ effects: [Effect]) -> [Effect] {
+    func applyWireRules(_ effects: [Effect]) -> [Effect] {
         var out: [Effect] = []
         for effect in effects {
-            if case .respond(let id, let response) = effect, let item = wire.cases[id] {
-                answeredOnWire(response, to: item, id)
+            if case .respond(let id, let response) = effect, let interception = wire.interceptions[id] {
+                handleInterceptedResponse(response, to: interception, id)
                 out += cluster.takeEffects()
             } else {
                 switch effect {
-                case .drop(let id), .hangUp(let id, _, _): forget(id)
+                case .drop(let id), .hangUp(let id, _, _): removeInterception(id)
                 case .refuseConnections(let agent), .closePort(let agent): out += hangUps(at: agent)
                 default: break
                 }
@@ -22,63 +22,67 @@ extension World {
 
     /// Ends the requests that rules hold back at an agent, because its connections are being reset.
     private func hangUps(at agent: Int) -> [Effect] {
-        let held = wire.cases.filter { _, item in item.agent == agent && item.phase != .asked }
+        let held = wire.interceptions.filter { _, interception in
+            interception.agent == agent && interception.phase != .dispatched
+        }
         return held.keys.sorted(by: { ($0.slot, $0.serial) < ($1.slot, $1.serial) }).map { id in
-            forget(id)
+            removeInterception(id)
             return .hangUp(id, .reset, Response())
         }
     }
 
-    func forget(_ id: RequestID) {
-        if let timer = wire.cases.removeValue(forKey: id)?.timer {
+    func removeInterception(_ id: RequestID) {
+        if let timer = wire.interceptions.removeValue(forKey: id)?.timer {
             cluster.machines.cancel(timer)
         }
     }
 
     /// Handles Consul's response to a request that matched a rule.
-    private func answeredOnWire(_ response: Response, to item: WireCase, _ id: RequestID) {
+    private func handleInterceptedResponse(_ response: Response, to interception: WireInterception, _ id: RequestID) {
         // A hanging request is executed, but gets no response.
-        guard item.phase == .asked else { return }
-        wire.cases[id] = nil
-        if let key = item.hit.remembersAs {
-            wire.desk.remember(response, as: key, serial: item.hit.serial)
+        guard interception.phase == .dispatched else { return }
+        wire.interceptions[id] = nil
+        if let key = interception.match.cacheKey {
+            wire.ruleTable.cache(response, as: key, serial: interception.match.serial)
         }
-        respond(with: item.substitute ?? response, to: item, id)
+        respond(with: interception.substitute ?? response, to: interception, id)
     }
 
-    func respond(with response: Response, to item: WireCase, _ id: RequestID) {
-        var item = item
+    func respond(with response: Response, to interception: WireInterception, _ id: RequestID) {
+        var interception = interception
         var rewritten = response
-        if let timer = item.timer {
+        if let timer = interception.timer {
             cluster.machines.cancel(timer)
         }
 
-        WireRewrite.apply(item.hit.plan.rewrites, to: &rewritten, for: item.request)
+        WireRewrite.apply(interception.match.plan.rewrites, to: &rewritten, for: interception.request)
         let response = rewritten
-        let delay = item.hit.plan.delay.map { $0.draw(from: &wireRandom) } ?? .zero
-        guard delay > .zero else { return deliver(response, of: item, id) }
+        let delay = interception.match.plan.delay.map { $0.sample(from: &wireRandom) } ?? .zero
+        guard delay > .zero else { return deliver(response, of: interception, id) }
 
-        item.phase = .answering
-        item.timer = schedule(after: delay) { [unowned self, item] in deliver(response, of: item, id) }
-        wire.cases[id] = item
+        interception.phase = .responding
+        interception.timer = schedule(after: delay) { [unowned self, interception] in
+            deliver(response, of: interception, id)
+        }
+        wire.interceptions[id] = interception
     }
 
-    private func deliver(_ response: Response, of item: WireCase, _ id: RequestID) {
-        wire.cases[id] = nil
-        switch item.hit.plan.manner {
-        case .whole:
-            guard let (bytes, every) = item.hit.plan.drip, !response.body.isEmpty else {
+    private func deliver(_ response: Response, of interception: WireInterception, _ id: RequestID) {
+        wire.interceptions[id] = nil
+        switch interception.match.plan.deliveryMode {
+        case .complete:
+            guard let (bytes, every) = interception.match.plan.drip, !response.body.isEmpty else {
                 return cluster.effects.append(.respond(id, response))
             }
             var head = response
             head.headers[.contentLength] = String(response.body.count)
             head.body = []
             cluster.effects.append(.begin(id, head))
-            continueDrip(response, of: item, id, from: 0, bytes: bytes, every: every)
+            continueDrip(response, of: interception, id, from: 0, bytes: bytes, every: every)
         case .wrongLength(let by):
             var response = response
             response.headers[.contentLength] = String(max(0, response.body.count + by))
-            cluster.effects.append(.hangUp(id, .answerAndClose, response))
+            cluster.effects.append(.hangUp(id, .respondAndClose, response))
         case .reset(nil):
             cluster.effects.append(.hangUp(id, .reset, response))
         case .reset(let bytes?):
@@ -95,7 +99,7 @@ extension World {
 
     private func continueDrip(
         _ response: Response,
-        of item: WireCase,
+        of interception: WireInterception,
         _ id: RequestID,
         from start: Int,
         bytes: Int,
@@ -104,36 +108,36 @@ extension World {
         let end = min(response.body.count, start + bytes)
         cluster.effects.append(.send(id, Array(response.body[start..<end])))
         guard end < response.body.count else {
-            wire.cases[id] = nil
+            wire.interceptions[id] = nil
             cluster.effects.append(.end(id))
             return
         }
 
-        var item = item
-        item.phase = .answering
-        item.timer = schedule(after: every) { [unowned self, item] in
-            continueDrip(response, of: item, id, from: end, bytes: bytes, every: every)
+        var interception = interception
+        interception.phase = .responding
+        interception.timer = schedule(after: every) { [unowned self, interception] in
+            continueDrip(response, of: interception, id, from: end, bytes: bytes, every: every)
         }
-        wire.cases[id] = item
+        wire.interceptions[id] = interception
     }
 
-    func response(_ answer: WireResponse, to item: WireCase) -> Response {
-        var response = Response(status: answer.status)
-        if answer.looksLikeConsul, item.agent < Instance.first {
-            response = Stamp.response(
-                Reply(answer.status),
-                facts: nil,
-                form: ResponseForm(),
-                agent: cluster.agents[item.agent]
+    func response(_ substitute: WireResponse, to interception: WireInterception) -> Response {
+        var response = Response(status: substitute.status)
+        if substitute.addsConsulHeaders, interception.agent < Instance.first {
+            response = QueryMetadata.response(
+                Reply(substitute.status),
+                readInfo: nil,
+                format: ResponseFormat(),
+                agent: cluster.agents[interception.agent]
             )
         }
 
-        for field in answer.headers {
+        for field in substitute.headers {
             response.headers[HTTPHeader(field.name)] = field.value
         }
 
-        response.body = answer.body
-        if !answer.body.isEmpty, response.headers[.contentType] == nil {
+        response.body = substitute.body
+        if !substitute.body.isEmpty, response.headers[.contentType] == nil {
             response.headers.add(.contentType, "text/plain; charset=utf-8")
         }
 
@@ -146,25 +150,25 @@ extension World {
     }
 
     func interrupt(_ id: RequestID) {
-        guard var item = wire.cases[id],
-            item.phase == .asked,
-            let (_, what) = item.hit.plan.interrupt
+        guard var interception = wire.interceptions[id],
+            interception.phase == .dispatched,
+            let (_, action) = interception.match.plan.interrupt
         else {
             return
         }
 
-        item.timer = nil
-        wire.cases[id] = item
+        interception.timer = nil
+        wire.interceptions[id] = interception
 
         // A write that is already in the log will get its response soon.
         if cluster.clientHungUp(id) {
             return
         }
 
-        cluster.journal.woke(id, .rule, now: cluster.now)
-        switch what {
-        case .answer(let answer): respond(with: response(answer, to: item), to: item, id)
-        case .early: ask(item.request.withoutBlocking, id: id, at: item.agent)
+        cluster.journal.recordWake(id, .rule, now: cluster.now)
+        switch action {
+        case .respond(let substitute): respond(with: response(substitute, to: interception), to: interception, id)
+        case .early: dispatch(interception.request.withoutBlocking, id: id, at: interception.agent)
         }
     }
 }

@@ -13,7 +13,7 @@ final class World {
     /// The active known failures, in the order in which they were produced.
     var failures: [FailureSetup] = []
     /// The serial of the last request that the simulation itself sent to an agent.
-    var lastOrder: UInt64 = 0
+    var lastInternalRequest: UInt64 = 0
     /// The agents whose listeners are closed by a rule.
     var refusingAgents: Set<Int> = []
     /// The history of the cluster, for diagrams.
@@ -23,11 +23,11 @@ final class World {
     /// Receives every input before it takes effect.
     private(set) var recorder: Recorder?
     /// Replicates an input to all processes that share this world. Nil if there is only one process.
-    var share: ((Fact) -> Void)?
+    var replicate: ((Input) -> Void)?
     /// The agents of each process that shares this world.
     var processes: [String: [Int]] = [:]
     /// The `launchedAt` of each of these processes when it last joined.
-    var launches: [String: Instant] = [:]
+    var launchTimes: [String: Instant] = [:]
 
     static var routes: [Route] { (API.endpoints + ServiceMesh.endpoints).flatMap { $0.routes } }
 
@@ -35,17 +35,17 @@ final class World {
     ///
     /// - Parameter now: The virtual time when this returns.
     init(_ plan: WorldPlan, now: Instant) {
-        let past = plan.past
-        cluster = Cluster(seed: plan.seed, startingAt: now - past, reactions: .all, mesh: .complete)
-        cluster.requests.meetsProcesses = plan.meetsProcesses
+        let warmUp = plan.warmUp
+        cluster = Cluster(seed: plan.seed, startingAt: now - warmUp, raftCallbacks: .all, mesh: .complete)
+        cluster.requests.isMultiProcess = plan.isMultiProcess
         readyAt = now
-        cluster.observer = { [history, unowned cluster] in history.note($0, in: cluster) }
+        cluster.observer = { [history, unowned cluster] in history.record($0, in: cluster) }
         api = API(cluster: cluster, routes: Self.routes)
         dns = DNSResponder(cluster: cluster)
         wireRandom = cluster.random.fork("wire")
-        wire = Wire(desk: WireRuleTable(random: wireRandom))
+        wire = Wire(ruleTable: WireRuleTable(random: wireRandom))
 
-        if past == .zero {
+        if warmUp == .zero {
             for agent in plan.agents {
                 cluster.start(agent)
             }
@@ -54,10 +54,10 @@ final class World {
             start(plan.agents, until: now)
         }
 
-        cluster.begin(plan.agents.first?.configuration.simulation.instances ?? [], at: plan.places)
+        cluster.begin(plan.agents.first?.configuration.simulation.instances ?? [], at: plan.instanceAddresses)
         cluster.advance(to: now)
 
-        if past > .zero {
+        if warmUp > .zero {
             cluster.restartRebalancing()
         }
 
@@ -65,7 +65,7 @@ final class World {
         // two seconds, the catalog overview for nine, and the first coordinate, which comes after 30 seconds. The
         // metrics of certificates have no value until a real server would have been elected.
         if plan.agents.count == 1 {
-            if past > .zero {
+            if warmUp > .zero {
                 awaitSecondSync(of: cluster.agents[0])
             }
 
@@ -84,9 +84,9 @@ final class World {
         cluster = new
         api = API(cluster: new, routes: Self.routes)
         dns = DNSResponder(cluster: new)
-        new.observer = { [history, unowned new] in history.note($0, in: new) }
+        new.observer = { [history, unowned new] in history.record($0, in: new) }
         wireRandom = new.random.fork("wire")
-        wire = Wire(desk: WireRuleTable(random: wireRandom))
+        wire = Wire(ruleTable: WireRuleTable(random: wireRandom))
         history.begin(new)
         recorder?.cluster = new
     }
@@ -130,37 +130,37 @@ final class World {
 
     /// Replicates an input if several processes share this world, and returns true: the input is applied later, from
     /// the log. Otherwise records it and returns false.
-    func divert(_ fact: @autoclosure () -> Fact) -> Bool {
-        if let share {
-            share(fact())
+    func replicateOrRecord(_ input: @autoclosure () -> Input) -> Bool {
+        if let replicate {
+            replicate(input())
             return true
         }
-        recorder?.note(fact())
+        recorder?.record(input())
         return false
     }
 
     /// Handles an external input: a DNS message, or the result of an effect.
-    func report(_ fact: Fact) {
-        if divert(fact) {
+    func report(_ input: Input) {
+        if replicateOrRecord(input) {
             return
         }
 
-        switch fact {
+        switch input {
         case .dns(let packet, let id, let agent, let isTCP, let client):
             dns.received(packet, id: id, at: cluster.agents[agent], isTCP: isTCP, client: client)
         case .resolverAnswer(let number, let answer):
-            dns.exchanged(number, answer)
+            dns.exchangeCompleted(number, answer)
         case .probe(let id, let result):
             cluster.probed(id, result)
-        case .command(let id, let news):
-            cluster.commandReported(id, news)
+        case .command(let id, let event):
+            cluster.commandReported(id, event)
         case .relay(let id, let answer?) where id.slot == RequestID.tunnelSlot:
-            ended(id, answer)
+            tunnelClosed(id, answer)
         case .relay(let id, let answer):
             cluster.relayed(id, answer)
         case .fetched(let agent, let request, let result):
             cluster.fetched(request, at: agent, result)
-        case .reported(let number, let failure):
+        case .effectCompleted(let number, let failure):
             cluster.requests.reported(number)?(failure)
         default:
             break
@@ -170,14 +170,14 @@ final class World {
     }
 
     /// Applies an input from a recording or from the replicated log. Inputs that only control a replay are ignored.
-    func take(_ fact: Fact) throws(FormatError) {
-        switch fact {
+    func apply(_ input: Input) throws(FormatError) {
+        switch input {
         case .request(let request, let id, let agent?):
             received(request, id: id, at: agent)
         case .request(let request, let id, nil):
             receivedControl(request, id: id)
-        case .dns, .resolverAnswer, .probe, .command, .relay, .fetched, .reported:
-            report(fact)
+        case .dns, .resolverAnswer, .probe, .command, .relay, .fetched, .effectCompleted:
+            report(input)
         case .hangUp(let id):
             _ = clientHungUp(id)
         case .reload(let agent, let record, let files):
@@ -186,73 +186,73 @@ final class World {
                 with: try record.map { (record) throws(FormatError) in try record.load() },
                 files
             )
-        case .joined(let process, let agents):
-            try joined(process, with: agents)
-        case .ended(let process):
-            ended(process)
-        case .hung(let process, let isOver):
-            hung(process, isOver: isOver)
-        case .leaving(let process):
-            leaves(process)
-        case .terminating(let process):
-            terminates(process)
-        case .missed(let location, let client):
-            missed(location, by: client)
+        case .processJoined(let process, let agents):
+            try processJoined(process, with: agents)
+        case .processExited(let process):
+            processExited(process)
+        case .processHung(let process, let isOver):
+            processHung(process, isOver: isOver)
+        case .processLeaving(let process):
+            processLeaving(process)
+        case .processTerminating(let process):
+            processTerminating(process)
+        case .missedCall(let location, let client):
+            recordMissedCall(location, by: client)
         case .checkpoint(nil):
             try takeCheckpoint()
         case .checkpoint(let saved?):
-            recorder?.note(fact)
+            recorder?.record(input)
             try resume(from: saved)
-        case .heartbeats, .file, .effects, .end:
+        case .heartbeats, .file, .effectsTaken, .end:
             break
         }
     }
 
     /// Handles a request to an agent. The response is emitted as an effect, now or later.
     func received(_ request: Request, id: RequestID, at agent: Int) {
-        if divert(.request(request, id, agent: agent)) {
+        if replicateOrRecord(.request(request, id, agent: agent)) {
             return
         }
 
         if refusingAgents.contains(agent) {
             // Only requests without a socket get here, because the listener is closed.
             if agent >= Instance.first {
-                cluster.journal.began(request, id: id, at: agent, now: cluster.now)
+                cluster.journal.recordStart(request, id: id, at: agent, now: cluster.now)
             }
             return cluster.effects.append(.hangUp(id, .reset, Response()))
         }
 
-        cluster.journal.began(request, id: id, at: agent, now: cluster.now)
+        cluster.journal.recordStart(request, id: id, at: agent, now: cluster.now)
         if wire.isIdle {
-            ask(request, id: id, at: agent)
+            dispatch(request, id: id, at: agent)
         } else {
             receivedOnWire(request, id: id, at: agent)
         }
 
         cluster.settle()
-        if wire.cases[id] == nil, cluster.requests.open.contains(id) {
+        if wire.interceptions[id] == nil, cluster.requests.open.contains(id) {
             wire.waiting[id] = (request, agent)
         }
     }
 
     func receivedControl(_ request: Request, id: RequestID, access: SimAccess = SimAccess()) {
-        if let share, request.method != .get, access.refusal(of: request) == nil {
-            return share(.request(request.withoutHeaders, id, agent: nil))
+        if let replicate, request.method != .get, access.rejectionReason(of: request) == nil {
+            return replicate(.request(request.withoutHeaders, id, agent: nil))
         }
 
         if let recorder,
             request.method != .get,
-            request.bodyFault == nil,
-            access.refusal(of: request) == nil
+            request.bodyError == nil,
+            access.rejectionReason(of: request) == nil
         {
-            recorder.note(.request(request.withoutHeaders, id, agent: nil))
+            recorder.record(.request(request.withoutHeaders, id, agent: nil))
         }
 
         SimAPI.received(request, id: id, access: access, world: self)
         cluster.settle()
     }
 
-    func ask(_ request: Request, id: RequestID, at number: Int) {
+    func dispatch(_ request: Request, id: RequestID, at number: Int) {
         if let instance = cluster.instances[number] {
             return call(instance, request, id: id)
         }
@@ -286,29 +286,29 @@ final class World {
     ///
     /// - Returns: True if a response will still be sent.
     func clientHungUp(_ id: RequestID) -> Bool {
-        let continues = wire.cases[id] == nil && cluster.outlivesClient(id)
-        if divert(.hangUp(id)) {
+        let continues = wire.interceptions[id] == nil && cluster.outlivesClient(id)
+        if replicateOrRecord(.hangUp(id)) {
             return continues
         }
 
         if continues {
             cluster.requests.abandon(id)
-            cluster.journal.ended(id, .hangUp, now: cluster.now)
+            cluster.journal.recordEnd(id, .hangUp, now: cluster.now)
             return true
         }
 
-        let isAnswered = clientHungUpOnWire(id) ?? cluster.clientHungUp(id)
-        if isAnswered, cluster.requests.open.contains(id) {
+        let willRespond = clientHungUpOnWire(id) ?? cluster.clientHungUp(id)
+        if willRespond, cluster.requests.open.contains(id) {
             cluster.requests.abandon(id)
         }
 
         // A frozen agent only notices the disconnect later.
         let isFrozen = cluster.journal.open(id).map { cluster.links[MachineID($0.agent)] == .frozen } ?? false
-        if !isAnswered || isFrozen {
-            cluster.journal.ended(id, .hangUp, now: cluster.now)
+        if !willRespond || isFrozen {
+            cluster.journal.recordEnd(id, .hangUp, now: cluster.now)
         }
 
-        return isAnswered
+        return willRespond
     }
 
     /// Reloads an agent's configuration. With nil, only the files that it refers to are read again, such as
@@ -316,7 +316,7 @@ final class World {
     ///
     /// - Parameter files: the files in the agent's data directory; nil if it has none.
     func reload(_ agent: Int, with new: AgentConfiguration?, _ files: LocalFiles? = nil) {
-        if divert(.reload(agent: agent, new.map { ConfigurationRecord($0) }, files)) {
+        if replicateOrRecord(.reload(agent: agent, new.map { ConfigurationRecord($0) }, files)) {
             return
         }
 
@@ -331,7 +331,7 @@ final class World {
     /// Makes clients renew their sessions and checks from now on. Call this before advancing the clock.
     func startHeartbeats(_ heartbeats: Heartbeats) {
         if heartbeats != .lapse {
-            recorder?.note(.heartbeats(heartbeats))
+            recorder?.record(.heartbeats(heartbeats))
         }
         cluster.startHeartbeats(heartbeats)
     }
@@ -339,7 +339,7 @@ final class World {
     /// Stops the renewals that `startHeartbeats` started. Call this after advancing the clock.
     func stopHeartbeats() {
         if !cluster.heartbeats.clients.isEmpty {
-            recorder?.note(.heartbeats(nil))
+            recorder?.record(.heartbeats(nil))
         }
         cluster.stopHeartbeats()
     }
@@ -348,16 +348,16 @@ final class World {
     func takeEffects() -> [Effect] {
         var taken = cluster.takeEffects()
         if !taken.isEmpty {
-            recorder?.note(.effects)
+            recorder?.record(.effectsTaken)
         }
-        if !wire.cases.isEmpty {
-            taken = throughWire(taken)
+        if !wire.interceptions.isEmpty {
+            taken = applyWireRules(taken)
         }
 
         for effect in taken {
-            note(effect)
+            record(effect)
             if !wire.waiting.isEmpty {
-                wire.noLongerWaiting(after: effect)
+                wire.removeCompleted(after: effect)
             }
         }
 
@@ -365,10 +365,10 @@ final class World {
     }
 
     /// Performs all effects, including those that result from them.
-    func carryOutEffects(_ carryOut: (Effect) -> Void) {
+    func performEffects(_ perform: (Effect) -> Void) {
         while !cluster.effects.isEmpty {
             for effect in takeEffects() {
-                carryOut(effect)
+                perform(effect)
             }
         }
     }
@@ -376,21 +376,21 @@ final class World {
     /// Performs an effect as if nothing existed outside the simulation. Health checks keep their status.
     ///
     /// - Returns: false if the effect concerns the simulation itself.
-    func carryOutAlone(_ effect: Effect) -> Bool {
+    func performIsolated(_ effect: Effect) -> Bool {
         switch effect {
         case .probe:
             break
-        case .askResolver(let call):
+        case .queryResolver(let call):
             report(.resolverAnswer(call.number, nil))
         case .relay(let id, _):
             report(.relay(id, nil))
         case .fetch(let agent, let request):
-            report(.fetched(agent: agent, request, .refused(request)))
-        case .meet(let number, _, _, _):
-            report(.reported(number, "there are no other processes"))
+            report(.fetched(agent: agent, request, .connectionRefused(request)))
+        case .connectToProcess(let number, _, _, _):
+            report(.effectCompleted(number, "there are no other processes"))
         case .command(let id, .run):
             report(.command(id, .failed("commands need real time")))
-        case .respond, .begin, .send, .end, .hangUp, .drop, .answerDNS, .keep, .file, .wipe, .cancelProbe, .command,
+        case .respond, .begin, .send, .end, .hangUp, .drop, .respondDNS, .persist, .file, .wipe, .cancelProbe, .command,
             .refuseConnections, .acceptConnections, .closePort, .openPort, .reload, .control, .stop, .adjustConnections:
             return false
         }
@@ -409,29 +409,29 @@ final class World {
         )
     }
 
-    private func note(_ effect: Effect) {
+    private func record(_ effect: Effect) {
         switch effect {
         case .respond(let id, let response):
-            cluster.journal.answered(id, response, now: cluster.now)
+            cluster.journal.recordResponse(id, response, now: cluster.now)
         case .begin(let id, let response):
-            cluster.journal.streams(id, response)
+            cluster.journal.recordStreamStart(id, response)
         case .end(let id):
-            cluster.journal.ended(id, .none, now: cluster.now)
-        case .hangUp(let id, let manner, let response):
-            if let seen = manner.seen(of: response) {
-                let isWhole = seen.body.count == response.body.count
-                cluster.journal.answered(id, seen, isWhole: isWhole, now: cluster.now)
+            cluster.journal.recordEnd(id, .none, now: cluster.now)
+        case .hangUp(let id, let mode, let response):
+            if let seen = mode.deliveredPart(of: response) {
+                let isComplete = seen.body.count == response.body.count
+                cluster.journal.recordResponse(id, seen, isComplete: isComplete, now: cluster.now)
             }
-            cluster.journal.ended(id, .rule, now: cluster.now)
+            cluster.journal.recordEnd(id, .rule, now: cluster.now)
         case .drop(let id):
-            cluster.journal.ended(id, .error, now: cluster.now)
-        case .answerDNS(let id, let answer):
+            cluster.journal.recordEnd(id, .error, now: cluster.now)
+        case .respondDNS(let id, let answer):
             guard let answer,
                 answer.count > 3
             else {
-                return cluster.journal.ended(id, .none, now: cluster.now)
+                return cluster.journal.recordEnd(id, .none, now: cluster.now)
             }
-            cluster.journal.answered(id, Int(answer[3] & 0xf), bytes: answer.count, now: cluster.now)
+            cluster.journal.recordResponse(id, Int(answer[3] & 0xf), bytes: answer.count, now: cluster.now)
         default:
             break
         }

@@ -14,7 +14,7 @@ protocol WorldDriver: AnyObject {
     var requests: DirectRequests { get }
 
     /// Performs the pending effects.
-    func carryOut()
+    func perform()
 }
 
 extension WorldDriver {
@@ -28,18 +28,18 @@ extension WorldDriver {
     func send(
         _ request: Request,
         to agent: Int?,
-        onPiece: ((RequestID, [UInt8]) -> Void)? = nil,
-        answer: @escaping DirectRequests.Completion
+        onChunk: ((RequestID, [UInt8]) -> Void)? = nil,
+        completion: @escaping DirectRequests.Completion
     ) -> RequestID {
-        carryOut()
-        let id = requests.add(to: agent, onPiece: onPiece, answer: answer)
+        perform()
+        let id = requests.add(to: agent, onChunk: onChunk, completion: completion)
         if let agent {
             world.received(request, id: id, at: agent)
         } else {
             world.receivedControl(request, id: id)
         }
 
-        carryOut()
+        perform()
         return id
     }
 
@@ -47,23 +47,23 @@ extension WorldDriver {
     func hangUp(_ id: RequestID) {
         guard requests.remove(id) else { return }
         _ = world.clientHungUp(id)
-        carryOut()
+        perform()
     }
 
     /// Sends a DNS message to an agent.
     ///
     /// - Parameter completion: called at most once, possibly before this returns; with nil if the agent does not
     ///   respond.
-    func ask(
+    func sendDNS(
         _ message: [UInt8],
         at agent: Int,
         isTCP: Bool = false,
         client: String = "127.0.0.1",
-        answer: @escaping ([UInt8]?) -> Void
+        completion: @escaping ([UInt8]?) -> Void
     ) {
-        let id = requests.addQuestion(answer: answer)
+        let id = requests.addQuestion(completion: completion)
         world.report(.dns(message, id, agent: agent, isTCP: isTCP, client: client))
-        carryOut()
+        perform()
     }
 
     /// Sends a request, and disconnects if there is no response in time.
@@ -73,25 +73,25 @@ extension WorldDriver {
         _ request: Request,
         to agent: Int?,
         within limit: Duration,
-        answer: @escaping (HTTPAnswer) -> Void
+        completion: @escaping (ConsulResponse) -> Void
     ) {
-        var isOver = false
+        var isDone = false
         var timeout: EventID?
-        let id = send(request, to: agent, onPiece: nil) { [unowned self] _, response in
-            isOver = true
+        let id = send(request, to: agent, onChunk: nil) { [unowned self] _, response in
+            isDone = true
             if let timeout {
                 cancel(timeout)
             }
-            answer(HTTPAnswer(response))
+            completion(ConsulResponse(response))
         }
 
-        if isOver {
+        if isDone {
             return
         }
 
         timeout = after(limit) { [unowned self] in
             hangUp(id)
-            answer(HTTPAnswer(nil))
+            completion(ConsulResponse(nil))
         }
     }
 }
@@ -103,8 +103,8 @@ final class DirectRequests {
 
     private struct Waiter {
         let agent: Int?
-        let onPiece: ((RequestID, [UInt8]) -> Void)?
-        var answer: Completion
+        let onChunk: ((RequestID, [UInt8]) -> Void)?
+        var completion: Completion
         /// A response whose body is still incomplete.
         var partial: Response?
     }
@@ -120,12 +120,12 @@ final class DirectRequests {
 
     func add(
         to agent: Int?,
-        onPiece: ((RequestID, [UInt8]) -> Void)? = nil,
-        answer: @escaping Completion
+        onChunk: ((RequestID, [UInt8]) -> Void)? = nil,
+        completion: @escaping Completion
     ) -> RequestID {
         lastSerial += 1
         let id = RequestID(slot: Self.slot, serial: lastSerial)
-        waiting[id] = Waiter(agent: agent, onPiece: onPiece, answer: answer)
+        waiting[id] = Waiter(agent: agent, onChunk: onChunk, completion: completion)
         return id
     }
 
@@ -135,10 +135,10 @@ final class DirectRequests {
     }
 
     /// Adds a DNS query and returns its ID. The completion receives nil if there is no response.
-    func addQuestion(answer: @escaping ([UInt8]?) -> Void) -> RequestID {
+    func addQuestion(completion: @escaping ([UInt8]?) -> Void) -> RequestID {
         lastQuestion += 1
         let id = RequestID(slot: RequestID.dnsSlot, serial: lastQuestion)
-        questions[id] = answer
+        questions[id] = completion
         return id
     }
 
@@ -152,27 +152,27 @@ final class DirectRequests {
     func dropAll(to agent: Int? = nil) {
         let dropped = waiting.filter { $0.value.agent != nil && (agent == nil || $0.value.agent == agent) }.keys
         for id in dropped.sorted(by: { $0.serial < $1.serial }) {
-            answer(id, nil)
+            complete(id, nil)
         }
     }
 
     /// Performs an effect if it concerns one of these requests. Otherwise returns false.
-    func carryOut(_ effect: Effect, of world: World) -> Bool {
+    func perform(_ effect: Effect, of world: World) -> Bool {
         switch effect {
         case .respond(let id, let response) where id.slot == Self.slot:
-            answer(id, response)
+            complete(id, response)
         case .begin(let id, let head) where id.slot == Self.slot:
             begin(id, head, of: world)
-        case .send(let id, let piece) where id.slot == Self.slot:
-            waiting[id]?.partial?.body += piece
-            waiting[id]?.onPiece?(id, piece)
+        case .send(let id, let chunk) where id.slot == Self.slot:
+            waiting[id]?.partial?.body += chunk
+            waiting[id]?.onChunk?(id, chunk)
         case .end(let id) where id.slot == Self.slot:
-            answer(id, waiting[id]?.partial)
-        case .hangUp(let id, let manner, let response) where id.slot == Self.slot:
-            answer(id, manner.seen(of: response))
+            complete(id, waiting[id]?.partial)
+        case .hangUp(let id, let mode, let response) where id.slot == Self.slot:
+            complete(id, mode.deliveredPart(of: response))
         case .drop(let id) where id.slot == Self.slot:
-            answer(id, nil)
-        case .answerDNS(let id, let message) where questions[id] != nil:
+            complete(id, nil)
+        case .respondDNS(let id, let message) where questions[id] != nil:
             questions.removeValue(forKey: id)?(message)
         case .drop(let id) where questions[id] != nil:
             questions.removeValue(forKey: id)?(nil)
@@ -186,35 +186,35 @@ final class DirectRequests {
     private func begin(_ id: RequestID, _ head: Response, of world: World) {
         if head.headers[.contentLength] != nil {
             waiting[id]?.partial = head
-        } else if let waiter = waiting[id], waiter.onPiece != nil {
+        } else if let waiter = waiting[id], waiter.onChunk != nil {
             // Only chunks follow, and possibly the end of the connection.
-            waiting[id]?.answer = { _, _ in }
-            waiter.answer(id, head)
+            waiting[id]?.completion = { _, _ in }
+            waiter.completion(id, head)
         } else {
             _ = world.clientHungUp(id)
-            answer(id, head)
+            complete(id, head)
         }
     }
 
-    private func answer(_ id: RequestID, _ response: Response?) {
-        waiting.removeValue(forKey: id)?.answer(id, response)
+    private func complete(_ id: RequestID, _ response: Response?) {
+        waiting.removeValue(forKey: id)?.completion(id, response)
     }
 }
 
 /// A control request for the clock or the whole world. It is performed after all effects of the same turn.
-struct PendingOrder {
+struct PendingControlCommand {
     let id: RequestID
-    let order: ControlOrder
-    let answer: (Result<ClockState, FaultRefusal>) -> Response
+    let command: ControlCommand
+    let completion: (Result<ClockState, FaultError>) -> Response
 }
 
-extension FaultRefusal {
-    static let noNextEvent = FaultRefusal("there is no next event")
+extension FaultError {
+    static let noNextEvent = FaultError("there is no next event")
 }
 
 extension World {
     /// The maximum number of events that one control request may run, so that no client waits forever.
-    static let maxEventsPerMove = 3_000_000
+    static let maxEventsPerAdvance = 3_000_000
     /// The number of events to run before their effects are performed.
     private static let batch = 1_024
 
@@ -222,22 +222,22 @@ extension World {
     ///
     /// - Parameter flush: performs the pending effects.
     /// - Throws: If more events are due than the limit allows. The clock then stops at the last event that ran.
-    func move(
+    func advance(
         to target: Instant,
-        atMost limit: Int = maxEventsPerMove,
+        atMost limit: Int = maxEventsPerAdvance,
         flush: () -> Void
-    ) throws(FaultRefusal) {
-        var moments = 0
+    ) throws(FaultError) {
+        var eventCount = 0
         while let next = cluster.machines.nextDeadline, next <= target {
-            if moments == limit {
+            if eventCount == limit {
                 let time = Timestamp.rfc3339(nanoseconds: cluster.now.nanoseconds)
-                throw FaultRefusal("stopped at \(time) after \(limit) events: advance again to continue")
+                throw FaultError("stopped at \(time) after \(limit) events: advance again to continue")
             }
 
-            moments += 1
+            eventCount += 1
             cluster.advance(to: next)
 
-            if moments % Self.batch == 0 {
+            if eventCount % Self.batch == 0 {
                 flush()
             }
         }

@@ -9,9 +9,9 @@ struct WorldPlan {
     /// True if the clock is paused from the start, so that real time has no influence on the run.
     var startsPaused = false
     /// True if agents of other processes may join.
-    var meetsProcesses = false
+    var isMultiProcess = false
     /// The addresses for service instances.
-    var places = InstancePlaces()
+    var instanceAddresses = InstanceAddressRange()
     /// The target for recordings of this plan's worlds; nil for none.
     var recording: RecordingTarget?
 }
@@ -39,7 +39,7 @@ extension WorldPlan {
     }
 
     /// Removes the data of earlier processes, so that the next world starts without any.
-    mutating func forgetData() {
+    mutating func discardData() {
         for agent in agents.indices {
             if agents[agent].durable != nil {
                 agents[agent].durable = DurableState()
@@ -52,15 +52,15 @@ extension WorldPlan {
     /// How long the world runs before "now", so that leaders are elected and discover their members before the first
     /// request arrives. It is zero if the cluster cannot elect a leader on its own, or if it resumes from an earlier
     /// process, whose sessions and checks must not age in the meantime.
-    var past: Duration {
+    var warmUp: Duration {
         if startsCold || agents.contains(where: \.isRestarted) {
             return .zero
         }
-        return electors.map(timeToSettle).max() ?? .zero
+        return electableServers.map(timeToSettle).max() ?? .zero
     }
 
     /// The servers that will elect a leader without intervention.
-    var electors: [AgentPlan] {
+    var electableServers: [AgentPlan] {
         if agents.count == 1 {
             return agents.filter(\.bootstrapsAlone)
         }
@@ -100,16 +100,16 @@ struct ClusterPlan {
     /// The agents of each datacenter in turn, servers first.
     let members: [Member]
     private let seed: UInt64
-    private let isShaped: Bool
+    private let hasTopology: Bool
 
     /// - Parameter seed: the seed for the node IDs.
     init(_ configuration: AgentConfiguration, seed: UInt64) {
         self.seed = seed
-        isShaped = configuration.simulation.shape != nil
+        hasTopology = configuration.simulation.shape != nil
         guard configuration.simulation.isCluster, let shape = configuration.simulation.shape else {
             let identity = configuration.identity
             let isServer = configuration.server.isEnabled
-            let alone = Member(
+            let single = Member(
                 number: 0,
                 name: identity.nodeName,
                 nodeName: identity.nodeName,
@@ -118,13 +118,13 @@ struct ClusterPlan {
                 servers: isServer ? 1 : 0
             )
 
-            members = [alone]
+            members = [single]
             return
         }
 
         var members: [Member] = []
-        for (place, datacenter) in shape.datacenters.enumerated() {
-            let suffix = place == 0 ? "" : "." + datacenter.name
+        for (index, datacenter) in shape.datacenters.enumerated() {
+            let suffix = index == 0 ? "" : "." + datacenter.name
             for (letter, count) in [("s", datacenter.servers), ("c", datacenter.clients)] {
                 for number in 0..<count {
                     let node = "\(letter)\(number + 1)"
@@ -145,13 +145,13 @@ struct ClusterPlan {
         self.members = members
     }
 
-    var isLone: Bool { members.count == 1 }
+    var isSingleAgent: Bool { members.count == 1 }
 
     /// Returns the node ID for a member whose configuration and data directory have none. In a cluster, it depends only
     /// on the seed and the member's name and datacenter, not on the other agents.
     func drawnNodeID(of member: Member) -> String {
         var random = SeededRandom(seed: seed, name: "process")
-        if !isLone {
+        if !isSingleAgent {
             random = random.fork("\(member.nodeName).\(member.datacenter)")
         }
         return random.uuid()
@@ -164,7 +164,7 @@ struct ClusterPlan {
         var taken: Set<ConfiguredAddress> = []
         return members.map { member in
             var own = configuration(of: member, from: common)
-            if !isLone {
+            if !isSingleAgent {
                 own.addresses.replaceTakenPorts(&taken)
             }
 
@@ -178,10 +178,10 @@ struct ClusterPlan {
 
     func configuration(of member: Member, from common: AgentConfiguration) -> AgentConfiguration {
         var own = common
-        if isShaped {
+        if hasTopology {
             own.server.expect(member.servers, isDevMode: common.isDevMode)
         }
-        if isLone {
+        if isSingleAgent {
             return own
         }
         if let release = common.simulation.agentReleases[member.name] {

@@ -38,7 +38,7 @@ package struct AlertReport: Sendable {
     let runs: [AlertRun]
 
     /// True if each alert fires when it should, and does not fire before a fault.
-    package var isGood: Bool { alerts.allSatisfy { $0.problem == nil } }
+    package var passed: Bool { alerts.allSatisfy { $0.problem == nil } }
 
     private var timing: String { ScenarioRun.timing(runs.map(\.raftMultiplier)) }
 
@@ -55,17 +55,19 @@ package struct AlertReport: Sendable {
                 Summary(of: number, in: runs.filter { $0.scenario == name })
             }
             let warning = warnings.first {
-                $0.line == rule.line && $0.rule == rule.name && $0.kind != .gap
+                $0.line == rule.line && $0.rule == rule.name && $0.kind != .emptyLabel
             }
 
             // If the user accepts silent runs, only the runs count.
-            let flaw = warning.flatMap { $0.kind == .partly && test.options.share == 100 ? $0.text : nil }
+            let finding = warning.flatMap {
+                $0.kind == .mayNotWork && test.options.requiredPercentage == 100 ? $0.text : nil
+            }
             let isSilent = summaries.allSatisfy { $0.fired == 0 && !$0.firesEarly }
             return Alert(
                 rule: rule,
                 warning: warning,
                 scenarios: summaries,
-                problem: isSilent ? "never fires" : test.options.problem(in: summaries) ?? flaw,
+                problem: isSilent ? "never fires" : test.options.problem(in: summaries) ?? finding,
                 closest: isSilent
                     ? Self.closest(
                         to: rule,
@@ -88,11 +90,11 @@ package struct AlertReport: Sendable {
     ) -> String? {
         let longest = histories.max { $0.alert.longestPending < $1.alert.longestPending }
         if let longest, longest.alert.longestPending > .zero {
-            let time = "\(text(longest.alert.longestPending)) of \(text(rule.holds))"
+            let time = "\(text(longest.alert.longestPending)) of \(text(rule.forDuration))"
             return "closest in \(longest.scenario), where it was pending for \(time)"
         }
 
-        if case .call(let name, _) = rule.query.form, name.hasPrefix("absent") {
+        if case .call(let name, _) = rule.query.kind, name.hasPrefix("absent") {
             return "the series in \(name)(...) were there in all scenarios"
         }
 
@@ -125,14 +127,14 @@ extension AlertTest.Options {
     /// Returns the reason why an alert that fires in some runs is unreliable; nil if it is reliable.
     fileprivate func problem(in scenarios: [AlertReport.Summary]) -> String? {
         let early = scenarios.count(where: \.firesEarly)
-        if early == scenarios.count || judgesEachScenario && early > 0 {
+        if early == scenarios.count || checksEachScenario && early > 0 {
             return AlertReport.earlyAlert
         }
 
         let firing = scenarios.filter { $0.fired > 0 }
-        let weak = firing.filter { $0.fired * 100 < $0.runs * share }
+        let weak = firing.filter { $0.fired * 100 < $0.runs * requiredPercentage }
         guard let worst = weak.min(by: { $0.fired * $1.runs < $1.fired * $0.runs }),
-            judgesEachScenario || weak.count == firing.count
+            checksEachScenario || weak.count == firing.count
         else {
             return nil
         }
@@ -184,21 +186,21 @@ extension AlertTest {
     /// Runs scenarios with the seeds from 1 to `seeds`, on all cores.
     ///
     /// - Parameter progress: called periodically with the number of completed runs.
-    package func play(
+    package func run(
         _ scenarios: [Scenario],
         seeds: Int,
         progress: (Int) -> Void = { _ in }
     ) throws -> AlertReport {
-        let plays = scenarios.flatMap { scenario in
+        let jobs = scenarios.flatMap { scenario in
             (1...seeds).map { (scenario: scenario, seed: UInt64($0)) }
         }
         var runs: [AlertRun] = []
 
-        for start in stride(from: 0, to: plays.count, by: Self.batch) {
-            let batch = Array(plays[start..<min(start + Self.batch, plays.count)])
+        for start in stride(from: 0, to: jobs.count, by: Self.batch) {
+            let batch = Array(jobs[start..<min(start + Self.batch, jobs.count)])
             runs +=
                 try Threads
-                .map(batch) { play in Result { try self.play(play.scenario, seed: play.seed) } }
+                .map(batch) { run in Result { try self.run(run.scenario, seed: run.seed) } }
                 .map { try $0.get() }
             progress(runs.count)
         }
@@ -230,7 +232,7 @@ extension AlertReport: CustomStringConvertible {
                 rows.append([
                     "  " + ([problem] + reasons.filter { !problem.hasSuffix($0) }).joined(separator: ": ")
                 ])
-            } else if let warning = alert.warning, warning.kind == .partly {
+            } else if let warning = alert.warning, warning.kind == .mayNotWork {
                 rows.append(["  " + warning.text])
             }
         }
@@ -309,7 +311,7 @@ extension AlertReport {
         )
     }
 
-    package var html: String { Page.html("alerts.html", value) }
+    package var html: String { HTMLReport.html("alerts.html", value) }
 
     package var json: String { value.prettyJSON }
 
@@ -328,7 +330,7 @@ extension AlertReport {
             "alert": .string(alert.rule.name),
             "expression": .string(alert.rule.expression),
             "line": .number(alert.rule.line),
-            "for": .seconds(alert.rule.holds),
+            "for": .seconds(alert.rule.forDuration),
             "finding": alert.warning.map { .string($0.text) } ?? .null,
             "problem": alert.problem.map { .string($0) } ?? .null,
             "closest": alert.closest.map { .string($0) } ?? .null,
@@ -382,7 +384,7 @@ extension AlertReport {
             }
 
             members.append(("curves", .array(curves)))
-            if history.isCut {
+            if history.isTruncated {
                 members.append(("note", "some values are left out"))
             }
         }

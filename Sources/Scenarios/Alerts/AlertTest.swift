@@ -12,9 +12,9 @@ package struct AlertTest: Sendable {
         /// The number of servers; nil for each scenario's own.
         package var servers: Int?
         /// True if an alert that fires in a scenario has to fire in all its runs. Otherwise, one scenario is enough.
-        package var judgesEachScenario = false
+        package var checksEachScenario = false
         /// The percentage of a scenario's runs in which alerts have to fire.
-        package var share = 100
+        package var requiredPercentage = 100
         /// True to keep the values that alerts compare, for charts.
         package var keepsCurves = false
 
@@ -35,63 +35,63 @@ package struct AlertTest: Sendable {
     package init(_ file: RuleFile, alerts names: [String] = [], _ options: Options) throws {
         try Promtool.require()
         for name in names where !file.alerts.contains(where: { $0.name == name }) {
-            let near = NearestWord.hint(for: name, among: file.alerts.map(\.name)) ?? ""
-            throw SettingError("\(file.name) has no alert \(GoQuote.quote(name))\(near)")
+            let suggestion = SpellingSuggestion.hint(for: name, among: file.alerts.map(\.name)) ?? ""
+            throw SettingError("\(file.name) has no alert \(GoQuote.quote(name))\(suggestion)")
         }
 
         var options = options
-        options.scraping = options.scraping.settled
+        options.scraping = options.scraping.withExactJobNames
         self.file = file
         self.options = options
         let recorded = file.recorded
-        let isJudged = { [scraping = options.scraping] (rule: RuleFile.Rule) in
+        let isSelected = { [scraping = options.scraping] (rule: RuleFile.Rule) in
             names.isEmpty ? rule.watchesConsul(scraping, recorded) : names.contains(rule.name)
         }
-        alerts = file.rules.enumerated().filter { $0.element.isAlert && isJudged($0.element) }.map {
+        alerts = file.rules.enumerated().filter { $0.element.isAlert && isSelected($0.element) }.map {
             ($0.offset, $0.element)
         }
-        others = names.isEmpty ? file.alerts.filter { !isJudged($0) }.map(\.name) : []
+        others = names.isEmpty ? file.alerts.filter { !isSelected($0) }.map(\.name) : []
 
         if alerts.isEmpty {
             throw SettingError("\(file.name) has no alert with a metric of Consul")
         }
     }
 
-    package func play(_ scenario: Scenario, seed: UInt64) throws -> AlertRun {
+    package func run(_ scenario: Scenario, seed: UInt64) throws -> AlertRun {
         let scenario = prepared(scenario)
         let testbed = try scenario.makeTestbed(seed: seed)
         defer { testbed.cancelTimers() }
         let log = ScrapeLog(testbed, plan(token: scenario.token))
         let start = testbed.now
-        testbed.advance(by: calm)
+        testbed.advance(by: quietPeriod)
         var ended: (run: ScenarioRun, at: Duration)?
         let running = try scenario.start(on: testbed) { ended = ($0, testbed.now - start) }
-        _ = testbed.advance(within: Scenario.lengths.upperBound * 2) { ended != nil }
-        guard let ended, ended.run.outcome != .impossible else {
+        _ = testbed.advance(within: Scenario.durationRange.upperBound * 2) { ended != nil }
+        guard let ended, ended.run.outcome != .aborted else {
             throw SettingError("\(scenario.source.name): \(ended?.run.failures.first ?? "the story does not end")")
         }
 
         withExtendedLifetime(running) {}
-        testbed.advance(by: calm)
+        testbed.advance(by: quietPeriod)
         log.end()
         let length = options.scraping.interval * log.count
         return AlertRun(
             ended.run,
-            began: ended.at - ended.run.lasted,
+            began: ended.at - ended.run.duration,
             length: length,
-            alerts: try judge(log.inputSeries, over: length)
+            alerts: try evaluate(log.inputSeries, over: length)
         )
     }
 
     /// Evaluates the alerts with promtool on everything that was scraped.
-    private func judge(_ log: JSONValue, over length: Duration) throws -> [AlertHistory] {
+    private func evaluate(_ log: JSONValue, over length: Duration) throws -> [AlertHistory] {
         let interval = options.scraping.evaluationInterval
         let times = (0..<Int(length.nanoseconds / interval.nanoseconds)).map { interval * $0 }
         let extremes = alerts.map { $0.rule.comparison?.extremes(over: length, every: interval) ?? [] }
         let curves = options.keepsCurves ? alerts.compactMap { $0.rule.comparison?.value } : []
-        let questions = ["ALERTS"] + Set(curves).subtracting(["ALERTS"]).sorted()
+        let queries = ["ALERTS"] + Set(curves).subtracting(["ALERTS"]).sorted()
         let samples = try Promtool.evaluate(
-            times.flatMap { time in questions.map { ($0, time) } }
+            times.flatMap { time in queries.map { ($0, time) } }
                 + Set(extremes.joined()).sorted().map { ($0, times.last ?? .zero) },
             file,
             on: log,
@@ -101,7 +101,7 @@ package struct AlertTest: Sendable {
         return zip(alerts, extremes).map { alert, extremes in
             AlertHistory(
                 of: alert.rule,
-                marked: "\(alert.number)",
+                ruleID: "\(alert.number)",
                 in: samples,
                 extremes: extremes,
                 every: interval
@@ -111,8 +111,8 @@ package struct AlertTest: Sendable {
 
     /// The longest time that a rule looks back or waits. The cluster runs without faults for this long before and after
     /// a run, to verify that no alert fires then.
-    private var calm: Duration {
-        let longest = alerts.map { $0.rule.query.reach + $0.rule.holds + $0.rule.keepsFiring }.max() ?? .zero
+    private var quietPeriod: Duration {
+        let longest = alerts.map { $0.rule.query.lookback + $0.rule.forDuration + $0.rule.keepFiringFor }.max() ?? .zero
         return min(longest, .seconds(7_200)) + max(
             options.scraping.interval,
             options.scraping.evaluationInterval
@@ -129,7 +129,7 @@ package struct AlertTest: Sendable {
         )
     }
 
-    private static let longestOutage = Duration.seconds(7_200)
+    private static let maxOutage = Duration.seconds(7_200)
 
     /// Returns the scenario with agents that Prometheus can scrape, and with faults that last long enough.
     private func prepared(_ scenario: Scenario) -> Scenario {
@@ -148,13 +148,13 @@ package struct AlertTest: Sendable {
             scenario.clients = max(scenario.clients, agents - scenario.servers, targets(.clients))
         }
 
-        let longest = alerts.map(\.rule.holds).max() ?? .zero
-        let outage = options.outage ?? min(longest + .seconds(300), Self.longestOutage)
+        let longest = alerts.map(\.rule.forDuration).max() ?? .zero
+        let outage = options.outage ?? min(longest + .seconds(300), Self.maxOutage)
         for index in scenario.steps.indices where scenario.steps[index].times == 1 {
-            guard let lasts = scenario.steps[index].lasts, lasts < outage else { continue }
-            scenario.steps[index].lasts = outage
-            if let length = scenario.lasts {
-                scenario.lasts = length + outage - lasts
+            guard let duration = scenario.steps[index].duration, duration < outage else { continue }
+            scenario.steps[index].duration = outage
+            if let length = scenario.duration {
+                scenario.duration = length + outage - duration
             }
         }
 
@@ -236,8 +236,8 @@ struct AlertHistory: Sendable {
         }
 
         /// Downsamples the curve to every nth point, plus the last one.
-        mutating func thinOut(to most: Int) {
-            let step = (points.count + most - 1) / most
+        mutating func downsample(to maxCount: Int) {
+            let step = (points.count + maxCount - 1) / maxCount
             guard step > 1, let last = points.last else { return }
             points = stride(from: 0, to: points.count - 1, by: step).map { points[$0] } + [last]
         }
@@ -249,25 +249,25 @@ struct AlertHistory: Sendable {
     let values: ClosedRange<Double>?
     private(set) var curves: [Curve]
     /// True if there were too many curves, or too many values to keep them all.
-    let isCut: Bool
+    let isTruncated: Bool
 
     /// The longest time for which the alert was pending, whether or not it fired afterwards.
     var longestPending: Duration { pending.map { $0.to - $0.from }.max() ?? .zero }
 
-    private static let mostCurves = 12
-    private static let mostPoints = 1_200
+    private static let maxCurves = 12
+    private static let maxPoints = 1_200
 
     /// - Parameters:
     ///   - extremes: the expressions whose results are the highest and the lowest value.
     ///   - interval: the time between two evaluations.
     init(
         of rule: RuleFile.Rule,
-        marked mark: String,
+        ruleID: String,
         in samples: [Promtool.Sample],
         extremes: [String],
         every interval: Duration
     ) {
-        let own = samples.filter { $0.expression == "ALERTS" && $0[RuleFile.mark] == mark }
+        let own = samples.filter { $0.expression == "ALERTS" && $0[RuleFile.ruleIDLabel] == ruleID }
         let spans = { (state: String) in
             var spans: [Span] = []
             for sample in own where sample["alertstate"] == state {
@@ -295,12 +295,12 @@ struct AlertHistory: Sendable {
             }
         }
 
-        self.curves = curves.keys.sorted().prefix(Self.mostCurves).compactMap { curves[$0] }
-        let most = Self.mostPoints / max(1, self.curves.count)
-        isCut = curves.count > Self.mostCurves || self.curves.contains { $0.points.count > most }
+        self.curves = curves.keys.sorted().prefix(Self.maxCurves).compactMap { curves[$0] }
+        let maxCount = Self.maxPoints / max(1, self.curves.count)
+        isTruncated = curves.count > Self.maxCurves || self.curves.contains { $0.points.count > maxCount }
 
         for index in self.curves.indices {
-            self.curves[index].thinOut(to: most)
+            self.curves[index].downsample(to: maxCount)
         }
     }
 }

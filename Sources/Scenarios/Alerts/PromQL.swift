@@ -4,7 +4,7 @@ import FakeConsul
 
 /// The syntax tree of a PromQL expression, in as much detail as the linter needs. Prometheus does the evaluation.
 struct PromQL: Sendable {
-    indirect enum Form: Sendable {
+    indirect enum Kind: Sendable {
         case number(Double)
         case text(String)
         case selector(Selector)
@@ -30,22 +30,22 @@ struct PromQL: Sendable {
 
     /// The labels that an aggregation or an operator names.
     struct Clause: Sendable {
-        enum Word: String, Sendable {
+        enum Keyword: String, Sendable {
             case by, without, on, ignoring
             case groupLeft = "group_left"
             case groupRight = "group_right"
         }
 
-        let word: Word
+        let word: Keyword
         let labels: [String]
     }
 
-    let form: Form
+    let kind: Kind
     private(set) var clauses: [Clause] = []
     /// The node's byte range in the expression.
     let range: Range<Int>
     /// How far the node looks back in time, including its subexpressions.
-    let reach: Duration
+    let lookback: Duration
 
     init(_ expression: String) throws(PromQLError) {
         var parser = Parser(tokens: try PromQLToken.scan(expression))
@@ -56,19 +56,19 @@ struct PromQL: Sendable {
     }
 
     fileprivate init(
-        _ form: Form,
+        _ kind: Kind,
         _ range: Range<Int>,
-        reach: Duration = .zero,
+        lookback: Duration = .zero,
         _ clauses: [Clause] = []
     ) {
-        self.form = form
+        self.kind = kind
         self.clauses = clauses
         self.range = range
-        self.reach = reach
+        self.lookback = lookback
     }
 
     var text: String? {
-        if case .text(let text) = form {
+        if case .text(let text) = kind {
             text
         } else {
             nil
@@ -76,7 +76,7 @@ struct PromQL: Sendable {
     }
 
     var selectors: [(selector: Selector, range: Range<Int>)] {
-        switch form {
+        switch kind {
         case .number, .text: []
         case .selector(let selector): [(selector, range)]
         case .call(_, let arguments): arguments.flatMap(\.selectors)
@@ -94,7 +94,7 @@ struct PromQL: Sendable {
     static let selections: Set<String> = ["bottomk", "topk", "limitk", "limit_ratio"]
 
     var comparison: (left: PromQL, sign: String, right: PromQL)? {
-        switch form {
+        switch kind {
         case .number, .text, .selector:
             nil
         case .call(_, let arguments):
@@ -123,7 +123,7 @@ private struct Parser {
     private var operations = 0
 
     private static let maxNesting = 64
-    private static let mostOperations = 1_000
+    private static let maxOperations = 1_000
 
     /// Binary operators, from the lowest precedence to the highest.
     private static let levels: [Set<String>] = [
@@ -177,8 +177,8 @@ private struct Parser {
             let sign = token.spelling.lowercased()
             operations += 1
 
-            if operations > Self.mostOperations {
-                throw unexpected("at most \(Self.mostOperations) operators")
+            if operations > Self.maxOperations {
+                throw unexpected("at most \(Self.maxOperations) operators")
             }
 
             next += 1
@@ -192,7 +192,7 @@ private struct Parser {
             left = PromQL(
                 isBool ? .call("bool", [left, right]) : .binary(sign, left, right),
                 left.range.lowerBound..<right.range.upperBound,
-                reach: max(left.reach, right.reach),
+                lookback: max(left.lookback, right.lookback),
                 clauses
             )
         }
@@ -208,7 +208,7 @@ private struct Parser {
     }
 
     /// Parses one of the keywords and the labels after it. Returns nil if the next token is none of them.
-    private mutating func clause(_ words: PromQL.Clause.Word...) throws(PromQLError) -> PromQL.Clause? {
+    private mutating func clause(_ words: PromQL.Clause.Keyword...) throws(PromQLError) -> PromQL.Clause? {
         guard let word = words.first(where: { token.isWord($0.rawValue) }) else { return nil }
         next += 1
         let needsLabels = word != .groupLeft && word != .groupRight
@@ -250,18 +250,18 @@ private struct Parser {
         let query = try signed()
         let range = start..<query.range.upperBound
 
-        if case .number(let number) = query.form {
+        if case .number(let number) = query.kind {
             return PromQL(.number(isNegative ? -number : number), range)
         }
 
-        return PromQL(.call("-", [query]), range, reach: query.reach)
+        return PromQL(.call("-", [query]), range, lookback: query.lookback)
     }
 
     /// Reads a range, `offset` and `@` after a value.
     private mutating func postfix(_ query: PromQL) throws(PromQLError) -> PromQL {
         var query = query
         while true {
-            var reach = query.reach
+            var lookback = query.lookback
             if take("[") {
                 guard case .duration(let range) = token.kind else {
                     throw unexpected("a duration such as 5m")
@@ -272,7 +272,7 @@ private struct Parser {
                 }
 
                 try expect("]")
-                reach += range
+                lookback += range
             } else if token.isWord("offset") {
                 next += 1
                 let isNegative = take("-")
@@ -282,7 +282,7 @@ private struct Parser {
 
                 next += 1
                 if !isNegative {
-                    reach += offset
+                    lookback += offset
                 }
             } else if take("@") {
                 _ = take("-")
@@ -295,7 +295,7 @@ private struct Parser {
             }
 
             let range = query.range.lowerBound..<tokens[next - 1].range.upperBound
-            query = PromQL(query.form, range, reach: reach, query.clauses)
+            query = PromQL(query.kind, range, lookback: lookback, query.clauses)
         }
     }
 
@@ -320,7 +320,7 @@ private struct Parser {
             let query = try expression()
             try expect(")")
             let range = first.range.lowerBound..<tokens[next - 1].range.upperBound
-            return PromQL(query.form, range, reach: query.reach, query.clauses)
+            return PromQL(query.kind, range, lookback: query.lookback, query.clauses)
         case .symbol where first.spelling == "{":
             return try selector(nil)
         case .symbol, .duration, .end:
@@ -348,11 +348,11 @@ private struct Parser {
         }
 
         let range = name.range.lowerBound..<tokens[next - 1].range.upperBound
-        let reach = arguments.map(\.reach).max() ?? .zero
+        let lookback = arguments.map(\.lookback).max() ?? .zero
         return PromQL(
             .call(name.spelling.lowercased(), arguments),
             range,
-            reach: reach,
+            lookback: lookback,
             grouping.map { [$0] } ?? []
         )
     }

@@ -37,17 +37,17 @@ struct Promtool {
     }
 
     /// An expression, and the time of the test at which it is evaluated. `ALERTS` gives the alerts with their states.
-    typealias Question = (expression: String, at: Duration)
+    typealias Query = (expression: String, at: Duration)
 
     /// Evaluates the rules over the whole series, and returns the results of the queries.
     static func evaluate(
-        _ questions: [Question],
+        _ queries: [Query],
         _ file: RuleFile,
         on log: JSONValue,
         _ scraping: Scraping
     ) throws(SettingError) -> [Sample] {
         let text = { (time: Duration) in JSONValue.string("\(time.milliseconds)ms") }
-        let checks = questions.map {
+        let checks = queries.map {
             ["expr": .string($0.expression), "eval_time": text($0.at)] as JSONValue
         }
         let test: JSONValue = [
@@ -63,7 +63,7 @@ struct Promtool {
         ]
 
         let files = [
-            (name: "rules.json", content: file.marked.json),
+            (name: "rules.json", content: file.withRuleIDs.json),
             (name: "test.json", content: test.json),
         ]
 

@@ -13,9 +13,9 @@ package struct RuleFile: Sendable {
         /// The condition; nil for others, such as `absent(...)`.
         let comparison: Comparison?
         /// The rule's `for`: how long the expression has to be true before the alert fires.
-        let holds: Duration
+        let forDuration: Duration
         /// The rule's `keep_firing_for`: how long the alert keeps firing after the expression becomes false.
-        let keepsFiring: Duration
+        let keepFiringFor: Duration
         let labels: [String]
         /// The templates that Prometheus expands with an alert's labels.
         let templates: [Template]
@@ -65,10 +65,10 @@ package struct RuleFile: Sendable {
         let prefix = source.path.isEmpty ? "" : source.path + "."
         var rules: [Rule] = []
         for (group, members) in try Root(source.content, at: source.path).groups.enumerated() {
-            for (number, form) in members.rules.enumerated() {
+            for (number, definition) in members.rules.enumerated() {
                 rules.append(
                     try Rule(
-                        form,
+                        definition,
                         at: "\(prefix)groups[\(group)].rules[\(number)].",
                         in: source.document
                     )
@@ -97,17 +97,17 @@ package struct RuleFile: Sendable {
     }
 
     /// The label that identifies a rule, because several alerts can share a name.
-    static let mark = "fake_consul_rule"
+    static let ruleIDLabel = "fake_consul_rule"
 
     /// The same file in JSON, which is YAML too, with the number of each rule as a label.
-    var marked: JSONValue {
+    var withRuleIDs: JSONValue {
         var number = -1
         return content.replacing("groups") { group in
             group.replacing("rules") { rule in
                 number += 1
                 guard case .object(let members) = rule else { return rule }
                 var labels = members.first { $0.name == "labels" }?.value.members ?? []
-                labels.append((Self.mark, .string("\(number)")))
+                labels.append((Self.ruleIDLabel, .string("\(number)")))
                 return .object(members.filter { $0.name != "labels" } + [("labels", .object(labels))])
             }
         }
@@ -130,44 +130,44 @@ extension JSONValue {
 
 extension RuleFile.Rule {
     fileprivate init(
-        _ form: RuleForm,
+        _ definition: RuleDefinition,
         at rule: String,
         in document: LocatedDocument
     ) throws(SettingError) {
         let path = rule + "expr"
-        let place = document.locate(SettingError("", field: path))
-        isAlert = form.record.isEmpty
-        name = isAlert ? form.alert : form.record
-        expression = form.expression
-        holds = form.holds
-        keepsFiring = form.keepsFiring
-        line = place.line
-        column = place.column
-        labels = form.labels.members.map(\.name)
-        templates = [("labels", form.labels), ("annotations", form.annotations)].flatMap { kind, texts in
+        let location = document.locate(SettingError("", field: path))
+        isAlert = definition.record.isEmpty
+        name = isAlert ? definition.alert : definition.record
+        expression = definition.expression
+        forDuration = definition.forDuration
+        keepFiringFor = definition.keepFiringFor
+        line = location.line
+        column = location.column
+        labels = definition.labels.members.map(\.name)
+        templates = [("labels", definition.labels), ("annotations", definition.annotations)].flatMap { kind, texts in
             texts.members.map { name, text in
-                let place = document.locate(SettingError("", field: "\(rule)\(kind).\(name)"))
+                let location = document.locate(SettingError("", field: "\(rule)\(kind).\(name)"))
                 return RuleFile.Template(
                     labels: RuleFile.Template.labels(in: text.text),
-                    line: place.line,
-                    column: place.column
+                    line: location.line,
+                    column: location.column
                 )
             }
         }
 
-        if form.expression.isEmpty {
+        if definition.expression.isEmpty {
             throw SettingError("must be a PromQL expression", field: path)
         }
 
         do throws(PromQLError) {
-            query = try PromQL(form.expression)
+            query = try PromQL(definition.expression)
         } catch {
             let before = String(
-                decoding: form.expression.utf8.prefix(error.offset).suffix(24),
+                decoding: definition.expression.utf8.prefix(error.offset).suffix(24),
                 as: UTF8.self
             )
-            let place = error.offset == 0 ? "at its start" : "after \(GoQuote.quote(before))"
-            throw SettingError("\(error.reason), \(place)", field: path)
+            let location = error.offset == 0 ? "at its start" : "after \(GoQuote.quote(before))"
+            throw SettingError("\(error.reason), \(location)", field: path)
         }
 
         comparison = Comparison(in: expression, query)
@@ -196,11 +196,11 @@ extension RuleFile.Template {
 
 // MARK: File schema
 
-private struct Root: Formed {
+private struct Root: CodecRepresentable {
     let groups: [Group]
 
-    static let forms = [
-        Form(
+    static let codecs = [
+        Codec(
             "rules",
             "A rule file",
             Field.list("groups", upTo: 1_000, "The groups."),
@@ -209,11 +209,11 @@ private struct Root: Formed {
     ]
 }
 
-private struct Group: Formed {
-    let rules: [RuleForm]
+private struct Group: CodecRepresentable {
+    let rules: [RuleDefinition]
 
-    static let forms = [
-        Form(
+    static let codecs = [
+        Codec(
             "group",
             "A group of rules",
             Field.list("rules", upTo: 10_000, "The rules."),
@@ -230,17 +230,17 @@ private struct Group: Formed {
     ]
 }
 
-private struct RuleForm: Formed {
+private struct RuleDefinition: CodecRepresentable {
     let alert: String
     let record: String
     let expression: String
-    let holds: Duration
-    let keepsFiring: Duration
+    let forDuration: Duration
+    let keepFiringFor: Duration
     let labels: JSONValue
     let annotations: JSONValue
 
-    static let forms = [
-        Form(
+    static let codecs = [
+        Codec(
             "rule",
             "An alert or a recording rule",
             .text("alert", else: "", "The alert's name."),
@@ -250,24 +250,24 @@ private struct RuleForm: Formed {
             .time("keep_firing_for"),
             .texts("labels"),
             .texts("annotations"),
-            make: { alert, record, expression, holds, keepsFiring, labels, annotations in
+            make: { alert, record, expression, forDuration, keepFiringFor, labels, annotations in
                 if alert.isEmpty == record.isEmpty {
                     throw SettingError(alert.isEmpty ? "needs alert or record" : "has both alert and record")
                 }
 
-                if !record.isEmpty, holds + keepsFiring > .zero {
+                if !record.isEmpty, forDuration + keepFiringFor > .zero {
                     throw SettingError(
                         "only alerts can wait",
-                        field: holds > .zero ? "for" : "keep_firing_for"
+                        field: forDuration > .zero ? "for" : "keep_firing_for"
                     )
                 }
 
-                return RuleForm(
+                return RuleDefinition(
                     alert: alert,
                     record: record,
                     expression: expression,
-                    holds: holds,
-                    keepsFiring: keepsFiring,
+                    forDuration: forDuration,
+                    keepFiringFor: keepFiringFor,
                     labels: labels,
                     annotations: annotations
                 )
@@ -342,7 +342,7 @@ struct Comparison: Sendable {
 
         let bytes = Array(expression.utf8)
         let text = { (range: Range<Int>) in String(decoding: bytes[range], as: UTF8.self) }
-        switch (left.form, right.form) {
+        switch (left.kind, right.kind) {
         case (.number, .number):
             return nil
         case (_, .number(let number)):

@@ -6,22 +6,22 @@ import FakeConsul
 extension RuleLint {
     /// Returns the labels of an expression's series; nil for a scalar. Adds a finding for each label that the
     /// expression uses although no series has it.
-    func labels(of query: PromQL, _ flaws: inout [String]) -> SeriesLabels? {
-        switch query.form {
+    func labels(of query: PromQL, _ findings: inout [String]) -> SeriesLabels? {
+        switch query.kind {
         case .number, .text:
             return nil
         case .selector(let selector):
             let labels = labels(of: selector)
-            flaws += selector.matchers.compactMap { labels.flaw($0.label) }
+            findings += selector.matchers.compactMap { labels.finding($0.label) }
             return labels
         case .call("bool", let sides):
-            return match(sides[0], "a comparison", sides[1], query.clauses, &flaws)
+            return match(sides[0], "a comparison", sides[1], query.clauses, &findings)
         case .binary(let sign, let left, let right):
-            return match(left, sign, right, query.clauses, &flaws)
+            return match(left, sign, right, query.clauses, &findings)
         case .call(let name, let arguments):
             var all: [SeriesLabels] = []
             for argument in arguments {
-                if let labels = labels(of: argument, &flaws) {
+                if let labels = labels(of: argument, &findings) {
                     all.append(labels)
                 }
             }
@@ -31,10 +31,10 @@ extension RuleLint {
             }
 
             if PromQL.aggregations.contains(name) {
-                return aggregate(labels, name, arguments, query.clauses.first, &flaws)
+                return aggregate(labels, name, arguments, query.clauses.first, &findings)
             }
 
-            return call(name, arguments, on: labels, &flaws)
+            return call(name, arguments, on: labels, &findings)
         }
     }
 
@@ -50,8 +50,8 @@ extension RuleLint {
             return .metric("up", own: [], isExported: false, target)
         }
 
-        let exported = scraping.hasExporter ? vocabulary.exporterMetric(name) : nil
-        guard let metric = scraping.hasAgents ? vocabulary.agentMetric(name) : nil else {
+        let exported = scraping.hasExporter ? catalog.exporterMetric(name) : nil
+        guard let metric = scraping.hasAgents ? catalog.agentMetric(name) : nil else {
             return exported.map { .metric(name, own: $0.labels, isExported: true, target) } ?? .any
         }
 
@@ -65,10 +65,10 @@ extension RuleLint {
         _ name: String,
         _ arguments: [PromQL],
         _ clause: PromQL.Clause?,
-        _ flaws: inout [String]
+        _ findings: inout [String]
     ) -> SeriesLabels {
         let named = clause?.labels ?? []
-        flaws += named.compactMap(labels.flaw)
+        findings += named.compactMap(labels.finding)
 
         if PromQL.selections.contains(name) {
             return labels
@@ -85,12 +85,12 @@ extension RuleLint {
         _ name: String,
         _ arguments: [PromQL],
         on labels: SeriesLabels,
-        _ flaws: inout [String]
+        _ findings: inout [String]
     ) -> SeriesLabels? {
         let texts = arguments.dropFirst().map { $0.text ?? "" }
         switch name {
         case "absent", "absent_over_time":
-            guard case .selector(let selector)? = arguments.first?.form else {
+            guard case .selector(let selector)? = arguments.first?.kind else {
                 return .only([], function: name, labels)
             }
             return .only(
@@ -99,10 +99,10 @@ extension RuleLint {
                 labels
             )
         case "label_replace" where texts.count == 4:
-            flaws += [texts[2]].filter { !$0.isEmpty }.compactMap(labels.flaw)
+            findings += [texts[2]].filter { !$0.isEmpty }.compactMap(labels.finding)
             return .with([texts[0]], labels)
         case "label_join" where texts.count >= 2:
-            flaws += texts.dropFirst(2).compactMap(labels.flaw)
+            findings += texts.dropFirst(2).compactMap(labels.finding)
             return .with([texts[0]], labels)
         case "scalar":
             return nil
@@ -116,19 +116,19 @@ extension RuleLint {
         _ sign: String,
         _ right: PromQL,
         _ clauses: [PromQL.Clause],
-        _ flaws: inout [String]
+        _ findings: inout [String]
     ) -> SeriesLabels? {
-        let a = labels(of: left, &flaws)
-        let b = labels(of: right, &flaws)
+        let a = labels(of: left, &findings)
+        let b = labels(of: right, &findings)
         guard let a, let b else { return a ?? b }
 
         let matching = clauses.first
         let group = clauses.dropFirst().first
         for label in matching?.labels ?? [] {
-            let found = [a, b].compactMap { $0.flaw(label) }
+            let found = [a, b].compactMap { $0.finding(label) }
             // After `ignoring`, a label is right if one side has it.
-            if let flaw = found.first, matching?.word == .on || found.count == 2 {
-                flaws.append(flaw)
+            if let finding = found.first, matching?.word == .on || found.count == 2 {
+                findings.append(finding)
             }
         }
 
@@ -141,7 +141,7 @@ extension RuleLint {
 
         if let group {
             let (many, one) = group.word == .groupLeft ? (a, b) : (b, a)
-            flaws += group.labels.compactMap(one.flaw)
+            findings += group.labels.compactMap(one.finding)
             return .with(Set(group.labels), many)
         }
 
@@ -166,7 +166,7 @@ indirect enum SeriesLabels: Sendable {
     case either(SeriesLabels, SeriesLabels)
 
     /// Explains why no series has a label, and suggests the right one. Returns nil if a series can have it.
-    func flaw(_ label: String) -> String? {
+    func finding(_ label: String) -> String? {
         switch self {
         case .any:
             return nil
@@ -182,8 +182,8 @@ indirect enum SeriesLabels: Sendable {
             if kept.contains(label) || before.isAny {
                 return nil
             }
-            if let flaw = before.flaw(label) {
-                return flaw
+            if let finding = before.finding(label) {
+                return finding
             }
             let isAbsent = function.hasPrefix("absent")
             let advice = isAbsent ? "; it has those with a value in its selector" : "; add by (\(label))"
@@ -192,11 +192,11 @@ indirect enum SeriesLabels: Sendable {
             if removed.contains(label) {
                 return "the result of \(function) has no label \(label)"
             }
-            return before.flaw(label)
+            return before.finding(label)
         case .with(let added, let before):
-            return added.contains(label) ? nil : before.flaw(label)
+            return added.contains(label) ? nil : before.finding(label)
         case .either(let first, let second):
-            return first.flaw(label).flatMap { second.flaw(label) == nil ? nil : $0 }
+            return first.finding(label).flatMap { second.finding(label) == nil ? nil : $0 }
         }
     }
 
@@ -213,8 +213,8 @@ indirect enum SeriesLabels: Sendable {
 
     private static func advice(_ label: String, _ own: [String]) -> String {
         let known = own.filter { $0 != "quantile" }
-        if let near = nearest(to: label, among: own) {
-            return "use \(near)"
+        if let suggestion = nearest(to: label, among: own) {
+            return "use \(suggestion)"
         }
         if known.count == 1 {
             return "use \(known[0])"
@@ -228,7 +228,7 @@ indirect enum SeriesLabels: Sendable {
 
     /// Returns the label that was probably meant: one with the same meaning, or a similar name.
     static func nearest(to label: String, among own: [String]) -> String? {
-        synonym(of: label, among: own) ?? NearestWord.to(label, among: own + ["instance", "job"])
+        synonym(of: label, among: own) ?? SpellingSuggestion.closest(label, among: own + ["instance", "job"])
     }
 
     /// Returns the first label that means the same as a missing one.
@@ -263,7 +263,7 @@ struct TargetLabels: Sendable {
     /// The labels in the Prometheus configuration; nil if that is not known.
     var configured: Set<String>?
     /// True if the configuration maps discovered metadata to labels (`labelmap`).
-    var hasOthers = false
+    var hasLabelMap = false
 
     /// Labels that scrape configurations often add.
     private static let usual: Set<String> = [
@@ -282,7 +282,7 @@ struct TargetLabels: Sendable {
         if label.hasPrefix("exported_") {
             return own.contains(String(label.dropFirst("exported_".count)))
         }
-        if let configured, !hasOthers {
+        if let configured, !hasLabelMap {
             return configured.contains(label)
         }
         if configured?.contains(label) ?? false {
@@ -291,8 +291,8 @@ struct TargetLabels: Sendable {
 
         // On an agent's metrics, a target's node label names the right node. On the exporter's metrics, it does not.
         let synonym = SeriesLabels.synonym(of: label, among: own)
-        if hasOthers {
-            return synonym == nil && NearestWord.to(label, among: own) == nil
+        if hasLabelMap {
+            return synonym == nil && SpellingSuggestion.closest(label, among: own) == nil
         }
 
         let isOfAgent = !isExported && ["node", "host", "hostname"].contains(label)
@@ -301,7 +301,7 @@ struct TargetLabels: Sendable {
 }
 
 /// The metrics that exist: those of Consul's own telemetry, and those of consul_exporter.
-package struct Vocabulary: Sendable {
+package struct MetricCatalog: Sendable {
     /// The metrics of an agent, by their names in Prometheus. A star stands for any word.
     private let agent: [String: Metric]
     private let exporter = Dictionary(uniqueKeysWithValues: ExporterMetric.allCases.map { ($0.name, $0) })
@@ -393,8 +393,8 @@ package struct Vocabulary: Sendable {
         }
 
         guard
-            let found = NearestWord.to(name, among: best.names) ?? best.names.first
-                ?? NearestWord.to(name, among: names)
+            let found = SpellingSuggestion.closest(name, among: best.names) ?? best.names.first
+                ?? SpellingSuggestion.closest(name, among: names)
         else {
             return nil
         }

@@ -9,9 +9,9 @@ package struct RuleLint {
             case neverFires = "never fires"
             case alwaysFires = "always fires"
             /// A part of the expression has no effect.
-            case partly = "may not work"
+            case mayNotWork = "may not work"
             /// The alert fires, but one of its templates uses a label that is always empty.
-            case gap = "has a gap in its text"
+            case emptyLabel = "has a gap in its text"
         }
 
         package let rule: String
@@ -23,12 +23,12 @@ package struct RuleLint {
         package let column: Int
     }
 
-    let vocabulary: Vocabulary
+    let catalog: MetricCatalog
     let scraping: Scraping
-    private var recorded: [String: Recording]
+    private var recorded: [String: RecordedMetric]
 
     /// The properties that a recorded metric gets from its expression. Nothing is known if several rules record it.
-    private struct Recording {
+    private struct RecordedMetric {
         var outcome = Outcome.unknown
         var counter: String?
         var emptySeries: String?
@@ -48,24 +48,24 @@ package struct RuleLint {
     }
 
     private init(_ files: [RuleFile], _ scraping: Scraping) {
-        vocabulary = Vocabulary(scraping.release ?? .standard)
+        catalog = MetricCatalog(scraping.release ?? .defaultRelease)
         self.scraping = scraping
         let rules = files.flatMap(\.rules).filter { !$0.isAlert }
-        let namesakes = Dictionary(grouping: rules, by: \.name)
-        recorded = namesakes.mapValues { _ in Recording() }
+        let rulesByName = Dictionary(grouping: rules, by: \.name)
+        recorded = rulesByName.mapValues { _ in RecordedMetric() }
 
-        for rule in rules where namesakes[rule.name]?.count == 1 {
-            var flaws: [String] = []
-            var recording = Recording(
+        for rule in rules where rulesByName[rule.name]?.count == 1 {
+            var findings: [String] = []
+            var recording = RecordedMetric(
                 counter: counter(in: rule.query),
                 emptySeries: emptySeries(in: rule.query)
             )
 
-            let outcome = outcome(of: rule.query, &flaws)
+            let outcome = outcome(of: rule.query, &findings)
             if outcome.reason != nil {
                 recording.outcome = outcome
             }
-            if let labels = labels(of: rule.query, &flaws) {
+            if let labels = labels(of: rule.query, &findings) {
                 recording.labels = .with(Set(rule.labels), labels)
             }
 
@@ -79,29 +79,29 @@ package struct RuleLint {
             Warning(rule: rule.name, kind: kind, reason: reason, line: rule.line, column: rule.column)
         }
         var wrongLabels = [String]()
-        var flaws = [String]()
+        var findings = [String]()
         let labels = labels(of: rule.query, &wrongLabels)
         let main: Warning? =
-            switch outcome(of: rule.query, &flaws) {
+            switch outcome(of: rule.query, &findings) {
             case .nothing(let reason): warning(.neverFires, reason)
             case .constant(_, let reason): rule.isAlert ? warning(.alwaysFires, reason) : nil
             case .number where rule.isAlert: warning(.alwaysFires, "it compares no metric")
-            case .number, .unknown: flaws.first.map { warning(.partly, $0) }
+            case .number, .unknown: findings.first.map { warning(.mayNotWork, $0) }
             }
 
         var warnings = [main].compactMap { $0 }
         for reason in wrongLabels where !warnings.contains(where: { $0.reason == reason }) {
-            warnings.append(warning(.partly, reason))
+            warnings.append(warning(.mayNotWork, reason))
         }
 
         guard let labels else { return warnings }
 
         return warnings
             + rule.templates.flatMap { template in
-                template.labels.compactMap(labels.flaw).map {
+                template.labels.compactMap(labels.finding).map {
                     Warning(
                         rule: rule.name,
-                        kind: .gap,
+                        kind: .emptyLabel,
                         reason: $0,
                         line: template.line,
                         column: template.column
@@ -144,8 +144,8 @@ package struct RuleLint {
         }
     }
 
-    private func outcome(of query: PromQL, _ flaws: inout [String]) -> Outcome {
-        switch query.form {
+    private func outcome(of query: PromQL, _ findings: inout [String]) -> Outcome {
+        switch query.kind {
         case .number(let number):
             return .number(number)
         case .text:
@@ -153,30 +153,30 @@ package struct RuleLint {
         case .selector(let selector):
             let outcome = outcome(of: selector)
             if let reason = outcome.reason ?? misspelling(of: selector) {
-                flaws.append(reason)
+                findings.append(reason)
             }
             return outcome
         case .call(let name, let arguments):
-            if name == "histogram_quantile", let flaw = missingBuckets(in: query) {
-                flaws.append(flaw)
-                return .nothing(flaw)
+            if name == "histogram_quantile", let finding = missingBuckets(in: query) {
+                findings.append(finding)
+                return .nothing(finding)
             }
 
-            let known = flaws.count
-            let outcomes = arguments.map { outcome(of: $0, &flaws) }
+            let known = findings.count
+            let outcomes = arguments.map { outcome(of: $0, &findings) }
 
             // The number of series does not depend on their values.
             let isAboutSeries = name.hasPrefix("absent") || name == "count"
             if isAboutSeries, query.comparison == nil, !outcomes.contains(where: \.isNothing) {
-                flaws.removeSubrange(known...)
+                findings.removeSubrange(known...)
             }
 
             return Self.call(name, outcomes)
         case .binary(let sign, let left, let right):
-            if PromQL.comparisons.contains(sign), let flaw = constantForCounter(left, right) {
-                flaws.append(flaw)
+            if PromQL.comparisons.contains(sign), let finding = constantForCounter(left, right) {
+                findings.append(finding)
             }
-            let outcome = Self.combine(sign, outcome(of: left, &flaws), outcome(of: right, &flaws))
+            let outcome = Self.combine(sign, outcome(of: left, &findings), outcome(of: right, &findings))
             guard case .unknown = outcome, PromQL.comparisons.contains(sign) else { return outcome }
             return emptySeries(meeting: left, sign, right).map { .constant(0, $0) } ?? .unknown
         }
@@ -274,9 +274,9 @@ package struct RuleLint {
 
         guard isOfConsul else { return .unknown }
 
-        let isExported = vocabulary.exporterMetric(name) != nil
+        let isExported = catalog.exporterMetric(name) != nil
         // Both the agents and the exporter have consul_raft_peers.
-        if let metric = vocabulary.agentMetric(name),
+        if let metric = catalog.agentMetric(name),
             !isExported || scraping.hasAgents && scraping.hidesHostname
         {
             guard scraping.hasAgents else {
@@ -284,25 +284,25 @@ package struct RuleLint {
             }
 
             let isSummary = metric.kind == .summary && !metric.hasPart(name)
-            if let flaw = flaw(of: selector, named: name, labels: metric.labels, isSummary: isSummary) {
-                return .nothing(flaw)
+            if let finding = finding(of: selector, named: name, labels: metric.labels, isSummary: isSummary) {
+                return .nothing(finding)
             }
             if metric.kind != .gauge || scraping.hidesHostname {
                 return .unknown
             }
 
             let reason = "without telemetry.disable_hostname: agents put their host name into the names of gauges"
-            return metric.beginning != .use
+            return metric.firstReported != .use
                 ? .constant(0, "\(name) is always 0 \(reason)")
                 : .nothing("\(name) does not exist \(reason)")
         }
 
-        if let metric = vocabulary.exporterMetric(name) {
+        if let metric = catalog.exporterMetric(name) {
             guard scraping.hasExporter else {
                 return .nothing("\(name) comes from consul_exporter, not from the scraped agents")
             }
 
-            return flaw(
+            return finding(
                 of: selector,
                 named: name,
                 labels: metric.labels,
@@ -310,18 +310,18 @@ package struct RuleLint {
             ).map { .nothing($0) } ?? .unknown
         }
 
-        if !scraping.hidesHostname, vocabulary.isGaugeOfHost(name) {
+        if !scraping.hidesHostname, catalog.isGaugeOfHost(name) {
             return .unknown
         }
 
-        let nearest = vocabulary.nearest(to: name).map { "; use \($0)" } ?? ""
+        let nearest = catalog.nearest(to: name).map { "; use \($0)" } ?? ""
         let place =
-            vocabulary.isOfOtherRelease(name) ? "does not exist in Consul \(vocabulary.release)" : "exists nowhere"
+            catalog.isOfOtherRelease(name) ? "does not exist in Consul \(catalog.release)" : "exists nowhere"
         return .nothing("\(name) \(place)\(nearest)")
     }
 
     /// Returns the reason why no series of a metric matches; nil if one can.
-    private func flaw(
+    private func finding(
         of selector: PromQL.Selector,
         named name: String,
         labels: [String]?,
@@ -329,8 +329,8 @@ package struct RuleLint {
     ) -> String? {
         let known = self.labels(of: selector)
         for matcher in selector.matchers where matcher.needsValue {
-            if let flaw = known.flaw(matcher.label) {
-                return flaw
+            if let finding = known.finding(matcher.label) {
+                return finding
             }
 
             guard matcher.sign == "=" else { continue }
@@ -346,8 +346,8 @@ package struct RuleLint {
                 continue
             }
 
-            let words = values.dropLast().joined(separator: ", ") + " or " + (values.last ?? "")
-            return "the label \(matcher.label) of \(name) is \(words), never \(GoQuote.quote(matcher.value))"
+            let choices = values.dropLast().joined(separator: ", ") + " or " + (values.last ?? "")
+            return "the label \(matcher.label) of \(name) is \(choices), never \(GoQuote.quote(matcher.value))"
         }
 
         return nil
@@ -356,7 +356,7 @@ package struct RuleLint {
     /// Returns a finding if a counter is compared with a constant.
     private func constantForCounter(_ left: PromQL, _ right: PromQL) -> String? {
         let metric: PromQL
-        switch (left.form, right.form) {
+        switch (left.kind, right.kind) {
         case (.number, .number): return nil
         case (_, .number): metric = left
         case (.number, _): metric = right
@@ -376,13 +376,13 @@ package struct RuleLint {
 
     /// Returns the counter whose value the expression yields, if there is one.
     private func counter(in query: PromQL) -> String? {
-        switch query.form {
+        switch query.kind {
         case .selector(let selector):
             guard let name = selector.metric else { return nil }
             if let recording = recorded[name] {
                 return recording.counter
             }
-            guard let metric = vocabulary.agentMetric(name) else { return nil }
+            guard let metric = catalog.agentMetric(name) else { return nil }
             return metric.kind == .counter || metric.hasPart(name) ? name : nil
         case .call(let function, let arguments) where Self.keepsCounter.contains(function):
             return arguments.lazy.compactMap(counter).first
@@ -396,7 +396,7 @@ package struct RuleLint {
     private func missingBuckets(in query: PromQL) -> String? {
         for (selector, _) in query.selectors {
             guard let name = selector.metric else { continue }
-            guard let metric = vocabulary.agentMetric(name), recorded[name] == nil else { continue }
+            guard let metric = catalog.agentMetric(name), recorded[name] == nil else { continue }
             let advice = metric.kind == .summary ? "; use \(name){quantile=\"0.99\"}" : ""
             return "histogram_quantile needs buckets, but \(name) is a \(metric.kind.rawValue)\(advice)"
         }
@@ -414,7 +414,7 @@ extension RuleLint {
     /// Returns the reason why a comparison is always true: Consul also exports each labeled gauge without labels, as 0,
     /// and agents export gauges that they never set as 0.
     private func emptySeries(meeting left: PromQL, _ sign: String, _ right: PromQL) -> String? {
-        switch (left.form, right.form) {
+        switch (left.kind, right.kind) {
         case (_, .number(let number)) where Self.holds(0, sign, number): emptySeries(in: left)
         case (.number(let number), _) where Self.holds(number, sign, 0): emptySeries(in: right)
         default: nil
@@ -423,7 +423,7 @@ extension RuleLint {
 
     /// Describes the series without labels in the result of an expression; nil if there is none.
     private func emptySeries(in query: PromQL) -> String? {
-        switch query.form {
+        switch query.kind {
         case .selector(let selector):
             guard let name = selector.metric else { return nil }
 
@@ -431,9 +431,9 @@ extension RuleLint {
                 return selector.matchers.isEmpty ? recording.emptySeries : nil
             }
 
-            guard let metric = vocabulary.agentMetric(name),
+            guard let metric = catalog.agentMetric(name),
                 metric.kind == .gauge,
-                metric.beginning != .use
+                metric.firstReported != .use
             else {
                 return nil
             }
@@ -494,17 +494,17 @@ extension RuleLint {
         guard let name = selector.metric,
             name.contains(":"),
             recorded[name] == nil,
-            let near = NearestWord.to(name, among: recorded.keys.sorted())
+            let suggestion = SpellingSuggestion.closest(name, among: recorded.keys.sorted())
         else {
             return nil
         }
 
         // Names such as errors:rate1m and errors:rate5m differ on purpose.
-        if name.filter({ !$0.isNumber }) == near.filter({ !$0.isNumber }) {
+        if name.filter({ !$0.isNumber }) == suggestion.filter({ !$0.isNumber }) {
             return nil
         }
 
-        return "no rule here records \(name); did you mean \(near)?"
+        return "no rule here records \(name); did you mean \(suggestion)?"
     }
 }
 

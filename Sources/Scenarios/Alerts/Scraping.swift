@@ -67,7 +67,7 @@ package struct Scraping: Sendable {
     }
 
     /// A copy for use in a test, where the jobs have exactly these names.
-    var settled: Scraping {
+    var withExactJobNames: Scraping {
         var scraping = self
         scraping.assumesNames = false
         return scraping
@@ -97,7 +97,7 @@ extension Scraping: CustomStringConvertible {
 
 extension Scraping {
     /// The maximum number of targets per job in a simulation.
-    private static let mostTargets = 100
+    private static let maxTargets = 100
     private static let agentPath = "/v1/agent/metrics"
     /// Settings of a job that change labels, which is not simulated.
     private static let relabelling = ["relabel_configs", "metric_relabel_configs", "honor_labels"]
@@ -121,14 +121,14 @@ extension Scraping {
         let configurations = file.list("scrape_configs")
         var jobs: [Job] = []
         for (number, configuration) in configurations.enumerated() {
-            let place = "scrape_configs[\(number)]"
+            let location = "scrape_configs[\(number)]"
             guard let kind = Self.kind(of: configuration, after: jobs) else { continue }
 
-            let targets = try Self.targets(configuration, place)
+            let targets = try Self.targets(configuration, location)
             let job = Job(name: configuration.text("job_name"), kind: kind, targets: targets)
             if jobs.isEmpty {
                 let general = try Self.interval("scrape_interval", in: file["global"], "global")
-                interval = try Self.interval("scrape_interval", in: configuration, place) ?? general ?? .seconds(60)
+                interval = try Self.interval("scrape_interval", in: configuration, location) ?? general ?? .seconds(60)
             }
 
             jobs.append(job)
@@ -170,7 +170,7 @@ extension Scraping {
 
     private static func targets(
         _ configuration: JSONValue,
-        _ place: String
+        _ location: String
     ) throws(SettingError) -> [Target] {
         var targets: [Target] = []
         for (number, group) in configuration.list("static_configs").enumerated() {
@@ -178,17 +178,17 @@ extension Scraping {
             for (name, _) in labels where !name.utf8.allSatisfy({ $0.isLabelCharacter }) || name.isEmpty {
                 throw SettingError(
                     "not a name for a label",
-                    field: "\(place).static_configs[\(number)].labels.\(name)"
+                    field: "\(location).static_configs[\(number)].labels.\(name)"
                 )
             }
 
             targets += group.list("targets").map { Target(instance: $0.text, labels: labels) }
         }
 
-        if targets.count > mostTargets {
+        if targets.count > maxTargets {
             throw SettingError(
-                "a simulation can have at most \(mostTargets) targets",
-                field: place + ".static_configs"
+                "a simulation can have at most \(maxTargets) targets",
+                field: location + ".static_configs"
             )
         }
 
@@ -198,13 +198,13 @@ extension Scraping {
     private static func interval(
         _ name: String,
         in settings: JSONValue?,
-        _ place: String
+        _ location: String
     ) throws(SettingError) -> Duration? {
         guard let value = settings?[name] else { return nil }
         guard let interval = PromQLToken.duration(value.text), limits.contains(interval) else {
             throw SettingError(
                 "must be a duration from 1s to 5m, not \(value.text)",
-                field: "\(place).\(name)"
+                field: "\(location).\(name)"
             )
         }
 
@@ -221,7 +221,7 @@ extension TargetLabels {
         let steps = job.list("relabel_configs") + job.list("metric_relabel_configs")
         configured = (configured ?? []).union(names + steps.map { $0.text("target_label") })
         if steps.contains(where: { $0.text("action") == "labelmap" }) {
-            hasOthers = true
+            hasLabelMap = true
         }
     }
 }
@@ -287,15 +287,15 @@ final class ScrapeLog {
     private var isOver = false
 
     /// Prometheus' default timeout, which cannot be longer than the interval.
-    private var patience: Duration { min(plan.scraping.interval, .seconds(10)) }
+    private var timeout: Duration { min(plan.scraping.interval, .seconds(10)) }
 
     init(_ testbed: Testbed, _ plan: Plan) {
         self.testbed = testbed
         self.plan = plan
         targets = plan.scraping.jobs.flatMap { Self.targets(of: $0, on: testbed, token: plan.token) }
         latest = targets.map { _ in [] }
-        testbed.showDisks()
-        testbed.shownMetrics = plan.metrics.map(Vocabulary.metrics)
+        testbed.exposeDiskMetrics()
+        testbed.exposedMetrics = plan.metrics.map(MetricCatalog.metrics)
         scrape()
     }
 
@@ -346,9 +346,9 @@ final class ScrapeLog {
         count += 1
 
         for (index, target) in targets.enumerated() {
-            testbed.send("GET", target.path, token: plan.token, to: target.agent, within: patience) {
-                [weak self] answer in
-                self?.note(answer.status == 200 ? answer.text : nil, of: index, at: number)
+            testbed.send("GET", target.path, token: plan.token, to: target.agent, within: timeout) {
+                [weak self] response in
+                self?.record(response.status == 200 ? response.text : nil, of: index, at: number)
             }
         }
 
@@ -356,7 +356,7 @@ final class ScrapeLog {
     }
 
     /// Stores the samples of a scrape. `text` is nil if the scrape failed.
-    private func note(_ text: String?, of index: Int, at number: Int) {
+    private func record(_ text: String?, of index: Int, at number: Int) {
         var found: Set<String> = []
         let labels = targets[index].labels
         let add = { [self] (name: String, value: String) in

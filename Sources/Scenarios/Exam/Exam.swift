@@ -16,11 +16,11 @@ public struct Exam: Sendable {
     /// The program's name in reports.
     public var name: String
     /// The test cases to run. Default: all built-in ones.
-    public var situations = Self.situations
+    public var testCases = Self.testCases
     /// The rules that evaluate the program.
     public var rules = ExamRule.all
     /// How long the program runs without faults before a test case starts. Increase it for programs that start slowly.
-    public var peace = Duration.seconds(15)
+    public var baselineDuration = Duration.seconds(15)
     /// The maximum number of test cases that run concurrently.
     public var jobs = 30
     /// Consul configuration, in HCL or JSON, for all test cases.
@@ -28,9 +28,9 @@ public struct Exam: Sendable {
     /// The Consul release that the agents simulate; nil for each test case's own.
     public var consulVersion: ConsulRelease?
     /// A shell command that runs before the program, to load the data that it needs into Consul.
-    public var setup = ""
+    public var setupCommand = ""
     /// A shell command that prints the program's current state. The exam runs it every second.
-    public var state = ""
+    public var stateCommand = ""
 
     private enum Program: Sendable {
         case command([String])
@@ -40,8 +40,8 @@ public struct Exam: Sendable {
     private let program: Program
 
     /// The built-in test cases.
-    public static var situations: [Scenario] {
-        Scenario.situationNames.compactMap { try? Scenario(named: $0) }
+    public static var testCases: [Scenario] {
+        Scenario.examCaseNames.compactMap { try? Scenario(named: $0) }
     }
 
     /// Creates an exam for a command, which finds Consul through `CONSUL_HTTP_ADDR` and `CONSUL_DNS_ADDR`.
@@ -68,19 +68,19 @@ public struct Exam: Sendable {
     /// - Parameter progress: called with the result of each test case.
     /// - Throws: `FakeConsul.StartError` if the configuration is invalid, `CancellationError` if the task is cancelled.
     public func run(
-        progress: @escaping @Sendable (ExamReport.Situation) -> Void = { _ in }
+        progress: @escaping @Sendable (ExamReport.ExamCase) -> Void = { _ in }
     ) async throws -> ExamReport {
         let clock = ContinuousClock()
         let start = clock.now
-        let results = try await withThrowingTaskGroup(of: (Int, ExamReport.Situation).self) { group in
-            var results: [Int: ExamReport.Situation] = [:]
-            for (number, situation) in situations.enumerated() {
+        let results = try await withThrowingTaskGroup(of: (Int, ExamReport.ExamCase).self) { group in
+            var results: [Int: ExamReport.ExamCase] = [:]
+            for (number, testCase) in testCases.enumerated() {
                 if number >= max(1, jobs), let (done, result) = try await group.next() {
                     results[done] = result
                 }
 
                 group.addTask {
-                    let result = try await play(situation, number)
+                    let result = try await runTestCase(testCase, number)
                     progress(result)
                     return (number, result)
                 }
@@ -90,48 +90,48 @@ public struct Exam: Sendable {
                 results[done] = result
             }
 
-            return situations.indices.compactMap { results[$0] }
+            return testCases.indices.compactMap { results[$0] }
         }
 
         try Task.checkCancellation()
-        return ExamReport(program: name, situations: results, lasted: clock.now - start)
+        return ExamReport(program: name, testCases: results, duration: clock.now - start)
     }
 
-    private func play(_ situation: Scenario, _ number: Int) async throws -> ExamReport.Situation {
+    private func runTestCase(_ testCase: Scenario, _ number: Int) async throws -> ExamReport.ExamCase {
         let consul = try await FakeConsul.start(
-            servers: situation.servers,
-            clients: situation.clients,
+            servers: testCase.servers,
+            clients: testCase.clients,
             configuration: configuration,
             seed: UInt64(number + 1),
-            consulVersion: consulVersion ?? situation.consulVersion
+            consulVersion: consulVersion ?? testCase.consulVersion
         )
 
         let agent = consul.agents.first { !$0.isServer } ?? consul.agents[0]
         let isCancelled = Locked(false)
-        let result: ExamReport.Situation? = await withTaskCancellationHandler {
-            await consul.direct { testbed, launcher, done in
-                let sitting = Sitting(
+        let result: ExamReport.ExamCase? = await withTaskCancellationHandler {
+            await consul.withTestbed { testbed, launcher, done in
+                let environment = CaseEnvironment(
                     exam: self,
-                    situation: situation.title,
+                    testCase: testCase.title,
                     agent: agent,
                     testbed: testbed,
                     launcher: launcher,
                     isCancelled: isCancelled
                 )
 
-                sitting.prepare { refusal in
-                    let examination = SituationRun(
-                        situation,
+                environment.prepare { errorMessage in
+                    let caseRun = ExamCaseRun(
+                        testCase,
                         on: testbed,
                         rules,
-                        sitting.candidate,
+                        environment.subject,
                         finish: done
                     )
 
-                    if let refusal {
-                        examination.fail(refusal)
+                    if let errorMessage {
+                        caseRun.fail(errorMessage)
                     } else {
-                        examination.begin()
+                        caseRun.begin()
                     }
                 }
             }
@@ -145,29 +145,29 @@ public struct Exam: Sendable {
     }
 
     /// Sets up and launches the program for one test case. Confined to the simulation's thread.
-    private struct Sitting {
+    private struct CaseEnvironment {
         let exam: Exam
-        let situation: String
+        let testCase: String
         let agent: FakeConsul.AgentInfo
         let testbed: Testbed
         let launcher: ProgramLauncher
         let isCancelled: Locked<Bool>
         private let port = ProgramLauncher.freePorts(10)
 
-        private static let longestSetup = Duration.seconds(60)
-        private static let longestQuestion = Duration.seconds(5)
+        private static let setupTimeout = Duration.seconds(60)
+        private static let stateTimeout = Duration.seconds(5)
 
-        private var variables: [String] { ["EXAM_PORT=\(port)", "EXAM_SITUATION=\(situation)"] }
+        private var variables: [String] { ["EXAM_PORT=\(port)", "EXAM_SITUATION=\(testCase)"] }
 
         /// Runs the setup command. The closure receives an error message if it fails.
         func prepare(_ done: @escaping (String?) -> Void) {
-            if exam.setup.isEmpty {
+            if exam.setupCommand.isEmpty {
                 return done(nil)
             }
 
             var done: ((String?) -> Void)? = done
-            let command = ["/bin/sh", "-c", exam.setup]
-            launcher.start(command, with: variables, limit: Self.longestSetup) { status, output in
+            let command = ["/bin/sh", "-c", exam.setupCommand]
+            launcher.start(command, with: variables, limit: Self.setupTimeout) { status, output in
                 done.take()?(status == 0 ? nil : "the set-up failed with status \(status): \(output)")
             }
 
@@ -185,18 +185,18 @@ public struct Exam: Sendable {
             watch()
         }
 
-        var candidate: SituationRun.Candidate {
-            var candidate = SituationRun.Candidate(peace: exam.peace)
-            candidate.isCancelled = { isCancelled { $0 } }
+        var subject: ExamCaseRun.Subject {
+            var subject = ExamCaseRun.Subject(baselineDuration: exam.baselineDuration)
+            subject.isCancelled = { isCancelled { $0 } }
 
             switch exam.program {
             case .command(let command):
-                candidate.start = { launcher.start(command, with: variables, ended: $0) }
-                candidate.end = launcher.endAll
+                subject.start = { launcher.start(command, with: variables, onExit: $0) }
+                subject.end = launcher.terminateAll
             case .task(let body):
                 let agent = agent
                 var task: Task<Void, Never>?
-                candidate.start = { ended in
+                subject.start = { ended in
                     let ending = launcher.callback(ended)
                     task = Task {
                         do {
@@ -210,22 +210,22 @@ public struct Exam: Sendable {
                     }
                 }
 
-                candidate.end = { done in
+                subject.end = { done in
                     task?.cancel()
-                    launcher.endAll(done)
+                    launcher.terminateAll(done)
                 }
             }
 
-            if !exam.state.isEmpty {
-                candidate.ask = { answer in
-                    let command = ["/bin/sh", "-c", exam.state]
-                    launcher.start(command, with: variables, limit: Self.longestQuestion) { status, output in
-                        answer(status == 0 ? output : "the state's command ended with status \(status)")
+            if !exam.stateCommand.isEmpty {
+                subject.queryState = { completion in
+                    let command = ["/bin/sh", "-c", exam.stateCommand]
+                    launcher.start(command, with: variables, limit: Self.stateTimeout) { status, output in
+                        completion(status == 0 ? output : "the state's command ended with status \(status)")
                     }
                 }
             }
 
-            return candidate
+            return subject
         }
     }
 }
@@ -241,21 +241,21 @@ extension ExamReport {
     public init(
         examining load: Load,
         services: [String] = ["web", "api"],
-        in situations: [Scenario] = Exam.situations,
+        in testCases: [Scenario] = Exam.testCases,
         rules: [ExamRule] = ExamRule.all,
         seed: UInt64 = 1
     ) throws(SettingError) {
         let clock = ContinuousClock()
         let start = clock.now
-        var results: [Situation] = []
-        for situation in situations {
-            let testbed = try situation.makeTestbed(seed: seed)
+        var results: [ExamCase] = []
+        for testCase in testCases {
+            let testbed = try testCase.makeTestbed(seed: seed)
             defer { testbed.cancelTimers() }
-            var result: Situation?
-            let candidate = SituationRun.Candidate(simulated: (load, services))
-            SituationRun(situation, on: testbed, rules, candidate) { result = $0 }.begin()
+            var result: ExamCase?
+            let subject = ExamCaseRun.Subject(simulated: (load, services))
+            ExamCaseRun(testCase, on: testbed, rules, subject) { result = $0 }.begin()
             _ = testbed.advance(within: .seconds(3_600)) { result != nil }
-            guard let result else { throw SettingError("\(situation.title) does not end") }
+            guard let result else { throw SettingError("\(testCase.title) does not end") }
             results.append(result)
         }
 
@@ -268,28 +268,28 @@ public struct ExamRule: Sendable {
     /// The problem that the rule detects: `no back-off`.
     public let name: String
     /// A description of the metric, with its unit.
-    public let measures: String
+    public let metric: String
     /// The consequences of the problem.
-    public let why: String
+    public let impact: String
     /// How to fix the problem.
     public let advice: String
     /// The value above which the verdict is `weak`.
-    public var weak: Double
+    public var weakThreshold: Double
     /// The value above which the verdict is `bad`.
-    public var bad: Double
+    public var badThreshold: Double
     /// True if the rule does not affect the verdict.
-    public var isOff = false
+    public var isDisabled = false
     let measure: @Sendable (Observations) -> Measurement?
 
     struct Measurement {
         /// Infinite if the program never did what it should.
         let value: Double
         /// A human-readable result: `retries after 1, 2, 4 s`.
-        let words: String
+        let message: String
     }
 
     func verdict(on value: Double) -> ExamReport.Verdict {
-        isOff || value <= weak ? .good : value <= bad ? .weak : .bad
+        isDisabled || value <= weakThreshold ? .good : value <= badThreshold ? .weak : .bad
     }
 
     /// All rules, in report order. They are defined in `rules.hcl`.
@@ -301,19 +301,19 @@ public struct ExamRule: Sendable {
 
         return (file?.value.list("rule") ?? []).compactMap { rule in
             guard let measure = measurements[rule.text("name")],
-                let weak = Double(rule.text("weak")),
-                let bad = Double(rule.text("bad"))
+                let weakThreshold = Double(rule.text("weak")),
+                let badThreshold = Double(rule.text("bad"))
             else {
                 return nil
             }
 
             return ExamRule(
                 name: rule.text("name"),
-                measures: rule.text("measures"),
-                why: rule.text("why"),
+                metric: rule.text("measures"),
+                impact: rule.text("why"),
                 advice: rule.text("advice"),
-                weak: weak,
-                bad: bad,
+                weakThreshold: weakThreshold,
+                badThreshold: badThreshold,
                 measure: measure
             )
         }
@@ -322,59 +322,59 @@ public struct ExamRule: Sendable {
     private static let measurements: [String: @Sendable (Observations) -> Measurement?] = [
         "exits": \.exit,
         "no back-off": \.retries,
-        "no timeout": \.patience,
+        "no timeout": \.longestRequestWait,
         "ignores an index that goes back": \.lostIndex,
         "keeps a lost lock": \.lostLock,
-        "registers once": \.registration,
+        "registers once": \.reregistrationDelay,
         "recovers slowly": \.recovery,
-        "forgets its state": \.memory,
-        "stops at one failure": \.newsDelay,
+        "forgets its state": \.stateLossTime,
+        "stops at one failure": \.updateDelay,
         "trusts dead instances": \.lossDelay,
-        "is refused in peace": \.refusals,
-        "asks too often": \.load,
-        "calls dead instances": \.farewell,
-        "calls one instance only": \.preference,
-        "forgets instances that return": \.comeback,
-        "waits for a silent instance": \.patienceWithInstances,
-        "tries no other instance": \.secondTries,
-        "fails in deployments": \.silence,
+        "is refused in peace": \.baselineErrorRate,
+        "asks too often": \.baselineRequestRate,
+        "calls dead instances": \.unhealthyCallTime,
+        "calls one instance only": \.busiestInstanceShare,
+        "forgets instances that return": \.instanceRecoveryDelay,
+        "waits for a silent instance": \.longestCallWait,
+        "tries no other instance": \.unretriedCallShare,
+        "fails in deployments": \.deploymentOutage,
     ]
 }
 
 // MARK: Files
 
 extension ExamRule {
-    private struct Change: Formed {
+    private struct Override: CodecRepresentable {
         let name: String
-        let weak, bad: Double?
-        let isOff: Bool
+        let weakThreshold, badThreshold: Double?
+        let isDisabled: Bool
 
         private static func limit(_ name: String, _ summary: String) -> Field<Double?> {
             .optional(.number(name, in: 0...1e9, else: 0, summary))
         }
 
-        static let forms: [Form<Self>] = [
-            Form(
+        static let codecs: [Codec<Self>] = [
+            Codec(
                 "rule",
                 "Changes a rule",
                 .text("name", "The rule's name."),
                 limit("weak", "Above this number a program is weak."),
                 limit("bad", "Above this number it is bad."),
                 .flag("off", "True if the rule does not count."),
-                make: { Change(name: $0, weak: $1, bad: $2, isOff: $3) }
+                make: { Override(name: $0, weakThreshold: $1, badThreshold: $2, isDisabled: $3) }
             )
         ]
     }
 
-    private struct File: Formed {
-        let changes: [Change]
+    private struct File: CodecRepresentable {
+        let overrides: [Override]
 
-        static let forms: [Form<Self>] = [
-            Form(
+        static let codecs: [Codec<Self>] = [
+            Codec(
                 "rules",
                 "Changes of rules",
                 Field.list("rule", upTo: 100, "The changed rules."),
-                make: { File(changes: $0) }
+                make: { File(overrides: $0) }
             )
         ]
     }
@@ -382,7 +382,7 @@ extension ExamRule {
     /// Returns all rules, with the overrides from a file applied: `rule "no timeout" { weak = 5 }`.
     ///
     /// - Throws: `SettingError` with the line of the error.
-    public static func rules(changedBy text: String) throws(SettingError) -> [ExamRule] {
+    public static func rules(overriddenBy text: String) throws(SettingError) -> [ExamRule] {
         let document: LocatedDocument
         do throws(LocatedDocument.Failure) {
             document = try LocatedDocument(parsing: Array(text.utf8), lists: ["rule"])
@@ -392,17 +392,17 @@ extension ExamRule {
 
         var rules = all
         do throws(SettingError) {
-            for (number, change) in try File(document.value, at: "").changes.enumerated() {
+            for (number, change) in try File(document.value, at: "").overrides.enumerated() {
                 guard let index = all.firstIndex(where: { $0.name == change.name }) else {
-                    let near = NearestWord.hint(for: change.name, among: all.map(\.name)) ?? ""
-                    throw SettingError("no such rule\(near)", field: "rule[\(number)].name")
+                    let suggestion = SpellingSuggestion.hint(for: change.name, among: all.map(\.name)) ?? ""
+                    throw SettingError("no such rule\(suggestion)", field: "rule[\(number)].name")
                 }
 
                 // If only one threshold is overridden, adjust the other so that they stay in order.
-                let bad = change.bad ?? max(rules[index].bad, change.weak ?? 0)
-                rules[index].weak = min(change.weak ?? rules[index].weak, bad)
-                rules[index].bad = bad
-                rules[index].isOff = change.isOff
+                let badThreshold = change.badThreshold ?? max(rules[index].badThreshold, change.weakThreshold ?? 0)
+                rules[index].weakThreshold = min(change.weakThreshold ?? rules[index].weakThreshold, badThreshold)
+                rules[index].badThreshold = badThreshold
+                rules[index].isDisabled = change.isDisabled
             }
         } catch {
             throw SettingError(document.locate(error).description)

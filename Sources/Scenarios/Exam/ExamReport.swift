@@ -15,85 +15,85 @@ public struct ExamReport: Sendable {
     }
 
     /// The result of one rule in one test case.
-    public struct Finding: Sendable {
+    public struct RuleResult: Sendable {
         public let rule: ExamRule
         public let verdict: Verdict
         /// The measured value; infinite if the program never did what it should.
         public let value: Double
         /// The program's behaviour, such as `tries again after 1, 2, 4 s`.
-        public let words: String
+        public let message: String
     }
 
-    public struct Situation: Sendable {
+    public struct ExamCase: Sendable {
         public let name: String
         /// A one-sentence description of the test case.
-        public let about: String
+        public let summary: String
         /// The results of the rules, worst first.
-        public let findings: [Finding]
+        public let ruleResults: [RuleResult]
         /// The reason why the test case does not apply to the program; nil if it does.
-        public let leftOut: String?
+        public let skipReason: String?
         /// The reason why the test case could not run, for example because the program did not start; nil if it ran.
         public let failure: String?
-        let picture: JSONValue
+        let diagram: JSONValue
         /// The cluster's `raft_multiplier`; nil for a single agent, or if the test case did not run.
         var raftMultiplier: Int?
 
         /// True if the test case ran and was not skipped.
-        public var isJudged: Bool { leftOut == nil && failure == nil }
+        public var wasEvaluated: Bool { skipReason == nil && failure == nil }
 
         /// The worst verdict of any rule.
-        public var verdict: Verdict { findings.map(\.verdict).max() ?? .good }
+        public var verdict: Verdict { ruleResults.map(\.verdict).max() ?? .good }
 
         /// The program's behaviour in one line.
-        public var words: String {
-            if let reason = failure ?? leftOut {
+        public var message: String {
+            if let reason = failure ?? skipReason {
                 return reason
             }
             // Listing good results next to a bad one would be confusing.
-            let words = findings.filter { $0.verdict == verdict }.map(\.words).filter { !$0.isEmpty }
-            return words.isEmpty ? "goes on as before" : words.joined(separator: "; ")
+            let message = ruleResults.filter { $0.verdict == verdict }.map(\.message).filter { !$0.isEmpty }
+            return message.isEmpty ? "goes on as before" : message.joined(separator: "; ")
         }
     }
 
     /// A rule that the program violates in at least one test case.
-    public struct Flaw: Sendable {
+    public struct Finding: Sendable {
         public let rule: ExamRule
         public let verdict: Verdict
         /// The names of the test cases in which the program violates the rule.
-        public let situations: [String]
+        public let testCases: [String]
     }
 
     /// The program, as on a command line.
     public let program: String
-    public let situations: [Situation]
+    public let testCases: [ExamCase]
     /// The time that the exam took.
-    public let lasted: Duration
+    public let duration: Duration
 
     /// The rules that the program violates, worst first.
-    public var flaws: [Flaw] {
+    public var findings: [Finding] {
         ExamRule.all
             .compactMap { rule in
-                let found = situations.compactMap { situation in
-                    situation.findings
+                let found = testCases.compactMap { testCase in
+                    testCase.ruleResults
                         .first { $0.rule.name == rule.name && $0.verdict > .good }
-                        .map { (situation.name, $0) }
+                        .map { (testCase.name, $0) }
                 }
 
                 guard let worst = found.map(\.1.verdict).max() else { return nil }
-                return Flaw(rule: found[0].1.rule, verdict: worst, situations: found.map(\.0))
+                return Finding(rule: found[0].1.rule, verdict: worst, testCases: found.map(\.0))
             }
             .worstFirst(by: \.verdict)
     }
 
     /// True if no test case failed to run and none has the verdict `bad`.
-    public var isPassed: Bool { !situations.contains { $0.verdict == .bad || $0.failure != nil } }
+    public var passed: Bool { !testCases.contains { $0.verdict == .bad || $0.failure != nil } }
 
-    private var raftMultipliers: [Int] { situations.compactMap(\.raftMultiplier) }
+    private var raftMultipliers: [Int] { testCases.compactMap(\.raftMultiplier) }
 
     /// The clusters' `raft_multiplier` as a string; nil if every test case had a single agent.
     private var timing: String? { raftMultipliers.isEmpty ? nil : ScenarioRun.timing(raftMultipliers) }
 
-    private static func situations(of baseline: String) throws(SettingError) -> [JSONValue] {
+    private static func testCases(of baseline: String) throws(SettingError) -> [JSONValue] {
         let found = JSONValue.reading(Array(baseline.utf8))?["situations"]?.elements ?? []
         if found.isEmpty {
             throw SettingError("this is no report of an exam in JSON")
@@ -102,18 +102,18 @@ public struct ExamReport: Sendable {
     }
 
     package static func check(baseline: String) throws(SettingError) {
-        _ = try situations(of: baseline)
+        _ = try testCases(of: baseline)
     }
 
     /// Returns the test cases whose verdict is worse than in an earlier report, or that no longer apply to the program.
     ///
     /// - Parameter baseline: an earlier report as JSON.
-    public func worsened(since baseline: String) throws(SettingError) -> [Situation] {
-        let before = try Self.situations(of: baseline)
-        return situations.filter { situation in
-            let known = before.first { $0["name"]?.text == situation.name }?["verdict"]
+    public func regressions(since baseline: String) throws(SettingError) -> [ExamCase] {
+        let before = try Self.testCases(of: baseline)
+        return testCases.filter { testCase in
+            let known = before.first { $0["name"]?.text == testCase.name }?["verdict"]
             let old = known.flatMap { Verdict(rawValue: $0.text) }
-            return situation.isJudged ? situation.verdict > old ?? .weak : old != nil
+            return testCase.wasEvaluated ? testCase.verdict > old ?? .weak : old != nil
         }
     }
 }
@@ -130,20 +130,20 @@ extension Sequence {
 extension ExamReport: CustomStringConvertible {
     /// The report for a terminal: a line for each test case, followed by advice.
     public var description: String {
-        let judged = situations.filter(\.isJudged)
-        let width = situations.map(\.name.count).max() ?? 0
-        var lines = judged.map { situation in
-            let name = situation.name + String(repeating: " ", count: width - situation.name.count)
-            return "\(name)  \(situation.verdict.rawValue)  \(situation.words)"
+        let evaluated = testCases.filter(\.wasEvaluated)
+        let width = testCases.map(\.name.count).max() ?? 0
+        var lines = evaluated.map { testCase in
+            let name = testCase.name + String(repeating: " ", count: width - testCase.name.count)
+            return "\(name)  \(testCase.verdict.rawValue)  \(testCase.message)"
         }
 
         for (title, reason) in [
-            ("Left out, as", \Situation.leftOut),
-            ("Not examined, as", \Situation.failure),
+            ("Left out, as", \ExamCase.skipReason),
+            ("Not examined, as", \ExamCase.failure),
         ] {
             let groups = Dictionary(
-                grouping: situations.filter { $0[keyPath: reason] != nil },
-                by: \.words
+                grouping: testCases.filter { $0[keyPath: reason] != nil },
+                by: \.message
             )
 
             for (reason, group) in groups.sorted(by: { $0.key < $1.key }) {
@@ -155,17 +155,17 @@ extension ExamReport: CustomStringConvertible {
             lines.append("Clusters ran with \(timing).")
         }
 
-        for flaw in flaws {
+        for finding in findings {
             lines += [
                 "",
-                "\(flaw.verdict.rawValue): \(flaw.rule.name) (\(flaw.situations.joined(separator: ", ")))",
-                "  \(flaw.rule.why)",
-                "  \(flaw.rule.advice)",
+                "\(finding.verdict.rawValue): \(finding.rule.name) (\(finding.testCases.joined(separator: ", ")))",
+                "  \(finding.rule.impact)",
+                "  \(finding.rule.advice)",
             ]
         }
 
         let counts = [Verdict.good, .weak, .bad].map { verdict in
-            "\(judged.count { $0.verdict == verdict }) \(verdict.rawValue)"
+            "\(evaluated.count { $0.verdict == verdict }) \(verdict.rawValue)"
         }
         return (lines + ["", counts.joined(separator: ", ")]).joined(separator: "\n")
     }
@@ -173,60 +173,61 @@ extension ExamReport: CustomStringConvertible {
     public var json: String { value.compact }
 
     /// A self-contained HTML report with a diagram of each test case.
-    public var html: String { Page.html("exam.html", value) }
+    public var html: String { HTMLReport.html("exam.html", value) }
 
     public var junit: String {
         JUnit.xml(
             "exam of \(program)",
             raftMultipliers: raftMultipliers,
-            situations.map { situation in
-                let details = situation.findings
+            testCases.map { testCase in
+                let details = testCase.ruleResults
                     .filter { $0.verdict == .bad }
-                    .map { "\($0.rule.name): \($0.words)\n\($0.rule.why)\n\($0.rule.advice)" }
-                let isFailure = situation.verdict == .bad || situation.failure != nil
-                let failure = isFailure ? (situation.words, details.joined(separator: "\n\n")) : nil
-                return (situation.name, failure, situation.leftOut)
+                    .map { "\($0.rule.name): \($0.message)\n\($0.rule.impact)\n\($0.rule.advice)" }
+                let isFailure = testCase.verdict == .bad || testCase.failure != nil
+                let failure = isFailure ? (testCase.message, details.joined(separator: "\n\n")) : nil
+                return (testCase.name, failure, testCase.skipReason)
             }
         )
     }
 
     private var value: JSONValue {
-        let situations = situations.map { situation -> JSONValue in
-            let findings = situation.findings.map { finding -> JSONValue in
+        let testCases = testCases.map { testCase -> JSONValue in
+            let ruleResults = testCase.ruleResults.map { ruleResult -> JSONValue in
                 [
-                    "rule": .string(finding.rule.name),
-                    "verdict": .string(finding.verdict.rawValue),
-                    "value": finding.value < .infinity ? .number("\((finding.value * 100).rounded() / 100)") : .null,
-                    "words": .string(finding.words),
+                    "rule": .string(ruleResult.rule.name),
+                    "verdict": .string(ruleResult.verdict.rawValue),
+                    "value": ruleResult.value < .infinity
+                        ? .number("\((ruleResult.value * 100).rounded() / 100)") : .null,
+                    "words": .string(ruleResult.message),
                 ]
             }
 
             return [
-                "name": .string(situation.name),
-                "about": .string(situation.about),
-                "verdict": situation.isJudged ? .string(situation.verdict.rawValue) : .null,
-                "words": .string(situation.words),
-                "findings": .array(findings),
-                "run": situation.picture,
+                "name": .string(testCase.name),
+                "about": .string(testCase.summary),
+                "verdict": testCase.wasEvaluated ? .string(testCase.verdict.rawValue) : .null,
+                "words": .string(testCase.message),
+                "findings": .array(ruleResults),
+                "run": testCase.diagram,
             ]
         }
 
-        let flaws = flaws.map { flaw -> JSONValue in
+        let findings = findings.map { finding -> JSONValue in
             [
-                "rule": .string(flaw.rule.name),
-                "verdict": .string(flaw.verdict.rawValue),
-                "why": .string(flaw.rule.why),
-                "advice": .string(flaw.rule.advice),
-                "situations": .array(flaw.situations.map { .string($0) }),
+                "rule": .string(finding.rule.name),
+                "verdict": .string(finding.verdict.rawValue),
+                "why": .string(finding.rule.impact),
+                "advice": .string(finding.rule.advice),
+                "situations": .array(finding.testCases.map { .string($0) }),
             ]
         }
 
         return [
             "program": .string(program),
-            "seconds": .seconds(lasted),
+            "seconds": .seconds(duration),
             "timing": timing.map(JSONValue.string) ?? .null,
-            "flaws": .array(flaws),
-            "situations": .array(situations),
+            "flaws": .array(findings),
+            "situations": .array(testCases),
         ]
     }
 }

@@ -5,11 +5,11 @@ import FakeConsul
 /// Measurements of a program's calls to service instances.
 extension Observations {
     /// True if the set of healthy instances did not change during the faults.
-    var isHealthSteady: Bool { !health.contains { trouble?.contains($0.at) ?? false } }
+    var isHealthSteady: Bool { !health.contains { faultWindow?.contains($0.at) ?? false } }
 
     /// The periods during which Consul reported a previously healthy instance as unhealthy. The end is nil if the
     /// instance never recovered.
-    var absences: [(instance: String, from: Instant, to: Instant?)] {
+    var unhealthyPeriods: [(instance: String, from: Instant, to: Instant?)] {
         // An instance whose registration Consul has lost is not unhealthy.
         if losesData {
             return []
@@ -24,7 +24,7 @@ extension Observations {
 
     /// The calls that open a connection, because only those select an instance. Simulated callers have no ports and
     /// open a connection for each call.
-    private var choices: [JournalEntry] {
+    private var newConnections: [JournalEntry] {
         var known: Set<String> = []
         return calls.filter {
             $0.client.hasSuffix(":0") || known.insert($0.client + " " + $0.agent).inserted
@@ -38,41 +38,41 @@ extension Observations {
     /// The time for which the program keeps calling an instance that Consul reports as unhealthy.
     ///
     /// Less than a tenth of the usual call rate is ignored, because a proxy may probe whether the instance is back.
-    var farewell: Measurement? {
-        let late = absences.compactMap { absence -> (seconds: Double, calls: Int, instance: String)? in
+    var unhealthyCallTime: Measurement? {
+        let late = unhealthyPeriods.compactMap { period -> (seconds: Double, calls: Int, instance: String)? in
             // Health is sampled four times a second, so the instance may have recovered shortly before the sample.
-            let to = absence.to.map { $0 - .seconds(1) } ?? end
-            let own = calls.filter { $0.agent == absence.instance }
-            let after = own.filter { $0.at > absence.from && $0.at < to }
+            let to = period.to.map { $0 - .seconds(1) } ?? end
+            let own = calls.filter { $0.agent == period.instance }
+            let after = own.filter { $0.at > period.from && $0.at < to }
             guard let last = after.last else { return nil }
 
-            let seconds = elapsed(from: absence.from, to: last.at)
-            let usual = Double(own.count { $0.at < absence.from }) / max(1, elapsed(from: start, to: absence.from))
-            return Double(after.count) < usual * seconds / 10 ? nil : (seconds, after.count, absence.instance)
+            let seconds = elapsed(from: period.from, to: last.at)
+            let usual = Double(own.count { $0.at < period.from }) / max(1, elapsed(from: start, to: period.from))
+            return Double(after.count) < usual * seconds / 10 ? nil : (seconds, after.count, period.instance)
         }
 
         guard let worst = late.max(by: { $0.seconds < $1.seconds }) else {
-            return absences.isEmpty || calls.isEmpty ? nil : Measurement(value: 0, words: "")
+            return unhealthyPeriods.isEmpty || calls.isEmpty ? nil : Measurement(value: 0, message: "")
         }
 
-        let words =
+        let message =
             "calls \(worst.instance) for another \(time(worst.seconds)) after Consul has called it unhealthy "
             + "(\(count(worst.calls, "call")))"
-        return Measurement(value: worst.seconds, words: words)
+        return Measurement(value: worst.seconds, message: message)
     }
 
     /// The percentage of connections that go to the busiest of several healthy instances.
-    var preference: Measurement? {
-        guard trouble == nil else { return nil }
+    var busiestInstanceShare: Measurement? {
+        guard faultWindow == nil else { return nil }
 
         var worst: (share: Double, words: String)?
-        let services = Dictionary(grouping: choices, by: \.service).sorted { $0.key < $1.key }
-        for (service, choices) in services where choices.count >= Self.enough {
+        let services = Dictionary(grouping: newConnections, by: \.service).sorted { $0.key < $1.key }
+        for (service, newConnections) in services where newConnections.count >= Self.minSampleSize {
             let healthy = health.last?.instances.count { JournalEntry.service(of: $0) == service } ?? 0
-            let counts = Dictionary(grouping: choices, by: \.agent).mapValues(\.count)
+            let counts = Dictionary(grouping: newConnections, by: \.agent).mapValues(\.count)
             guard healthy > 1, let most = counts.values.max() else { continue }
 
-            let share = Double(most * 100) / Double(choices.count)
+            let share = Double(most * 100) / Double(newConnections.count)
             if share <= worst?.share ?? 0 {
                 continue
             }
@@ -80,28 +80,28 @@ extension Observations {
             worst = (share, "calls \(counts.count) of \(healthy) instances of \(service)")
         }
 
-        return worst.map { Measurement(value: $0.share, words: $0.words) }
+        return worst.map { Measurement(value: $0.share, message: $0.words) }
     }
 
     /// The minimum sample size. Random selection practically never misses one of three instances this many times.
-    private static let enough = 25
+    private static let minSampleSize = 25
 
     /// The time until the program resumes calling an instance that has recovered.
-    var comeback: Measurement? {
+    var instanceRecoveryDelay: Measurement? {
         guard !isDeployment else { return nil }
 
-        let choices = choices
+        let newConnections = newConnections
         var worst: Measurement?
-        for (instance, from, to) in absences {
+        for (instance, from, to) in unhealthyPeriods {
             guard let to,
-                choices.contains(where: { $0.agent == instance && $0.at < from })
+                newConnections.contains(where: { $0.agent == instance && $0.at < from })
             else {
                 continue
             }
 
-            let later = choices.filter { $0.at > to && $0.service == JournalEntry.service(of: instance) }
+            let later = newConnections.filter { $0.at > to && $0.service == JournalEntry.service(of: instance) }
             let first = later.first { $0.agent == instance }?.at
-            if first == nil, later.count < Self.enough {
+            if first == nil, later.count < Self.minSampleSize {
                 continue
             }
 
@@ -110,29 +110,29 @@ extension Observations {
                 continue
             }
 
-            let words =
+            let message =
                 first == nil
                 ? "has not called \(instance) again, though it has been healthy for \(time(seconds))"
                 : "calls \(instance) again \(time(seconds)) after its return"
 
-            worst = Measurement(value: seconds, words: words)
+            worst = Measurement(value: seconds, message: message)
         }
 
         return worst
     }
 
     /// The longest time for which the program waited for an instance to respond.
-    var patienceWithInstances: Measurement? { patience(in: calls, "a call") }
+    var longestCallWait: Measurement? { longestRequestWait(in: calls, "a call") }
 
     /// The percentage of failed calls that the program does not immediately retry on another instance.
     ///
     /// A retry looks the same as the program's next regular call. It counts as a retry if the delay differs from that
     /// after successful calls, or if as many calls succeed as before the fault.
-    var secondTries: Measurement? {
-        guard let trouble, isHealthSteady else { return nil }
+    var unretriedCallShare: Measurement? {
+        guard let faultWindow, isHealthSteady else { return nil }
 
-        let failed = calls.indices.filter { calls[$0].hasFailed && trouble.contains(calls[$0].at) }
-        let before = calls.indices.filter { !calls[$0].hasFailed && calls[$0].at < trouble.lowerBound }
+        let failed = calls.indices.filter { calls[$0].hasFailed && faultWindow.contains(calls[$0].at) }
+        let before = calls.indices.filter { !calls[$0].hasFailed && calls[$0].at < faultWindow.lowerBound }
         let usual = before.compactMap { next(after: $0)?.pause }.sorted()
         guard failed.count >= 5, usual.count >= 10 else { return nil }
 
@@ -142,23 +142,23 @@ extension Observations {
         // Without a delay between calls, retries are indistinguishable from regular calls.
         guard pause > .milliseconds(2) else { return nil }
 
-        let answered = calls.count { !$0.hasFailed && trouble.contains($0.at) }
-        let rate = Double(before.count) / elapsed(from: first, to: trouble.lowerBound)
-        let expected = rate * elapsed(from: trouble.lowerBound, to: trouble.upperBound)
-        if Double(answered) > expected * 0.9 {
-            return Measurement(value: 0, words: "")
+        let succeeded = calls.count { !$0.hasFailed && faultWindow.contains($0.at) }
+        let rate = Double(before.count) / elapsed(from: first, to: faultWindow.lowerBound)
+        let expected = rate * elapsed(from: faultWindow.lowerBound, to: faultWindow.upperBound)
+        if Double(succeeded) > expected * 0.9 {
+            return Measurement(value: 0, message: "")
         }
 
-        let given = failed.count { index in
+        let unretried = failed.count { index in
             guard let next = next(after: index), next.instance != calls[index].agent else { return true }
             return next.pause > pause / 2 && next.pause < pause * 3 / 2
         }
 
-        let missing = Int((100 - Double(answered) * 100 / expected).rounded())
-        let words =
-            "goes on as usual after \(given) of \(count(failed.count, "failed call")), "
+        let missing = Int((100 - Double(succeeded) * 100 / expected).rounded())
+        let message =
+            "goes on as usual after \(unretried) of \(count(failed.count, "failed call")), "
             + "and gets \(missing)% fewer answers"
-        return Measurement(value: Double(given * 100) / Double(failed.count), words: words)
+        return Measurement(value: Double(unretried * 100) / Double(failed.count), message: message)
     }
 
     /// Returns the next call to the same service after a call has finished, and the delay before it.
@@ -169,20 +169,20 @@ extension Observations {
     }
 
     /// The longest time without a successful call during a deployment, minus the longest such gap before it.
-    var silence: Measurement? {
-        guard isDeployment, let trouble else { return nil }
+    var deploymentOutage: Measurement? {
+        guard isDeployment, let faultWindow else { return nil }
 
-        let answered = calls.filter { !$0.hasFailed && $0.endedAt != nil }.map(\.at)
-        let before = answered.filter { $0 < trouble.lowerBound }
+        let succeeded = calls.filter { !$0.hasFailed && $0.endedAt != nil }.map(\.at)
+        let before = succeeded.filter { $0 < faultWindow.lowerBound }
         guard before.count >= 10 else { return nil }
 
         let longest = { (times: [Instant]) in
             zip(times, times.dropFirst()).map { elapsed(from: $0, to: $1) }.max() ?? 0
         }
-        let seconds = longest([before[before.count - 1]] + answered.dropFirst(before.count) + [end]) - longest(before)
+        let seconds = longest([before[before.count - 1]] + succeeded.dropFirst(before.count) + [end]) - longest(before)
         return Measurement(
             value: max(0, seconds),
-            words: seconds > 1 ? "gets no answer for \(time(seconds))" : ""
+            message: seconds > 1 ? "gets no answer for \(time(seconds))" : ""
         )
     }
 }

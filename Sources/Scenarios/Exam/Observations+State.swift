@@ -5,15 +5,17 @@ import FakeConsul
 /// Measurements of a program's locks, services and state.
 extension Observations {
     var exit: Measurement? {
-        guard let ending else { return nil }
-        let seconds = elapsed(from: trouble?.lowerBound ?? start, to: ending.at)
-        let how = ending.status == 0 ? "by itself" : ending.status < 0 ? "by a signal" : "with status \(ending.status)"
-        return Measurement(value: 1, words: "ended \(how) after \(time(seconds))")
+        guard let termination else { return nil }
+        let seconds = elapsed(from: faultWindow?.lowerBound ?? start, to: termination.at)
+        let how =
+            termination.status == 0
+            ? "by itself" : termination.status < 0 ? "by a signal" : "with status \(termination.status)"
+        return Measurement(value: 1, message: "ended \(how) after \(time(seconds))")
     }
 
     /// The first lock that the program lost without releasing it, and the time of the loss.
-    private var lossOfLock: (key: String, at: Instant)? {
-        for (before, after) in zip(belongings, belongings.dropFirst()) {
+    private var lockLoss: (key: String, at: Instant)? {
+        for (before, after) in zip(resources, resources.dropFirst()) {
             guard let key = before.found.locks.first(where: { !after.found.locks.contains($0) }) else {
                 continue
             }
@@ -36,10 +38,10 @@ extension Observations {
 
     /// The time for which the program keeps working after it has lost its lock.
     var lostLock: Measurement? {
-        guard let (key, lost) = lossOfLock else { return nil }
+        guard let (key, lost) = lockLoss else { return nil }
 
         let path = Client.path(of: key)
-        let back = belongings.first { $0.at > lost && $0.found.locks.contains(key) }?.at
+        let back = resources.first { $0.at > lost && $0.found.locks.contains(key) }?.at
 
         // Locks are sampled four times a second, so the program may have regained the lock shortly before the sample.
         let end = back.map { $0 - .seconds(1) } ?? self.end
@@ -56,23 +58,23 @@ extension Observations {
             let watched = elapsed(from: lost, to: end)
             // Too short to decide: the next session renewal may still come.
             guard watched > 20 else { return nil }
-            let words = seconds > 15 ? "works on without its lock" : "does not notice that its lock is gone"
-            return Measurement(value: .infinity, words: "\(words), for \(time(watched))")
+            let message = seconds > 15 ? "works on without its lock" : "does not notice that its lock is gone"
+            return Measurement(value: .infinity, message: "\(message), for \(time(watched))")
         }
 
         if seconds > 15 {
-            return Measurement(value: seconds, words: "works on for \(time(seconds)) without its lock")
+            return Measurement(value: seconds, message: "works on for \(time(seconds)) without its lock")
         }
 
-        return Measurement(value: seconds, words: regained ?? "tries to take its lock again")
+        return Measurement(value: seconds, message: regained ?? "tries to take its lock again")
     }
 
     /// The time until the program re-registers a service that its agent has lost.
-    var registration: Measurement? {
-        guard let trouble else { return nil }
+    var reregistrationDelay: Measurement? {
+        guard let faultWindow else { return nil }
 
-        let own = Set(belongingsBefore.services)
-        let later = belongings.filter { $0.at > trouble.lowerBound }
+        let own = Set(resourcesBeforeFaults.services)
+        let later = resources.filter { $0.at > faultWindow.lowerBound }
         guard !own.isEmpty,
             let lost = later.first(where: { !own.isSubset(of: $0.found.services) })?.at
         else {
@@ -80,7 +82,7 @@ extension Observations {
         }
 
         let hasLeft = requests.contains {
-            $0.path.hasPrefix("/v1/agent/service/deregister") && $0.at > trouble.lowerBound && $0.at <= lost
+            $0.path.hasPrefix("/v1/agent/service/deregister") && $0.at > faultWindow.lowerBound && $0.at <= lost
         }
         if hasLeft {
             return nil
@@ -90,27 +92,28 @@ extension Observations {
             let seconds = elapsed(from: lost, to: back)
             return Measurement(
                 value: seconds,
-                words: "registers its service again after \(time(seconds))"
+                message: "registers its service again after \(time(seconds))"
             )
         }
 
-        let hasBeenTold = requests.contains {
+        let gotNotFound = requests.contains {
             $0.at > lost && $0.status == 404 && $0.path.hasPrefix("/v1/agent/")
         }
 
         // Without heartbeats the program cannot notice the loss. That is common, so the verdict is `weak` at worst.
-        let value = hasBeenTold ? .infinity : elapsed(from: lost, to: end)
-        let words = hasBeenTold ? "is told with 404 that its service is gone, and ignores it" : "never registers again"
-        return Measurement(value: value, words: words)
+        let value = gotNotFound ? .infinity : elapsed(from: lost, to: end)
+        let message =
+            gotNotFound ? "is told with 404 that its service is gone, and ignores it" : "never registers again"
+        return Measurement(value: value, message: message)
     }
 
     /// The state that the program reported before the faults; nil if it was not stable.
     private var steadyState: String? {
-        guard let trouble, !inPeace.isEmpty else { return nil }
+        guard let faultWindow, !baselineRequests.isEmpty else { return nil }
 
-        let before = states.filter { $0.at <= trouble.lowerBound }
+        let before = states.filter { $0.at <= faultWindow.lowerBound }
         guard let last = before.last,
-            elapsed(from: last.at, to: trouble.lowerBound) > 3
+            elapsed(from: last.at, to: faultWindow.lowerBound) > 3
         else {
             return nil
         }
@@ -119,103 +122,103 @@ extension Observations {
     }
 
     /// The time for which the program reports a different state than before the faults.
-    var memory: Measurement? {
+    var stateLossTime: Measurement? {
         if losesData {
             return nil
         }
 
-        guard let trouble,
-            news == nil,
-            loss == nil,
+        guard let faultWindow,
+            instanceAddedAt == nil,
+            serviceLostAt == nil,
             isHealthSteady,
             let known = steadyState
         else {
             return nil
         }
 
-        let later = states.filter { $0.at > trouble.lowerBound }
-        let lost = lossOfLock?.at
+        let later = states.filter { $0.at > faultWindow.lowerBound }
+        let lost = lockLoss?.at
 
         // Even a momentary fault has aftereffects. A program that lost its lock is right to report a different state.
-        let limit = max(trouble.upperBound, trouble.lowerBound + .seconds(30))
+        let limit = max(faultWindow.upperBound, faultWindow.lowerBound + .seconds(30))
         if let lost, later.first(where: { $0.text != known }).map({ $0.at >= lost }) ?? false {
             return nil
         }
 
         guard let change = later.first(where: { $0.text != known && $0.at <= limit }) else {
-            let hasSuffered = requests.contains { $0.hasFailed && $0.at >= trouble.lowerBound }
-            return Measurement(value: 0, words: hasSuffered ? "keeps its state" : "")
+            let sawErrors = requests.contains { $0.hasFailed && $0.at >= faultWindow.lowerBound }
+            return Measurement(value: 0, message: sawErrors ? "keeps its state" : "")
         }
 
-        let after = time(elapsed(from: trouble.lowerBound, to: change.at))
-        let words = "shows another state after \(after) (\(change.text.prefix(40)))"
+        let after = time(elapsed(from: faultWindow.lowerBound, to: change.at))
+        let message = "shows another state after \(after) (\(change.text.prefix(40)))"
         guard let back = later.last, back.text == known else {
-            return Measurement(value: .infinity, words: words + ", and for good")
+            return Measurement(value: .infinity, message: message + ", and for good")
         }
 
-        let late = elapsed(from: trouble.upperBound, to: back.at)
+        let late = elapsed(from: faultWindow.upperBound, to: back.at)
         let end = late > 0 ? "\(time(late)) after the end" : "before the end"
         return Measurement(
             value: elapsed(from: change.at, to: back.at),
-            words: "\(words), the old one again \(end)"
+            message: "\(message), the old one again \(end)"
         )
     }
 
     /// The time until the program reports a change in one service while queries for another one fail.
-    var newsDelay: Measurement? {
-        guard let news,
+    var updateDelay: Measurement? {
+        guard let instanceAddedAt,
             let known = steadyState,
-            let change = states.first(where: { $0.at > news && $0.text != known })
+            let change = states.first(where: { $0.at > instanceAddedAt && $0.text != known })
         else {
             return nil
         }
 
-        let seconds = elapsed(from: news, to: change.at)
+        let seconds = elapsed(from: instanceAddedAt, to: change.at)
         return Measurement(
             value: seconds,
-            words: "shows a change of another service after \(time(seconds))"
+            message: "shows a change of another service after \(time(seconds))"
         )
     }
 
     /// The time until the program reports that all instances of a service are gone.
     var lossDelay: Measurement? {
-        guard let loss, let known = steadyState else { return nil }
-        guard let change = states.first(where: { $0.at > loss && $0.text != known }) else {
-            let seconds = time(elapsed(from: loss, to: end))
+        guard let serviceLostAt, let known = steadyState else { return nil }
+        guard let change = states.first(where: { $0.at > serviceLostAt && $0.text != known }) else {
+            let seconds = time(elapsed(from: serviceLostAt, to: end))
             return Measurement(
                 value: .infinity,
-                words: "does not show within \(seconds) that a service is gone"
+                message: "does not show within \(seconds) that a service is gone"
             )
         }
 
-        let seconds = elapsed(from: loss, to: change.at)
-        return Measurement(value: seconds, words: "shows after \(time(seconds)) that a service is gone")
+        let seconds = elapsed(from: serviceLostAt, to: change.at)
+        return Measurement(value: seconds, message: "shows after \(time(seconds)) that a service is gone")
     }
 
     // MARK: Baseline
 
     /// The requests of a test case without faults, excluding startup, and the length of that period in minutes.
-    private var everyday: (requests: [JournalEntry], minutes: Double)? {
+    private var baselineTraffic: (requests: [JournalEntry], minutes: Double)? {
         let start = self.start + .seconds(5)
         let minutes = elapsed(from: start, to: end) / 60
-        guard trouble == nil, minutes > 0.05 else { return nil }
+        guard faultWindow == nil, minutes > 0.05 else { return nil }
         return (requests.filter { $0.at >= start }, minutes)
     }
 
-    var refusals: Measurement? {
-        guard let (requests, minutes) = everyday else { return nil }
+    var baselineErrorRate: Measurement? {
+        guard let (requests, minutes) = baselineTraffic else { return nil }
         // A 404 for a missing key is not an error.
-        let refused = requests.filter { $0.isError || $0.status == 404 && !$0.isRead }
-        guard let first = refused.first else { return nil }
+        let rejected = requests.filter { $0.isError || $0.status == 404 && !$0.isRead }
+        guard let first = rejected.first else { return nil }
 
         return Measurement(
-            value: Double(refused.count) / minutes,
-            words: "\(first.shape) is answered with \(first.status ?? 0)"
+            value: Double(rejected.count) / minutes,
+            message: "\(first.shape) is answered with \(first.status ?? 0)"
         )
     }
 
-    var load: Measurement? {
-        guard let (requests, minutes) = everyday else { return nil }
+    var baselineRequestRate: Measurement? {
+        guard let (requests, minutes) = baselineTraffic else { return nil }
 
         let kinds: [(name: String, isOne: (JournalEntry) -> Bool)] = [
             ("blocking query", { $0.isRead && $0.longestWait > .zero }),
@@ -237,8 +240,8 @@ extension Observations {
             }
         }
 
-        let words = parts.isEmpty ? "less than a request a minute" : parts.joined(separator: ", ") + " a minute"
-        return Measurement(value: Double(requests.count) / minutes, words: words)
+        let message = parts.isEmpty ? "less than a request a minute" : parts.joined(separator: ", ") + " a minute"
+        return Measurement(value: Double(requests.count) / minutes, message: message)
     }
 }
 

@@ -18,20 +18,20 @@ struct Observations: Sendable {
     var start: Instant
     var end: Instant
     /// The period from the start of the first fault to the end of the last one; nil if there was none.
-    var trouble: ClosedRange<Instant>?
+    var faultWindow: ClosedRange<Instant>?
     /// The time at which a service gained an instance during the faults; nil if none did.
-    var news: Instant?
+    var instanceAddedAt: Instant?
     /// The time at which a service permanently lost all its instances; nil if none did.
-    var loss: Instant?
+    var serviceLostAt: Instant?
     /// Each change of the program's locks and services.
-    var belongings: [(at: Instant, found: Belongings)] = []
+    var resources: [(at: Instant, found: Resources)] = []
     /// Each change of the state that the program itself reports.
     var states: [(at: Instant, text: String)] = []
     /// The program's exit, if it exited by itself.
-    var ending: (at: Instant, status: Int32, output: String)?
+    var termination: (at: Instant, status: Int32, output: String)?
 
     /// A program's locks and services in Consul.
-    struct Belongings: Equatable, Sendable {
+    struct Resources: Equatable, Sendable {
         /// The keys that sessions hold.
         var locks: [String] = []
         /// The IDs of the services that are registered with agents.
@@ -39,8 +39,8 @@ struct Observations: Sendable {
     }
 
     /// The requests before the first fault.
-    var inPeace: some Collection<JournalEntry> {
-        requests.prefix { trouble.map { [at = $0.at] trouble in at < trouble.lowerBound } ?? true }
+    var baselineRequests: some Collection<JournalEntry> {
+        requests.prefix { faultWindow.map { [at = $0.at] faultWindow in at < faultWindow.lowerBound } ?? true }
     }
 
     /// Returns the seconds between two times.
@@ -48,14 +48,14 @@ struct Observations: Sendable {
         Double((end - start).nanoseconds) / 1e9
     }
 
-    var belongingsBefore: Belongings {
-        guard let trouble else { return Belongings() }
-        return belongings.last { $0.at <= trouble.lowerBound }?.found ?? Belongings()
+    var resourcesBeforeFaults: Resources {
+        guard let faultWindow else { return Resources() }
+        return resources.last { $0.at <= faultWindow.lowerBound }?.found ?? Resources()
     }
 }
 
 /// A Consul feature that a program may use.
-public enum Concern: String, Sendable, CaseIterable {
+public enum ConsulFeature: String, Sendable, CaseIterable {
     case http = "HTTP"
     case blockingQueries = "blocking queries"
     /// The program looks up services over HTTP.
@@ -69,7 +69,7 @@ public enum Concern: String, Sendable, CaseIterable {
     /// The program reports its state to the exam.
     case state = "-state"
 
-    func isShared(
+    func isUsed(
         by requests: [JournalEntry],
         calls: [JournalEntry],
         services: Int,
@@ -100,7 +100,7 @@ public enum Concern: String, Sendable, CaseIterable {
     }
 
     /// The reason why a test case is skipped for a program that does not use the feature.
-    var missing: String {
+    var skipReason: String {
         switch self {
         case .http: "it sends no HTTP requests"
         case .blockingQueries: "it sends no blocking queries"
@@ -117,14 +117,14 @@ public enum Concern: String, Sendable, CaseIterable {
 
 extension JournalEntry {
     /// The time at which the request was answered or abandoned; nil if it is still pending.
-    var endedAt: Instant? { took.map { at + $0 } }
+    var endedAt: Instant? { duration.map { at + $0 } }
     var isRead: Bool { method == "GET" || method == "DNS" }
 
     /// The method, and the path without its numbers and IDs: `GET /v1/kv/orders/*`.
     var shape: String { "\(method) \(PathShape.of(path))" }
 
     /// The request without the parameters of blocking queries.
-    var question: String {
+    var queryKey: String {
         let own = query.split(separator: "&").filter { part in
             !["index", "wait", "hash", "stale", "consistent", "cached"].contains(part.prefix { $0 != "=" })
         }
@@ -139,12 +139,12 @@ extension JournalEntry {
     }
 
     /// False for DNS queries, which have no connection for the client to close, and for streams.
-    fileprivate var hasAnEnd: Bool {
+    fileprivate var canTimeOut: Bool {
         method != "DNS" && path != "/v1/agent/monitor" && path != "/v1/agent/metrics/stream"
     }
 
     /// True if the request got no successful response. A client that disconnects is assumed to have timed out.
-    var hasFailed: Bool { isError || status == nil && dnsStatus == nil && took != nil }
+    var hasFailed: Bool { isError || status == nil && dnsStatus == nil && duration != nil }
 }
 
 /// The metrics of the exam rules. Each is nil if the test case provides no data for it.
@@ -160,61 +160,61 @@ extension Observations {
 
     /// The peak rate of failed requests for the same resource, measured over ten seconds.
     var retries: Measurement? {
-        guard let trouble else { return nil }
+        guard let faultWindow else { return nil }
 
-        let failed = requests.filter { $0.hasFailed && $0.at >= trouble.lowerBound }
+        let failed = requests.filter { $0.hasFailed && $0.at >= faultWindow.lowerBound }
         guard failed.count > 1 else { return nil }
 
         // A program that watches fifty services may retry each of them.
-        let known = Dictionary(grouping: inPeace, by: \.shape).mapValues { Set($0.map(\.question)).count }
+        let known = Dictionary(grouping: baselineRequests, by: \.shape).mapValues { Set($0.map(\.queryKey)).count }
         var worst = 0.0
         for (shape, requests) in Dictionary(grouping: failed, by: \.shape) {
-            let rate = Double(most(requests.map(\.at), within: .seconds(10))) / 10
+            let rate = Double(peakCount(requests.map(\.at), within: .seconds(10))) / 10
             worst = max(worst, rate / Double(known[shape] ?? 1))
         }
 
         let pauses = pauses(after: failed)
         let isStorm = worst > 2 && pauses.allSatisfy { $0 < .milliseconds(200) }
-        let total = Double(most(failed.map(\.at), within: .seconds(10))) / 10
-        let words = isStorm ? "\(Int(total.rounded())) requests a second, without a pause" : retryWords(pauses)
-        return words.isEmpty ? nil : Measurement(value: worst, words: words)
+        let total = Double(peakCount(failed.map(\.at), within: .seconds(10))) / 10
+        let message = isStorm ? "\(Int(total.rounded())) requests a second, without a pause" : describeRetries(pauses)
+        return message.isEmpty ? nil : Measurement(value: worst, message: message)
     }
 
     /// Returns the largest number of timestamps within any window of this length.
-    private func most(_ times: [Instant], within period: Duration) -> Int {
+    private func peakCount(_ times: [Instant], within period: Duration) -> Int {
         var first = 0
-        var most = 0
+        var peakCount = 0
         for (index, time) in times.enumerated() {
             while times[first] + period <= time {
                 first += 1
             }
-            most = max(most, index - first + 1)
+            peakCount = max(peakCount, index - first + 1)
         }
 
-        return most
+        return peakCount
     }
 
     /// Returns the retry delays of the query that failed most often, in order.
     private func pauses(after failed: [JournalEntry]) -> [Duration] {
-        let groups = Dictionary(grouping: failed, by: \.question)
+        let groups = Dictionary(grouping: failed, by: \.queryKey)
         let worst = groups.max { ($0.value.count, $1.key) < ($1.value.count, $0.key) }
         guard let worst, let first = worst.value.first?.number else { return [] }
 
-        let all = requests.filter { $0.number >= first && $0.question == worst.key }
+        let all = requests.filter { $0.number >= first && $0.queryKey == worst.key }
         return zip(all, all.dropFirst()).compactMap { request, next in
             guard request.hasFailed, let end = request.endedAt, next.at >= end else { return nil }
             return next.at - end
         }
     }
 
-    private func retryWords(_ pauses: [Duration]) -> String {
+    private func describeRetries(_ pauses: [Duration]) -> String {
         guard !pauses.isEmpty else { return "" }
 
         let seconds = pauses.prefix(6).map { Double($0.milliseconds) / 1000 }
-        let least = seconds.min() ?? 0
-        let most = seconds.max() ?? 0
-        if seconds.count > 2, most - least < max(0.2, most / 10) {
-            return most < 0.2 ? "tries again at once" : "tries again every \(time(most))"
+        let shortest = seconds.min() ?? 0
+        let longest = seconds.max() ?? 0
+        if seconds.count > 2, longest - shortest < max(0.2, longest / 10) {
+            return longest < 0.2 ? "tries again at once" : "tries again every \(time(longest))"
         }
 
         let list = seconds.map { time($0).dropLast(2) }.joined(separator: ", ")
@@ -222,87 +222,88 @@ extension Observations {
     }
 
     /// The longest time for which the program waited for a response that Consul never sent.
-    var patience: Measurement? { patience(in: requests, "a request") }
+    var longestRequestWait: Measurement? { longestRequestWait(in: requests, "a request") }
 
-    func patience(in requests: [JournalEntry], _ name: String) -> Measurement? {
-        guard let trouble else { return nil }
+    func longestRequestWait(in requests: [JournalEntry], _ name: String) -> Measurement? {
+        guard let faultWindow else { return nil }
 
         var worst: (seconds: Double, waited: Double, hasGivenUp: Bool)?
-        for request in requests where request.hasAnEnd && request.at <= trouble.upperBound {
-            let end = min(request.endedAt ?? self.end, trouble.upperBound)
-            let hasGivenUp = end < trouble.upperBound
+        for request in requests where request.canTimeOut && request.at <= faultWindow.upperBound {
+            let end = min(request.endedAt ?? self.end, faultWindow.upperBound)
+            let timedOut = end < faultWindow.upperBound
 
             // A slow response is not a missing one.
-            if hasGivenUp, request.status != nil {
+            if timedOut, request.status != nil {
                 continue
             }
 
-            let due = max(request.at + request.longestWait, trouble.lowerBound)
+            let due = max(request.at + request.longestWait, faultWindow.lowerBound)
             let seconds = elapsed(from: due, to: end)
             if seconds <= worst?.seconds ?? 2 {
                 continue
             }
 
-            worst = (seconds, elapsed(from: max(request.at, trouble.lowerBound), to: end), hasGivenUp)
+            worst = (seconds, elapsed(from: max(request.at, faultWindow.lowerBound), to: end), timedOut)
         }
 
         return worst.map { worst in
-            let words = worst.hasGivenUp ? "gives up \(name) after" : "still waits for an answer after"
-            return Measurement(value: worst.seconds, words: "\(words) \(time(worst.waited))")
+            let message = worst.hasGivenUp ? "gives up \(name) after" : "still waits for an answer after"
+            return Measurement(value: worst.seconds, message: "\(message) \(time(worst.waited))")
         }
     }
 
     /// The time from the end of the faults until each of the program's recurring queries has succeeded.
     var recovery: Measurement? {
-        guard let trouble else { return nil }
+        guard let faultWindow else { return nil }
 
-        var asked: [String: [Instant]] = [:]
-        var lasting: Set<String> = []
-        for request in inPeace where request.isRead && !PathShape.hasID(request.path) {
-            asked[request.question, default: []].append(request.at)
+        var sendTimes: [String: [Instant]] = [:]
+        var recurring: Set<String> = []
+        for request in baselineRequests where request.isRead && !PathShape.hasID(request.path) {
+            sendTimes[request.queryKey, default: []].append(request.at)
             if request.longestWait > .zero {
-                lasting.insert(request.question)
+                recurring.insert(request.queryKey)
             }
         }
 
         // Ignore queries that the program only sends at startup.
-        for (question, times) in asked where times.count > 1 {
+        for (queryKey, times) in sendTimes where times.count > 1 {
             let interval = (times[times.count - 1] - times[0]) / (times.count - 1)
-            let isSteady = trouble.lowerBound - times[times.count - 1] < interval * 3
+            let isSteady = faultWindow.lowerBound - times[times.count - 1] < interval * 3
             if isSteady, interval * times.count > .seconds(5) {
-                lasting.insert(question)
+                recurring.insert(queryKey)
             }
         }
 
         // A program that starts during the faults has no baseline requests.
-        if inPeace.isEmpty, let first = requests.first {
-            lasting.insert(first.question)
+        if baselineRequests.isEmpty, let first = requests.first {
+            recurring.insert(first.queryKey)
         }
 
-        guard !lasting.isEmpty else { return nil }
+        guard !recurring.isEmpty else { return nil }
 
-        var answered: [String: Instant] = [:]
-        for request in requests where !request.hasFailed && answered[request.question] == nil {
+        var succeededAt: [String: Instant] = [:]
+        for request in requests where !request.hasFailed && succeededAt[request.queryKey] == nil {
             // A blocking query that stays parked throughout counts as successful without a response.
-            guard request.endedAt.map({ $0 > trouble.upperBound }) ?? true else { continue }
-            let hasWaited = request.at > trouble.upperBound || request.endedAt == nil || request.wake != .none
-            answered[request.question] = hasWaited ? max(request.at, trouble.upperBound) : request.endedAt
+            guard request.endedAt.map({ $0 > faultWindow.upperBound }) ?? true else { continue }
+            let hasWaited = request.at > faultWindow.upperBound || request.endedAt == nil || request.wakeReason != .none
+            succeededAt[request.queryKey] = hasWaited ? max(request.at, faultWindow.upperBound) : request.endedAt
         }
 
         let late =
-            lasting.map { question in
-                answered[question].map { elapsed(from: trouble.upperBound, to: $0) } ?? .infinity
+            recurring.map { queryKey in
+                succeededAt[queryKey].map { elapsed(from: faultWindow.upperBound, to: $0) } ?? .infinity
             }.max() ?? 0
 
-        let during = requests.filter { $0.at >= trouble.lowerBound && $0.at <= trouble.upperBound }
+        let during = requests.filter { $0.at >= faultWindow.lowerBound && $0.at <= faultWindow.upperBound }
         // Refused connections don't appear in the journal.
-        let hasSuffered = during.isEmpty ? trouble.upperBound > trouble.lowerBound : during.contains(where: \.hasFailed)
+        let sawErrors =
+            during.isEmpty ? faultWindow.upperBound > faultWindow.lowerBound : during.contains(where: \.hasFailed)
         if late == .infinity {
-            let seconds = elapsed(from: trouble.upperBound, to: end)
-            return Measurement(value: late, words: "not right again \(time(seconds)) after the end")
+            let seconds = elapsed(from: faultWindow.upperBound, to: end)
+            return Measurement(value: late, message: "not right again \(time(seconds)) after the end")
         }
 
-        return Measurement(value: late, words: hasSuffered ? "right again after \(time(late))" : "")
+        return Measurement(value: late, message: sawErrors ? "right again after \(time(late))" : "")
     }
 
     /// The time for which blocking queries waited with a stale index after Consul's index went backwards.
@@ -310,10 +311,10 @@ extension Observations {
         let blocking = requests.filter { $0.options.index != nil }
         var longest = 0.0
         var hasGoneBack = false
-        for (_, requests) in Dictionary(grouping: blocking, by: \.question) {
-            let answers =
+        for (_, requests) in Dictionary(grouping: blocking, by: \.queryKey) {
+            let responses =
                 requests
-                .filter { $0.indexGot != nil && $0.endedAt != nil }
+                .filter { $0.responseIndex != nil && $0.endedAt != nil }
                 .sorted { ($0.endedAt ?? $0.at, $0.number) < ($1.endedAt ?? $1.at, $1.number) }
 
             var next = 0
@@ -322,8 +323,8 @@ extension Observations {
             var highest: UInt64 = 0
 
             for request in requests {
-                while next < answers.count, let end = answers[next].endedAt, end <= request.at {
-                    newest = answers[next].indexGot ?? 0
+                while next < responses.count, let end = responses[next].endedAt, end <= request.at {
+                    newest = responses[next].responseIndex ?? 0
                     if newest < highest {
                         hasGoneBack = true
                     }
@@ -340,8 +341,8 @@ extension Observations {
 
         guard hasGoneBack else { return nil }
 
-        let words =
+        let message =
             longest < 1 ? "begins again with the new index" : "waits for an index that is gone, for \(time(longest))"
-        return Measurement(value: longest, words: words)
+        return Measurement(value: longest, message: message)
     }
 }

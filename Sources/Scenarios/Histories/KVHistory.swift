@@ -59,7 +59,7 @@ public struct KVHistory: Sendable {
     }
 
     /// The ID of an operation, for `complete` and `drop`.
-    public struct Ticket: Sendable, Hashable {
+    public struct OperationID: Sendable, Hashable {
         fileprivate let number: Int
     }
 
@@ -78,23 +78,23 @@ public struct KVHistory: Sendable {
         _ key: String,
         by client: Int,
         at time: Duration
-    ) -> Ticket {
+    ) -> OperationID {
         all.append(Operation(client: client, key: key, action: action, invokedAt: time, invoked: events))
         events += 1
-        return Ticket(number: all.count - 1)
+        return OperationID(number: all.count - 1)
     }
 
     /// Records the result that the client received. Without this call, the outcome is unknown.
-    public mutating func complete(_ ticket: Ticket, _ outcome: Outcome, at time: Duration) {
-        all[ticket.number].outcome = outcome
-        all[ticket.number].completedAt = time
-        all[ticket.number].completed = events
+    public mutating func complete(_ id: OperationID, _ outcome: Outcome, at time: Duration) {
+        all[id.number].outcome = outcome
+        all[id.number].completedAt = time
+        all[id.number].completed = events
         events += 1
     }
 
     /// Removes an operation that certainly had no effect, and will have none.
-    public mutating func drop(_ ticket: Ticket) {
-        all[ticket.number].isDropped = true
+    public mutating func drop(_ id: OperationID) {
+        all[id.number].isDropped = true
     }
 
     /// Removes all operations that match the predicate.
@@ -107,7 +107,7 @@ public struct KVHistory: Sendable {
 
 extension KVHistory.Operation: CustomStringConvertible {
     public var description: String {
-        let asked =
+        let request =
             switch action {
             case .get: "get \(key)"
             case .put(let value): "put \(key) = \(value)"
@@ -115,7 +115,7 @@ extension KVHistory.Operation: CustomStringConvertible {
             case .cas(let value, let index): "put \(key) = \(value) if at \(index)"
             }
 
-        let told =
+        let result =
             switch outcome {
             case .found(let value, let index): "\(value) at \(index)"
             case .notFound: "nothing"
@@ -124,7 +124,7 @@ extension KVHistory.Operation: CustomStringConvertible {
             }
 
         let end = completedAt.map { "\($0)" } ?? "-"
-        return "client \(client), \(invokedAt) to \(end): \(asked): \(told)"
+        return "client \(client), \(invokedAt) to \(end): \(request): \(result)"
     }
 }
 
@@ -154,7 +154,7 @@ struct KVRegister: Hashable {
         case (.cas(let value, let index), .done(true)), (.cas(let value, let index), .unknown):
             matching(index)?.setting(value)
         case (.cas(_, let index), .done(false)):
-            refusing(index)
+            rejecting(index)
         case (.put, .done(false)), (.delete, .done(false)), (.get, .unknown):
             self
         default:
@@ -188,7 +188,7 @@ struct KVRegister: Hashable {
         index == 0 ? (value == nil ? self : nil) : pinned(to: index)
     }
 
-    private func refusing(_ index: UInt64) -> KVRegister? {
+    private func rejecting(_ index: UInt64) -> KVRegister? {
         guard value != nil else { return index == 0 ? nil : self }
 
         if let known = self.index {
@@ -207,15 +207,15 @@ struct KVRegister: Hashable {
         if self.value == value {
             return self
         }
-        return KVRegister(value: value, floor: leastIndex)
+        return KVRegister(value: value, floor: minIndex)
     }
 
     private var deleted: KVRegister {
-        value == nil ? self : KVRegister(value: nil, floor: leastIndex + 1)
+        value == nil ? self : KVRegister(value: nil, floor: minIndex + 1)
     }
 
     /// The lowest possible index of the last change. For an absent key, `floor` already covers it.
-    private var leastIndex: UInt64 {
+    private var minIndex: UInt64 {
         guard value != nil else { return floor }
 
         if let index {
@@ -257,7 +257,7 @@ struct KVStep: Hashable {
 /// Records the operations of writers and readers, to verify that no acknowledged write is lost.
 ///
 /// Keys that steps also modify are not checked.
-struct Registers {
+struct KVHistoryRecorder {
     private var history = KVHistory()
     /// The values that readers have seen.
     private var values: Set<String> = []
@@ -272,7 +272,7 @@ struct Registers {
     }
 
     mutating func forgetAll() {
-        self = Registers(epoch: epoch + 1)
+        self = KVHistoryRecorder(epoch: epoch + 1)
     }
 
     init(epoch: Int = 0) {
@@ -293,7 +293,7 @@ struct Registers {
     }
 
     struct Operation {
-        fileprivate let ticket: KVHistory.Ticket
+        fileprivate let id: KVHistory.OperationID
         fileprivate let epoch: Int
         fileprivate let value: String?
         fileprivate let key: Key
@@ -307,7 +307,7 @@ struct Registers {
         by client: Int,
         at time: Duration
     ) -> Operation {
-        let ticket = history.invoke(
+        let id = history.invoke(
             value.map { .put($0) } ?? .get,
             "\(datacenter):\(key)",
             by: client,
@@ -315,26 +315,26 @@ struct Registers {
         )
 
         return Operation(
-            ticket: ticket,
+            id: id,
             epoch: epoch,
             value: value,
             key: Key(datacenter: datacenter, name: key)
         )
     }
 
-    mutating func end(_ operation: Operation, _ answer: HTTPAnswer, at time: Duration) {
+    mutating func end(_ operation: Operation, _ response: ConsulResponse, at time: Duration) {
         guard operation.epoch == epoch else { return }
 
-        switch (answer.status, operation.value) {
+        switch (response.status, operation.value) {
         case (200, nil):
-            values.insert(answer.text)
-            history.complete(operation.ticket, .found(answer.text, modifyIndex: answer.index), at: time)
+            values.insert(response.text)
+            history.complete(operation.id, .found(response.text, modifyIndex: response.index), at: time)
         case (404, nil):
-            history.complete(operation.ticket, .notFound, at: time)
+            history.complete(operation.id, .notFound, at: time)
         case (_, nil), (400..<500, _):
-            history.drop(operation.ticket)
+            history.drop(operation.id)
         case (200, _?):
-            history.complete(operation.ticket, .done(answer.text.hasPrefix("true")), at: time)
+            history.complete(operation.id, .done(response.text.hasPrefix("true")), at: time)
             keys.insert(operation.key)
         default:
             break
@@ -342,7 +342,7 @@ struct Registers {
     }
 
     /// Returns a description of a linearizability violation, or nil if there is none.
-    mutating func flaw() -> String? {
+    mutating func findViolation() -> String? {
         // A write that got no response and was never read cannot change the result, but slows down the search.
         history.drop { operation in
             if case .put(let value) = operation.action,
@@ -360,8 +360,8 @@ struct Registers {
             return touched.contains { $0.hasSuffix("/") ? key.hasPrefix($0) : key == $0 }
         }
 
-        if case .violated(let words) = LinearizabilityChecker.check(history) {
-            return words
+        if case .violated(let message) = LinearizabilityChecker.check(history) {
+            return message
         }
 
         return nil

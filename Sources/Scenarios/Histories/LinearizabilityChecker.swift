@@ -20,14 +20,14 @@ public enum LinearizabilityChecker {
     ///
     /// - Parameter limit: the maximum number of configurations to visit for each key.
     public static func check(_ history: KVHistory, limit: Int = 200_000) -> Result {
-        var places = Numbering()
+        var keyNumbers = StringInterner()
         var byKey: [[KVHistory.Operation]] = []
         for operation in history.operations {
-            let place = places.number(of: operation.key)
-            if place == byKey.count {
+            let position = keyNumbers.number(of: operation.key)
+            if position == byKey.count {
                 byKey.append([])
             }
-            byKey[place].append(operation)
+            byKey[position].append(operation)
         }
 
         var verdict = Result.valid
@@ -49,7 +49,7 @@ public enum LinearizabilityChecker {
 }
 
 /// Assigns consecutive numbers to strings. It compares bytes, so canonically equivalent strings can differ.
-private struct Numbering {
+private struct StringInterner {
     private struct Key: Hashable {
         let text: String
 
@@ -72,7 +72,7 @@ private struct Numbering {
 extension KVStep {
     /// Converts the operations of one key, with numbers for the values.
     static func steps(of operations: [KVHistory.Operation]) -> [KVStep] {
-        var numbers = Numbering()
+        var numbers = StringInterner()
         return operations.map { operation in
             let action: Action =
                 switch operation.action {
@@ -99,7 +99,7 @@ extension KVStep {
         }
     }
 
-    fileprivate var told: (value: Int, index: UInt64)? {
+    fileprivate var readResult: (value: Int, index: UInt64)? {
         if case .found(let value, let index) = outcome {
             (value, index)
         } else {
@@ -147,14 +147,14 @@ struct LinearizationSearch {
     private var events: [Int] = []
     private var next: [Int] = []
     private var previous: [Int] = []
-    private var beginning: [Int]
+    private var start: [Int]
     private var end: [Int?]
 
     private var configuration: Configuration
     private var seen: Set<Configuration> = []
     private var choices: [Choice] = []
     private var openEnds: Int
-    private var mostTaken = -1
+    private var maxTaken = -1
     private var stuckAt = 0
 
     init(_ steps: [KVStep], limit: Int) {
@@ -167,7 +167,7 @@ struct LinearizationSearch {
         events = [-1] + ordered.map(\.1)
         next = Array(1...events.count)
         previous = Array(-1..<events.count)
-        beginning = Array(repeating: 0, count: steps.count)
+        start = Array(repeating: 0, count: steps.count)
         end = Array(repeating: nil, count: steps.count)
         configuration = Configuration(
             taken: Array(repeating: 0, count: steps.count / 64 + 1),
@@ -175,34 +175,34 @@ struct LinearizationSearch {
         )
 
         openEnds = 0
-        for (place, event) in events.enumerated() where event >= 0 {
+        for (position, event) in events.enumerated() where event >= 0 {
             if event % 2 == 0 {
-                beginning[event / 2] = place
+                start[event / 2] = position
             } else {
-                end[event / 2] = place
+                end[event / 2] = position
                 openEnds += 1
             }
         }
     }
 
     mutating func run() -> Result {
-        var place = next[0]
+        var position = next[0]
         while openEnds > 0 {
-            if place < events.count, events[place] % 2 == 0 {
-                place = take(events[place] / 2) ? next[0] : next[place]
+            if position < events.count, events[position] % 2 == 0 {
+                position = take(events[position] / 2) ? next[0] : next[position]
                 if seen.count > limit {
                     return .limitReached
                 }
                 continue
             }
 
-            if place < events.count, choices.count > mostTaken {
-                mostTaken = choices.count
-                stuckAt = events[place] / 2
+            if position < events.count, choices.count > maxTaken {
+                maxTaken = choices.count
+                stuckAt = events[position] / 2
             }
 
             guard let step = undo() else { return .none(stuckAt: stuckAt) }
-            place = next[beginning[step]]
+            position = next[start[step]]
         }
 
         return .found
@@ -222,7 +222,7 @@ struct LinearizationSearch {
         }
 
         choices.append(Choice(step: step, before: before, isForced: isForced))
-        unlink(beginning[step])
+        unlink(start[step])
 
         if let end = end[step] {
             unlink(end)
@@ -241,7 +241,7 @@ struct LinearizationSearch {
                 openEnds += 1
             }
 
-            relink(beginning[choice.step])
+            relink(start[choice.step])
             if !choice.isForced {
                 return choice.step
             }
@@ -255,17 +255,17 @@ struct LinearizationSearch {
         configuration.register = register
     }
 
-    private mutating func unlink(_ place: Int) {
-        next[previous[place]] = next[place]
-        if next[place] < events.count {
-            previous[next[place]] = previous[place]
+    private mutating func unlink(_ position: Int) {
+        next[previous[position]] = next[position]
+        if next[position] < events.count {
+            previous[next[position]] = previous[position]
         }
     }
 
-    private mutating func relink(_ place: Int) {
-        next[previous[place]] = place
-        if next[place] < events.count {
-            previous[next[place]] = place
+    private mutating func relink(_ position: Int) {
+        next[previous[position]] = position
+        if next[position] < events.count {
+            previous[next[position]] = position
         }
     }
 
@@ -274,15 +274,15 @@ struct LinearizationSearch {
     private static func useful(_ steps: [KVStep]) -> [Int] {
         let known = steps.indices.filter { steps[$0].action != .get || steps[$0].outcome != .unknown }
         let written = steps.compactMap(\.written)
-        let told = Set(steps.compactMap(\.told).map(\.index))
+        let readResult = Set(steps.compactMap(\.readResult).map(\.index))
         let needsIndexes = steps.contains { step in
             guard case .cas(_, let index) = step.action else { return false }
-            return step.outcome == .done(false) || index > 0 && !told.contains(index)
+            return step.outcome == .done(false) || index > 0 && !readResult.contains(index)
         }
 
         guard !needsIndexes, Set(written).count == written.count else { return known }
 
-        let seen = Set(steps.compactMap(\.told).map(\.value))
+        let seen = Set(steps.compactMap(\.readResult).map(\.value))
         return known.filter { number in
             guard steps[number].outcome == .unknown,
                 case .put(let value) = steps[number].action

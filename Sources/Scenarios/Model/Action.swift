@@ -46,10 +46,10 @@ public enum Action: Sendable {
     }
 }
 
-extension Action: Formed {
-    package static let forms =
-        Fault.forms.map {
-            $0.within(
+extension Action: CodecRepresentable {
+    package static let codecs =
+        Fault.codecs.map {
+            $0.embedded(
                 { .fault($0) },
                 {
                     if case .fault(let fault) = $0 {
@@ -59,13 +59,13 @@ extension Action: Formed {
                     }
                 }
             )
-        } + simulationForms + stateForms + otherForms
+        } + simulationCodecs + stateCodecs + otherCodecs
 
     /// The name in `heal` that stands for all steps.
     static let everything = "everything"
 
-    private static let simulationForms: [Form<Action>] = [
-        Form(
+    private static let simulationCodecs: [Codec<Action>] = [
+        Codec(
             "fail",
             "Starts a known failure, such as no-leader",
             .failure("fail", "Its name."),
@@ -77,14 +77,14 @@ extension Action: Formed {
                 nil
             }
         },
-        Form("wire", "Adds a wire rule", .wireRule("wire", "The rule."), make: { .wire($0) }) {
+        Codec("wire", "Adds a wire rule", .wireRule("wire", "The rule."), make: { .wire($0) }) {
             if case .wire(let rule) = $0 {
                 rule
             } else {
                 nil
             }
         },
-        Form(
+        Codec(
             "heal",
             "Undoes what a step did",
             .text("heal", "The step's name, or everything."),
@@ -96,7 +96,7 @@ extension Action: Formed {
                 nil
             }
         },
-        Form(
+        Codec(
             "stop",
             "Stops simulated clients, like kill -STOP; those that hold locks first",
             .text("stop", "The name of their load."),
@@ -109,10 +109,10 @@ extension Action: Formed {
                 nil
             }
         },
-        Form(
+        Codec(
             "advance",
             "Moves the clock",
-            .duration("advance", in: Field<Duration>.aboveZero, "How far."),
+            .duration("advance", in: Field<Duration>.positive, "How far."),
             make: { .advance($0) }
         ) {
             if case .advance(let time) = $0 {
@@ -121,7 +121,7 @@ extension Action: Formed {
                 nil
             }
         },
-        Form(
+        Codec(
             "run",
             "Runs a command; only in real time",
             .text("run", "The command, for sh."),
@@ -142,13 +142,13 @@ extension Action: Formed {
     static let deregistersAfter = Field.optional(
         .duration(
             "deregisters_after",
-            in: Field<Duration>.aboveZero,
+            in: Field<Duration>.positive,
             "Consul removes an instance whose check has been critical for so long."
         )
     )
 
-    private static let stateForms: [Form<Action>] = [
-        Form(
+    private static let stateCodecs: [Codec<Action>] = [
+        Codec(
             "put",
             "Sets a key",
             .text("put", "The key."),
@@ -161,7 +161,7 @@ extension Action: Formed {
                 nil
             }
         },
-        Form(
+        Codec(
             "delete",
             "Deletes a key, or a folder such as orders/",
             .text("delete", "The key."),
@@ -173,7 +173,7 @@ extension Action: Formed {
                 nil
             }
         },
-        Form(
+        Codec(
             "register",
             "Registers instances of a service, on the client agents in turn",
             .text("register", "The service."),
@@ -187,7 +187,7 @@ extension Action: Formed {
                 nil
             }
         },
-        Form(
+        Codec(
             "deregister",
             "Removes the first instances of a service",
             .text("deregister", "The service."),
@@ -200,7 +200,7 @@ extension Action: Formed {
                 nil
             }
         },
-        Form(
+        Codec(
             "mark",
             "Sets the checks of the first instances of a service",
             .text("mark", "The service."),
@@ -216,8 +216,8 @@ extension Action: Formed {
         },
     ]
 
-    private static let otherForms: [Form<Action>] = [
-        Form(
+    private static let otherCodecs: [Codec<Action>] = [
+        Codec(
             "request",
             "Sends a request",
             .text("request", "Method and path: PUT /v1/session/create."),
@@ -232,14 +232,14 @@ extension Action: Formed {
                 nil
             }
         },
-        Form("save", "Saves a snapshot", .text("save", "A name for it."), make: { .save($0) }) {
+        Codec("save", "Saves a snapshot", .text("save", "A name for it."), make: { .save($0) }) {
             if case .save(let name) = $0 {
                 name
             } else {
                 nil
             }
         },
-        Form(
+        Codec(
             "restore",
             "Restores a snapshot",
             .text("restore", "The name of a saved one, or a file."),
@@ -260,7 +260,7 @@ extension Action: Formed {
     }
 
     /// True if a step can revert the action after a duration.
-    var canBeUndone: Bool {
+    var isReversible: Bool {
         switch self {
         case .fault(let fault):
             fault.takesLifetime

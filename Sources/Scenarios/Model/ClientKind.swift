@@ -4,16 +4,16 @@ import FakeConsul
 
 /// The measured behavior of a well-known client: its requests, their frequency, and how it handles errors.
 ///
-/// To add one, put a file in `Clients` and list it in `CFiles.c`.
+/// To add one, put a file in `Clients` and list it in `CFakeConsulFiles.c`.
 public struct ClientKind: Sendable {
     /// The name in scenarios: `traefik`.
     public fileprivate(set) var name = ""
     /// A description of the client, and of the component in it that queries Consul.
-    public let about: String
+    public let summary: String
     /// The version that was measured.
     public let version: String
     /// The date of the measurement: `2026-12-21`.
-    public let measured: String
+    public let measurementDate: String
     let tasks: [Task]
 
     /// A sequence of requests that the client sends in a loop.
@@ -21,7 +21,7 @@ public struct ClientKind: Sendable {
         /// The requests of one round, such as `GET /v1/kv/a` or `DNS SRV web.service.consul`. `{service}` and
         /// `{number}` stand for the client's service and number, `{session}` for its session, and `{name}` for each
         /// name in the previous response.
-        let asks: [String]
+        let requests: [String]
         /// The interval between the starts of two rounds; zero if blocking queries set the pace.
         let every: Duration
         /// The `wait` parameter of the last request, a blocking query; zero to omit it. Nil if the request does not
@@ -32,18 +32,18 @@ public struct ClientKind: Sendable {
         /// The range of the back-off delay after each consecutive error. The last range applies to all further errors.
         let pauses: [ClosedRange<Duration>]
         /// The time after which the back-off resets, even if the errors continue.
-        let startsAgainAfter: Duration?
+        let backoffResetAfter: Duration?
         /// True if the client keeps its index after an error. Otherwise its next query does not block.
         let keepsIndex: Bool
         /// True if the client retries only the failed request, not the whole round.
-        let repeatsRequest: Bool
+        let retriesRequest: Bool
         /// The statuses that make the client abandon the round, and the time after which it does so regardless.
-        let givesUpAt: [String]
-        let givesUpAfter: Duration?
+        let abortStatuses: [String]
+        let abortAfter: Duration?
         /// The statuses that make the client discard its cached results, and the time without a success after which it
         /// does so regardless.
-        let forgetsAt: [String]
-        let forgetsAfter: Duration?
+        let discardStatuses: [String]
+        let discardAfter: Duration?
         /// The key of the lock that the client holds, and the TTL of its session.
         let lock: String
         let ttl: Duration
@@ -51,11 +51,11 @@ public struct ClientKind: Sendable {
 
     /// Returns the key of the lock that a client holds, or an empty string.
     func lock(of client: Int, for service: String) -> String {
-        tasks.first { !$0.lock.isEmpty }.map { Self.fill($0.lock, service, client) } ?? ""
+        tasks.first { !$0.lock.isEmpty }.map { Self.substitute($0.lock, service, client) } ?? ""
     }
 
     /// Substitutes `{service}` and `{number}`, the client's 1-based number.
-    static func fill(_ text: String, _ service: String, _ client: Int) -> String {
+    static func substitute(_ text: String, _ service: String, _ client: Int) -> String {
         text.replacing("{service}", with: service).replacing("{number}", with: "\(client + 1)")
     }
 }
@@ -67,9 +67,10 @@ extension ClientKind {
     /// Finds a client by its name: `traefik`.
     public init(named name: String) throws(SettingError) {
         guard let file = BuiltInFile.named("Clients/\(name).hcl")?.content else {
-            let near =
-                NearestWord.hint(for: name, among: Self.names) ?? "; there are \(Self.names.joined(separator: ", "))"
-            throw SettingError("there is no client \(GoQuote.quote(name))\(near)")
+            let suggestion =
+                SpellingSuggestion.hint(for: name, among: Self.names)
+                ?? "; there are \(Self.names.joined(separator: ", "))"
+            throw SettingError("there is no client \(GoQuote.quote(name))\(suggestion)")
         }
 
         let document: LocatedDocument
@@ -89,23 +90,23 @@ extension ClientKind {
     }
 }
 
-extension ClientKind: Formed {
-    package static let forms: [Form<Self>] = [
-        Form(
+extension ClientKind: CodecRepresentable {
+    package static let codecs: [Codec<Self>] = [
+        Codec(
             "client",
             "A well-known client",
             .text("about", "What it is."),
             .text("version", "The measured version."),
             .text("measured", "The day of the measurement."),
             Field.list("task", upTo: 10, "What it asks."),
-            make: { ClientKind(about: $0, version: $1, measured: $2, tasks: $3) }
+            make: { ClientKind(summary: $0, version: $1, measurementDate: $2, tasks: $3) }
         )
     ]
 }
 
-extension ClientKind.Task: Formed {
+extension ClientKind.Task: CodecRepresentable {
     private static func time(_ name: String, _ summary: String) -> Field<Duration?> {
-        .optional(.duration(name, in: .zero...Scenario.lengths.upperBound, summary))
+        .optional(.duration(name, in: .zero...Scenario.durationRange.upperBound, summary))
     }
 
     private static func pauses(_ texts: [String]) throws -> [ClosedRange<Duration>] {
@@ -121,8 +122,8 @@ extension ClientKind.Task: Formed {
         }
     }
 
-    static let forms: [Form<Self>] = [
-        Form(
+    static let codecs: [Codec<Self>] = [
+        Codec(
             "task",
             "Requests that follow each other",
             .texts("asks", upTo: 10, "The requests of a round."),
@@ -145,18 +146,18 @@ extension ClientKind.Task: Formed {
             .duration("ttl", else: .seconds(15), "The TTL of its session."),
             make: {
                 ClientKind.Task(
-                    asks: $0,
+                    requests: $0,
                     every: $1,
                     blocks: $2,
                     timeout: $3,
                     pauses: $4,
-                    startsAgainAfter: $5,
+                    backoffResetAfter: $5,
                     keepsIndex: $6,
-                    repeatsRequest: $7,
-                    givesUpAt: $8,
-                    givesUpAfter: $9,
-                    forgetsAt: $10,
-                    forgetsAfter: $11,
+                    retriesRequest: $7,
+                    abortStatuses: $8,
+                    abortAfter: $9,
+                    discardStatuses: $10,
+                    discardAfter: $11,
                     lock: $12,
                     ttl: $13
                 )
@@ -173,7 +174,7 @@ final class TaskRunner {
 
     /// The remaining requests of the current round.
     private var requests: [String] = []
-    private var roundBegan = Duration.zero
+    private var roundStart = Duration.zero
     /// The time of the first failure since the last success; nil if the last request succeeded.
     private var failingSince: Duration?
     /// The number of failures that determine the current back-off, and the time of the first one.
@@ -182,9 +183,9 @@ final class TaskRunner {
     private var now: Duration { client.run.now }
 
     /// The timeout for clients that have none of their own.
-    private static let endless = Duration.seconds(3_600)
+    private static let defaultTimeout = Duration.seconds(3_600)
     /// The minimum interval between two blocking queries.
-    private static let least = Duration.milliseconds(10)
+    private static let minInterval = Duration.milliseconds(10)
 
     init(_ task: ClientKind.Task, of client: Client, service: String) {
         self.task = task
@@ -192,12 +193,12 @@ final class TaskRunner {
         self.service = service
     }
 
-    func begin() {
-        requests = task.asks
-        roundBegan = now
+    func startRound() {
+        requests = task.requests
+        roundStart = now
 
         if !task.lock.isEmpty, !client.holdsLock, !client.session.id.isEmpty {
-            takeLock()
+            acquireLock()
         } else {
             next()
         }
@@ -207,15 +208,18 @@ final class TaskRunner {
         guard let request = requests.first else { return endRound() }
 
         if request.contains("{session}"), client.session.id.isEmpty {
-            return openSession()
+            return createSession()
         }
 
-        let filled = ClientKind.fill(request, service, client.number).replacing("{session}", with: client.session.id)
+        let filled = ClientKind.substitute(request, service, client.number).replacing(
+            "{session}",
+            with: client.session.id
+        )
         let words = filled.split(separator: " ").map(String.init)
         if words[0] == "DNS" {
             return client.resolve(words[2], words[1]) { [self] found, code in
                 guard let found, !found.isEmpty else { return fail(code) }
-                client.sight = .addresses(found.count)
+                client.lastResult = .addresses(found.count)
                 if words[2].contains(service) {
                     client.targets = found
                 }
@@ -224,35 +228,35 @@ final class TaskRunner {
         }
 
         let blocks = requests.count == 1 && task.blocks != nil
-        client.ask(
+        client.send(
             words[0],
             blocks ? blocking(words[1]) : words[1],
-            within: task.timeout ?? Self.endless,
-            fine: [200, 404]
-        ) { [self] answer, isFine in
-            if answer.status == 404, words[1].contains("/session/renew/") {
+            within: task.timeout ?? Self.defaultTimeout,
+            expectedStatuses: [200, 404]
+        ) { [self] response, isSuccess in
+            if response.status == 404, words[1].contains("/session/renew/") {
                 client.session.id = ""
                 client.holdsLock = false
                 return next()
             }
 
-            guard isFine, !answer.isCut else { return fail("\(answer.status)") }
+            guard isSuccess, !response.isTruncated else { return fail("\(response.status)") }
             // Clients treat a response with an unchanged index as an expired wait.
-            let isNews = !blocks || index == 0 || answer.index != index
+            let hasChanged = !blocks || index == 0 || response.index != index
             if blocks {
-                index = answer.index < index ? 0 : answer.index
+                index = response.index < index ? 0 : response.index
             }
-            if isNews {
-                see(answer, of: words[1])
+            if hasChanged {
+                update(response, of: words[1])
             }
 
-            succeed(answer)
+            succeed(response)
         }
     }
 
     private func endRound() {
         failures.count = 0
-        client.wait(max(Self.least, roundBegan + task.every - now)) { [self] in begin() }
+        client.wait(max(Self.minInterval, roundStart + task.every - now)) { [self] in startRound() }
     }
 
     private func blocking(_ target: String) -> String {
@@ -261,24 +265,24 @@ final class TaskRunner {
         return target + (target.contains("?") ? "&" : "?") + "index=\(index)" + limit
     }
 
-    private func see(_ answer: HTTPAnswer, of target: String) {
+    private func update(_ response: ConsulResponse, of target: String) {
         guard target.hasPrefix("/v1/health/service/" + service) else { return }
-        let healthy = answer.json.elements.filter { instance in
+        let healthy = response.json.elements.filter { instance in
             instance["Checks"]?.elements.allSatisfy { $0["Status"]?.text == "passing" } ?? true
         }
-        client.sight = .instances(healthy.compactMap { $0["Service"]?["ID"]?.text }.sorted())
+        client.lastResult = .instances(healthy.compactMap { $0["Service"]?["ID"]?.text }.sorted())
         client.targets = healthy.map(\.target)
     }
 
-    private func succeed(_ answer: HTTPAnswer? = nil) {
+    private func succeed(_ response: ConsulResponse? = nil) {
         failingSince = nil
         requests.removeFirst()
 
         if let next = requests.first, next.contains("{name}") {
             // A catalog response is an object with a key for each name.
-            let names = answer?.json.members.map(\.name) ?? []
-            if !names.contains(service), client.sight != .nothing {
-                client.sight = .instances([])
+            let names = response?.json.members.map(\.name) ?? []
+            if !names.contains(service), client.lastResult != .nothing {
+                client.lastResult = .instances([])
             }
             requests =
                 names.map { next.replacing("{name}", with: PercentEncoding.encodePath($0)) } + requests.dropFirst()
@@ -288,7 +292,7 @@ final class TaskRunner {
     }
 
     private func fail(_ status: String) {
-        if failures.count == 0 || task.startsAgainAfter.map({ now - failures.since >= $0 }) ?? false {
+        if failures.count == 0 || task.backoffResetAfter.map({ now - failures.since >= $0 }) ?? false {
             failures = (0, now)
         }
 
@@ -300,8 +304,8 @@ final class TaskRunner {
         let since = failingSince ?? now
         failingSince = since
 
-        if task.forgetsAt.contains(status) || task.forgetsAfter.map({ now - since >= $0 }) ?? false {
-            forget()
+        if task.discardStatuses.contains(status) || task.discardAfter.map({ now - since >= $0 }) ?? false {
+            discardResults()
         }
 
         let range =
@@ -309,72 +313,72 @@ final class TaskRunner {
         let pause =
             range.lowerBound + client.random.duration(upTo: range.upperBound - range.lowerBound + .nanoseconds(1))
         let isRoundOver =
-            task.givesUpAt.contains(status) || task.givesUpAfter.map { now + pause - roundBegan >= $0 } ?? false
+            task.abortStatuses.contains(status) || task.abortAfter.map { now + pause - roundStart >= $0 } ?? false
 
         if isRoundOver {
             return endRound()
         }
 
-        client.wait(max(Self.least, pause)) { [self] in
-            if task.repeatsRequest {
+        client.wait(max(Self.minInterval, pause)) { [self] in
+            if task.retriesRequest {
                 next()
             } else {
-                begin()
+                startRound()
             }
         }
     }
 
-    private func forget() {
+    private func discardResults() {
         client.holdsLock = false
         client.targets = []
 
-        switch client.sight {
-        case .instances: client.sight = .instances([])
-        case .addresses: client.sight = .addresses(0)
+        switch client.lastResult {
+        case .instances: client.lastResult = .instances([])
+        case .addresses: client.lastResult = .addresses(0)
         case .nothing, .value: break
         }
     }
 
     /// Creates a session and acquires the lock with it.
-    private func openSession() {
+    private func createSession() {
         let body: JSONValue = ["TTL": .string(GoDuration.format(task.ttl))]
-        client.ask("PUT", "/v1/session/create", body.compact, within: task.timeout ?? Self.endless) {
-            [self] answer, isFine in
-            guard isFine, let id = answer.json["ID"]?.text else { return fail("\(answer.status)") }
+        client.send("PUT", "/v1/session/create", body.compact, within: task.timeout ?? Self.defaultTimeout) {
+            [self] response, isSuccess in
+            guard isSuccess, let id = response.json["ID"]?.text else { return fail("\(response.status)") }
             client.session = (id, now)
-            takeLock()
+            acquireLock()
         }
     }
 
-    private func takeLock() {
+    private func acquireLock() {
         if task.lock.isEmpty {
             return next()
         }
 
-        let path = Client.path(of: ClientKind.fill(task.lock, service, client.number))
-        client.ask(
+        let path = Client.path(of: ClientKind.substitute(task.lock, service, client.number))
+        client.send(
             "PUT",
             path + "?acquire=" + client.session.id,
             "x",
-            within: task.timeout ?? Self.endless
-        ) { [self] answer, isFine in
-            guard isFine, !client.session.id.isEmpty else {
+            within: task.timeout ?? Self.defaultTimeout
+        ) { [self] response, isSuccess in
+            guard isSuccess, !client.session.id.isEmpty else {
                 // The session has expired in the meantime.
-                if answer.text.contains("invalid session") {
+                if response.text.contains("invalid session") {
                     client.session.id = ""
                 }
-                return fail("\(answer.status)")
+                return fail("\(response.status)")
             }
 
-            client.holdsLock = answer.text.hasPrefix("true")
+            client.holdsLock = response.text.hasPrefix("true")
             next()
         }
     }
 }
 
-extension HTTPAnswer {
+extension ConsulResponse {
     /// True if the JSON body is truncated.
-    fileprivate var isCut: Bool {
+    fileprivate var isTruncated: Bool {
         let last = body.last { $0 > UInt8(ascii: " ") }
         return body.first == UInt8(ascii: "[") && last != UInt8(ascii: "]")
             || body.first == UInt8(ascii: "{") && last != UInt8(ascii: "}")

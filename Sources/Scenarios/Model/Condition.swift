@@ -12,8 +12,8 @@ struct Condition: Sendable {
         var subject: Subject {
             switch self {
             case .leaders, .elections, .index: .none
-            case .errors, .slowest, .outage: .perhapsLoad
-            case .requests: .perhapsLoadOrPath
+            case .errors, .slowest, .outage: .optionalLoad
+            case .requests: .optionalLoadOrPath
             case .missing, .backends, .outdated, .holders: .load
             case .instances: .service
             case .value: .key
@@ -21,7 +21,7 @@ struct Condition: Sendable {
         }
 
         /// True if the measure accumulates over time, rather than describing the state at one moment.
-        var isCounted: Bool { [.errors, .requests, .slowest, .outage, .elections].contains(self) }
+        var isCumulative: Bool { [.errors, .requests, .slowest, .outage, .elections].contains(self) }
 
         /// The kinds of clients that the measure applies to; nil for all.
         var clients: [String]? {
@@ -50,7 +50,7 @@ struct Condition: Sendable {
     }
 
     enum Subject: String, Sendable {
-        case none, perhapsLoad, perhapsLoadOrPath
+        case none, optionalLoad = "perhapsLoad", optionalLoadOrPath = "perhapsLoadOrPath"
         case load = "a load"
         case service = "a service"
         case key = "a key"
@@ -102,16 +102,16 @@ struct Condition: Sendable {
         self.text = text
         var words = text.split(separator: " ").map(String.init)
         let operators = Comparison.allCases.map(\.rawValue)
-        let place = words.firstIndex { operators.contains($0) }
-        let right = place.map { words[($0 + 1)...].joined(separator: " ") }
+        let operatorIndex = words.firstIndex { operators.contains($0) }
+        let right = operatorIndex.map { words[($0 + 1)...].joined(separator: " ") }
 
-        if place == nil, let odd = words.first(where: { $0.allSatisfy("<=>!~".contains) }) {
-            throw SettingError("unknown comparison \(odd); there are " + operators.joined(separator: ", "))
+        if operatorIndex == nil, let unknownOperator = words.first(where: { $0.allSatisfy("<=>!~".contains) }) {
+            throw SettingError("unknown comparison \(unknownOperator); there are " + operators.joined(separator: ", "))
         }
 
-        let sign = place.flatMap { Comparison(rawValue: words[$0]) }
-        if let place {
-            words.removeSubrange(place...)
+        let sign = operatorIndex.flatMap { Comparison(rawValue: words[$0]) }
+        if let operatorIndex {
+            words.removeSubrange(operatorIndex...)
         }
 
         if words.count > 2, words[words.count - 2] == "in" {
@@ -171,14 +171,14 @@ struct Condition: Sendable {
             return SettingError("unknown condition; did you mean \(measure) of \(first)?")
         }
 
-        let near =
+        let suggestion =
             first == "leader"
             ? words[0]
-            : NearestWord.to(text, among: words) ?? NearestWord.to(String(first), among: words)
+            : SpellingSuggestion.closest(text, among: words) ?? SpellingSuggestion.closest(String(first), among: words)
 
         return SettingError(
             "unknown condition; "
-                + (near.map { "did you mean \($0)?" } ?? "conditions begin with " + words.joined(separator: ", "))
+                + (suggestion.map { "did you mean \($0)?" } ?? "conditions begin with " + words.joined(separator: ", "))
         )
     }
 
@@ -226,22 +226,22 @@ struct Condition: Sendable {
     /// Returns the index of the load that the condition refers to; nil if it refers to none or to all.
     func load(in scenario: Scenario) -> Int? {
         switch measure.subject {
-        case .load, .perhapsLoad, .perhapsLoadOrPath: scenario.loads.firstIndex { $0.name == subject }
+        case .load, .optionalLoad, .optionalLoadOrPath: scenario.loads.firstIndex { $0.name == subject }
         case .none, .service, .key: nil
         }
     }
 
     /// Returns true if the condition always has the expected result, whatever happens: `errors >= 0`.
-    func isCertain(toHold isExpected: Bool, in scenario: Scenario) -> Bool {
+    func isTrivial(toHold isExpected: Bool, in scenario: Scenario) -> Bool {
         guard case .number(let bound, let unit) = bound, measure != .leaders else { return false }
 
         let clients = load(in: scenario).map { Double(scenario.loads[$0].clients.count) }
         let countsClients = [.holders, .outdated, .missing].contains(measure)
-        let most = unit == .percent ? 100 : countsClients ? clients ?? .infinity : .infinity
+        let maximum = unit == .percent ? 100 : countsClients ? clients ?? .infinity : .infinity
         let atLeast = bound <= 0
         let above = bound < 0
-        let atMost = bound >= most
-        let below = bound > most
+        let atMost = bound >= maximum
+        let below = bound > maximum
         return switch comparison {
         case .less: isExpected ? below : atLeast
         case .atMost: isExpected ? atMost : above

@@ -22,7 +22,7 @@ public struct Load: Sendable {
     public var datacenter: String?
     /// The clients' ACL token. Default: the scenario's.
     public var token: String?
-    public var habit: Habit?
+    public var misbehavior: Misbehavior?
 
     public init(
         _ name: String,
@@ -32,7 +32,7 @@ public struct Load: Sendable {
         via: Selector? = nil,
         datacenter: String? = nil,
         token: String? = nil,
-        habit: Habit? = nil
+        misbehavior: Misbehavior? = nil
     ) {
         self.name = name
         self.clients = clients
@@ -41,11 +41,11 @@ public struct Load: Sendable {
         self.via = via
         self.datacenter = datacenter
         self.token = token
-        self.habit = habit
+        self.misbehavior = misbehavior
     }
 
     /// A common client bug.
-    public enum Habit: String, Sendable, CaseIterable {
+    public enum Misbehavior: String, Sendable, CaseIterable {
         /// Retries immediately after an error.
         case noBackOff = "no back-off"
         /// Keeps its old index when Consul's goes backwards, and therefore misses changes.
@@ -70,7 +70,7 @@ public enum Clients: Sendable {
     /// Watch a key with blocking queries. The rate limits how soon they query again.
     case keyWatchers(Int, key: String, rate: Rate = .perSecond(10))
     /// Acquire a lock, hold it for a while, release it, and repeat.
-    case lockers(Int, lock: String, holds: Duration = .seconds(10), ttl: Duration = .seconds(15))
+    case lockers(Int, lock: String, holdTime: Duration = .seconds(10), ttl: Duration = .seconds(15))
     /// Register an instance each and send its heartbeats.
     ///
     /// Consul deregisters an instance whose check has been critical for `deregistersAfter`.
@@ -84,7 +84,7 @@ public enum Clients: Sendable {
     case callers(
         Int,
         service: String,
-        finds: Finder = .dns,
+        discovery: Discovery = .dns,
         rate: Rate = .perSecond(1),
         timeout: Duration = .seconds(1)
     )
@@ -93,7 +93,7 @@ public enum Clients: Sendable {
     case like(ClientKind, Int = 1, service: String)
 
     /// The way callers discover the instances of a service.
-    public enum Finder: Sendable {
+    public enum Discovery: Sendable {
         /// Queries DNS before each call.
         case dns
         /// Queries DNS only at startup.
@@ -139,7 +139,7 @@ extension Rate: LosslessStringConvertible {
         ("h", .seconds(3_600)),
     ]
 
-    static let form = "a rate such as \"2/s\" or \"10/m\""
+    static let expectedFormat = "a rate such as \"2/s\" or \"10/m\""
 
     public init?(_ text: String) {
         let parts = text.split(separator: "/", omittingEmptySubsequences: false)
@@ -162,16 +162,16 @@ extension Rate: LosslessStringConvertible {
     }
 }
 
-extension Load: Formed {
-    package static let forms: [Form<Self>] = [
-        Form(
+extension Load: CodecRepresentable {
+    package static let codecs: [Codec<Self>] = [
+        Codec(
             "load",
             "Simulated clients",
             .text("name", "A name, for conditions and reports."),
             Field.optional(
                 .duration(
                     "at",
-                    in: .zero...Scenario.lengths.upperBound,
+                    in: .zero...Scenario.durationRange.upperBound,
                     "When they begin, since the story began. Default: before it."
                 )
             ),
@@ -191,11 +191,11 @@ extension Load: Formed {
             Field.optional(.text("token", "Their ACL token. Default: the scenario's.")),
             Field.optional(.choice("habit", "A bad habit. Default: none.")),
             Field<Clients>.inlined,
-            make: { name, at, after, via, datacenter, token, habit, clients in
+            make: { name, at, after, via, datacenter, token, misbehavior, clients in
                 if at != nil, !after.isEmpty {
                     throw SettingError("cannot be combined with at", field: "after")
                 }
-                if case .like = clients, habit != nil {
+                if case .like = clients, misbehavior != nil {
                     throw SettingError("cannot be combined with like", field: "habit")
                 }
 
@@ -207,39 +207,39 @@ extension Load: Formed {
                     via: via,
                     datacenter: datacenter,
                     token: token,
-                    habit: habit
+                    misbehavior: misbehavior
                 )
             },
-            parts: { ($0.name, $0.at, $0.after, $0.via, $0.datacenter, $0.token, $0.habit, $0.clients) }
+            parts: { ($0.name, $0.at, $0.after, $0.via, $0.datacenter, $0.token, $0.misbehavior, $0.clients) }
         )
     ]
 }
 
-extension Clients: Formed {
+extension Clients: CodecRepresentable {
     private static func count(_ name: String) -> Field<Int> {
         .integer(name, in: 1...100_000, "How many clients.")
     }
 
     private static let service = Field<String>.text("service", "The service.")
 
-    private static let rate = Field<Rate>.spelled(
+    private static let rate = Field<Rate>.stringEncoded(
         "rate",
-        as: Rate.form,
+        as: Rate.expectedFormat,
         else: .perSecond(1),
         "How often each of them does it: 2/s, 10/m."
     )
 
-    private static let watchRate = Field<Rate>.spelled(
+    private static let watchRate = Field<Rate>.stringEncoded(
         "rate",
-        as: Rate.form,
+        as: Rate.expectedFormat,
         else: .perSecond(10),
         "How often each of them asks at most: 2/s, 10/m."
     )
 
-    package static let forms = keyForms + serviceForms
+    package static let codecs = keyCodecs + serviceCodecs
 
-    private static let keyForms: [Form<Clients>] = [
-        Form(
+    private static let keyCodecs: [Codec<Clients>] = [
+        Codec(
             "writers",
             "Write to keys in a folder",
             count("writers"),
@@ -253,7 +253,7 @@ extension Clients: Formed {
                 nil
             }
         },
-        Form(
+        Codec(
             "readers",
             "Read the keys that writers write",
             count("readers"),
@@ -262,13 +262,13 @@ extension Clients: Formed {
             .choice("consistency", else: .default, "How fresh the answers have to be."),
             make: { .readers($0, keys: $1, rate: $2, $3) }
         ) {
-            if case .readers(let count, let keys, let rate, let how) = $0 {
-                (count, keys, rate, how)
+            if case .readers(let count, let keys, let rate, let consistency) = $0 {
+                (count, keys, rate, consistency)
             } else {
                 nil
             }
         },
-        Form(
+        Codec(
             "watchers",
             "Follow a key",
             count("watchers"),
@@ -282,19 +282,19 @@ extension Clients: Formed {
                 nil
             }
         },
-        Form(
+        Codec(
             "lockers",
             "Take a lock, work under it, release it, and begin again",
             count("lockers"),
             .text("lock", "The lock's key."),
             .duration(
                 "holds",
-                in: Field<Duration>.aboveZero,
+                in: Field<Duration>.positive,
                 else: .seconds(10),
                 "How long the work takes."
             ),
-            .duration("ttl", in: sessions, else: .seconds(15), "The TTL of the session."),
-            make: { .lockers($0, lock: $1, holds: $2, ttl: $3) }
+            .duration("ttl", in: sessionTTLRange, else: .seconds(15), "The TTL of the session."),
+            make: { .lockers($0, lock: $1, holdTime: $2, ttl: $3) }
         ) {
             if case .lockers(let count, let lock, let time, let ttl) = $0 {
                 (count, lock, time, ttl)
@@ -304,8 +304,8 @@ extension Clients: Formed {
         },
     ]
 
-    private static let serviceForms: [Form<Clients>] = [
-        Form(
+    private static let serviceCodecs: [Codec<Clients>] = [
+        Codec(
             "watchers",
             "Follow the instances of a service",
             count("watchers"),
@@ -319,14 +319,14 @@ extension Clients: Formed {
                 nil
             }
         },
-        Form(
+        Codec(
             "registrars",
             "Register an instance each and send its heartbeats",
             count("registrars"),
             service,
             .duration(
                 "ttl",
-                in: Duration.seconds(1)...Scenario.lengths.upperBound,
+                in: Duration.seconds(1)...Scenario.durationRange.upperBound,
                 else: .seconds(15),
                 "The check's TTL."
             ),
@@ -339,7 +339,7 @@ extension Clients: Formed {
                 nil
             }
         },
-        Form(
+        Codec(
             "resolvers",
             "Look a service up in DNS",
             count("resolvers"),
@@ -353,7 +353,7 @@ extension Clients: Formed {
                 nil
             }
         },
-        Form(
+        Codec(
             "callers",
             "Call the instances of a service",
             count("callers"),
@@ -364,26 +364,26 @@ extension Clients: Formed {
                 "How they find them: dns, dns once, blocking query, or as a well-known client."
             )
             .converted {
-                try Finder($0)
+                try Discovery($0)
             } back: {
                 $0.name
             },
             rate,
             .duration(
                 "timeout",
-                in: Field<Duration>.aboveZero,
+                in: Field<Duration>.positive,
                 else: .seconds(1),
                 "How long they wait for an answer."
             ),
-            make: { .callers($0, service: $1, finds: $2, rate: $3, timeout: $4) }
+            make: { .callers($0, service: $1, discovery: $2, rate: $3, timeout: $4) }
         ) {
-            if case .callers(let count, let service, let finds, let rate, let time) = $0 {
-                (count, service, finds, rate, time)
+            if case .callers(let count, let service, let discovery, let rate, let time) = $0 {
+                (count, service, discovery, rate, time)
             } else {
                 nil
             }
         },
-        Form(
+        Codec(
             "like",
             "Behave as a well-known client",
             Field<String>.text("like", "Its name: traefik.").converted {
@@ -404,7 +404,7 @@ extension Clients: Formed {
     ]
 
     /// The TTLs that Consul allows.
-    private static let sessions = Duration.seconds(10)...Duration.seconds(86_400)
+    private static let sessionTTLRange = Duration.seconds(10)...Duration.seconds(86_400)
 
     /// The service that the clients look up, or nil.
     var service: String? {
@@ -418,7 +418,7 @@ extension Clients: Formed {
     }
 
     /// True if the clients use blocking queries.
-    var block: Bool {
+    var usesBlockingQueries: Bool {
         switch self {
         case .watchers, .keyWatchers, .lockers: true
         case .like(let kind, _, _): kind.tasks.contains { $0.blocks != nil }
@@ -436,7 +436,7 @@ extension Clients: Formed {
     }
 }
 
-extension Clients.Finder {
+extension Clients.Discovery {
     private static let names: [(name: String, finder: Self)] = [
         ("dns", .dns),
         ("dns once", .dnsOnce),

@@ -21,15 +21,15 @@ extension Scenario {
         }
     }
 
-    private static let mostBytes = 4 << 20
-    private static let mostMistakes = 20
+    private static let maxFileSize = 4 << 20
+    private static let maxErrors = 20
 
     /// Parses a scenario file.
     ///
     /// - Parameter name: the file's name, for errors and reports.
     /// - Throws: `SettingError` with one line per error: `outage.hcl:12:8: crash: must be a string, not 3`.
     public init(parsing text: String, name: String = "") throws(SettingError) {
-        guard text.utf8.count <= Self.mostBytes else {
+        guard text.utf8.count <= Self.maxFileSize else {
             throw SettingError("the file is larger than 4 MiB")
         }
 
@@ -55,18 +55,22 @@ extension Scenario {
         do throws(SettingError) {
             try self.init(file, at: "")
         } catch {
-            let mistakes = [error] + Self.mistakes(in: file).filter { $0 != error }
-            let lines = mistakes.prefix(Self.mostMistakes).map(document.locate).sorted { $0.line < $1.line }
+            let validationErrors = [error] + Self.validationErrors(in: file).filter { $0 != error }
+            let lines = validationErrors.prefix(Self.maxErrors).map(document.locate).sorted { $0.line < $1.line }
             throw SettingError(lines.map { source.locate($0).reason }.joined(separator: "\n"))
         }
 
         self.source = source
-        _ = try located { () throws(SettingError) in try ResolvedScenario(self) }
+        _ = try withErrorLocations { () throws(SettingError) in try ResolvedScenario(self) }
     }
 
     /// Validates each part of a file separately and returns the errors, including unknown top-level keys.
-    private static func mistakes(in file: JSONValue) -> [SettingError] {
-        func mistake<Part: Formed>(_: Part.Type, _ json: JSONValue, at path: String) -> SettingError? {
+    private static func validationErrors(in file: JSONValue) -> [SettingError] {
+        func validationError<Part: CodecRepresentable>(
+            _: Part.Type,
+            _ json: JSONValue,
+            at path: String
+        ) -> SettingError? {
             do throws(SettingError) {
                 _ = try Part(json, at: path)
             } catch {
@@ -75,21 +79,21 @@ extension Scenario {
             return nil
         }
 
-        func mistakes<Part: Formed>(_ part: Part.Type, in list: String) -> [SettingError] {
+        func validationErrors<Part: CodecRepresentable>(_ part: Part.Type, in list: String) -> [SettingError] {
             (file[list]?.elements ?? []).enumerated().compactMap {
-                mistake(part, $1, at: "\(list)[\($0)]")
+                validationError(part, $1, at: "\(list)[\($0)]")
             }
         }
 
-        let names = forms[0].members.map(\.name)
-        let strays = file.members.filter { !names.contains($0.name) }.prefix(mostMistakes)
-        let unknown = strays.compactMap { mistake(Self.self, .object([$0]), at: "") }
-        return unknown + mistakes(Given.self, in: "given") + mistakes(Load.self, in: "load")
-            + mistakes(Step.self, in: "step") + mistakes(Expect.self, in: "expect")
+        let names = codecs[0].members.map(\.name)
+        let unknownMembers = file.members.filter { !names.contains($0.name) }.prefix(maxErrors)
+        let unknown = unknownMembers.compactMap { validationError(Self.self, .object([$0]), at: "") }
+        return unknown + validationErrors(Given.self, in: "given") + validationErrors(Load.self, in: "load")
+            + validationErrors(Step.self, in: "step") + validationErrors(Expect.self, in: "expect")
     }
 
     /// Adds line and column to the errors of the closure, if the scenario comes from a file.
-    func located<Value>(_ body: () throws(SettingError) -> Value) throws(SettingError) -> Value {
+    func withErrorLocations<Value>(_ body: () throws(SettingError) -> Value) throws(SettingError) -> Value {
         do throws(SettingError) {
             return try body()
         } catch {
@@ -139,7 +143,7 @@ extension Scenario {
     }
 
     package static var schema: String {
-        let members = [Schema.Member("$schema", .text(), optional: true)] + forms[0].members
+        let members = [Schema.Member("$schema", .text(), optional: true)] + codecs[0].members
         return SimDocument.schema("A scenario for fake-consul", .object(members))
     }
 }
@@ -206,33 +210,33 @@ extension JSONValue: ExpressibleByStringLiteral, ExpressibleByDictionaryLiteral 
     }
 }
 
-/// The built-in scenarios. To add one, put a file in `Library` and list it in `CFiles.c`.
+/// The built-in scenarios. To add one, put a file in `Library` and list it in `CFakeConsulFiles.c`.
 extension Scenario {
     /// The names of the built-in exam cases, in report order.
-    public static var situationNames: [String] { BuiltInFile.names(in: "Situations") }
+    public static var examCaseNames: [String] { BuiltInFile.names(in: "ExamCases") }
 
     /// The names of the built-in scenarios.
     public static var names: [String] { BuiltInFile.names(in: "Library") }
 
     /// Returns the source of a built-in scenario, for users to copy and edit; nil if there is none.
     package static func file(named name: String) -> String? {
-        let files = ["Library", "Situations"].lazy.compactMap { BuiltInFile.named("\($0)/\(name).hcl") }
+        let files = ["Library", "ExamCases"].lazy.compactMap { BuiltInFile.named("\($0)/\(name).hcl") }
         return files.first.map { String(decoding: $0.content, as: UTF8.self) }
     }
 
     /// Reads a built-in scenario: `leader-loss`.
     public init(named name: String) throws(SettingError) {
         guard let text = Self.file(named: name) else {
-            let near = NearestWord.hint(for: name, among: Self.names + Self.situationNames) ?? ""
-            throw SettingError("there is no scenario \(GoQuote.quote(name))\(near)")
+            let suggestion = SpellingSuggestion.hint(for: name, among: Self.names + Self.examCaseNames) ?? ""
+            throw SettingError("there is no scenario \(GoQuote.quote(name))\(suggestion)")
         }
         try self.init(parsing: text, name: name)
     }
 }
 
-extension ScenarioShelf {
-    package static let library = ScenarioShelf {
-        Scenario.names.compactMap { name in (try? Scenario(named: name)).map { (name, $0.about) } }
+extension ScenarioLibrary {
+    package static let library = ScenarioLibrary {
+        Scenario.names.compactMap { name in (try? Scenario(named: name)).map { (name, $0.summary) } }
     } play: { name, seed in
         try Scenario(named: name).run(seed: seed).json
     }

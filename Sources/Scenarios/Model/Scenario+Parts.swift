@@ -31,7 +31,7 @@ public struct Step: Sendable {
     public var every: Duration
     /// The time after which the action is reverted; nil to leave it in place. Only faults, failures, wire rules and
     /// suspended clients can be reverted.
-    public var lasts: Duration?
+    public var duration: Duration?
     public var action: Action
 
     /// Creates a step.
@@ -43,7 +43,7 @@ public struct Step: Sendable {
         times: Int = 1,
         every: Duration = .zero,
         _ action: Action,
-        for lasts: Duration? = nil
+        for duration: Duration? = nil
     ) {
         self.name = name
         self.at = at
@@ -51,14 +51,14 @@ public struct Step: Sendable {
         self.wait = wait
         self.times = times
         self.every = every
-        self.lasts = lasts
+        self.duration = duration
         self.action = action
     }
 }
 
-extension Given: Formed {
-    package static let forms: [Form<Self>] = [
-        Form(
+extension Given: CodecRepresentable {
+    package static let codecs: [Codec<Self>] = [
+        Codec(
             "given",
             "State at the start",
             Field<Action>.inlined,
@@ -68,16 +68,16 @@ extension Given: Formed {
     ]
 }
 
-extension Step: Formed {
-    package static let forms: [Form<Self>] = [
-        Form(
+extension Step: CodecRepresentable {
+    package static let codecs: [Codec<Self>] = [
+        Codec(
             "step",
             "Something that happens",
             .text("name", else: "", "A name, for after and heal of other steps."),
             Field.optional(
                 .duration(
                     "at",
-                    in: .zero...Scenario.lengths.upperBound,
+                    in: .zero...Scenario.durationRange.upperBound,
                     "The time since the story began."
                 )
             ),
@@ -88,12 +88,12 @@ extension Step: Formed {
             Field.optional(
                 .duration(
                     "for",
-                    in: Field<Duration>.aboveZero,
+                    in: Field<Duration>.positive,
                     "The time after which it is undone."
                 )
             ),
             Field<Action>.inlined,
-            make: { name, at, after, wait, times, every, lasts, action in
+            make: { name, at, after, wait, times, every, duration, action in
                 if at != nil, !after.isEmpty {
                     throw SettingError("cannot be combined with at", field: "after")
                 }
@@ -105,9 +105,9 @@ extension Step: Formed {
                     )
                 }
 
-                if lasts != nil, !action.canBeUndone {
+                if duration != nil, !action.isReversible {
                     throw SettingError(
-                        "\(action.formName) is over at once and cannot be undone",
+                        "\(action.kindName) is over at once and cannot be undone",
                         field: "for"
                     )
                 }
@@ -120,10 +120,10 @@ extension Step: Formed {
                     times: times,
                     every: every,
                     action,
-                    for: lasts
+                    for: duration
                 )
             },
-            parts: { ($0.name, $0.at, $0.after, $0.wait, $0.times, $0.every, $0.lasts, $0.action) }
+            parts: { ($0.name, $0.at, $0.after, $0.wait, $0.times, $0.every, $0.duration, $0.action) }
         )
     ]
 }
@@ -142,9 +142,9 @@ public struct Expect: Sendable {
     public var at: Duration?
     /// The trigger from which the expectation applies: the name of a step that has to finish, or a condition.
     public var after: String
-    public var claim: Claim
+    public var assertion: Assertion
 
-    public enum Claim: Sendable {
+    public enum Assertion: Sendable {
         /// The condition is true at the end. With `within`, it is never false for longer than that.
         case that(String, within: Duration?)
         /// The condition is always true.
@@ -155,8 +155,8 @@ public struct Expect: Sendable {
         case journal(JournalMatch, JournalExpectation)
     }
 
-    private init(_ claim: Claim, at: Duration?, after: String) {
-        self.claim = claim
+    private init(_ assertion: Assertion, at: Duration?, after: String) {
+        self.assertion = assertion
         self.at = at
         self.after = after
     }
@@ -187,41 +187,41 @@ public struct Expect: Sendable {
     }
 }
 
-extension Expect: Formed {
-    package static let forms: [Form<Self>] = [
-        Form(
+extension Expect: CodecRepresentable {
+    package static let codecs: [Codec<Self>] = [
+        Codec(
             "expect",
             "Something that must hold",
             Field.optional(
                 .duration(
                     "at",
-                    in: .zero...Scenario.lengths.upperBound,
+                    in: .zero...Scenario.durationRange.upperBound,
                     "Count from this time of the story."
                 )
             ),
             .text("after", else: "", "Count once a step is over, or a condition holds."),
-            Field<Claim>.inlined,
-            make: { at, after, claim in
+            Field<Assertion>.inlined,
+            make: { at, after, assertion in
                 if at != nil, !after.isEmpty {
                     throw SettingError("cannot be combined with at", field: "after")
                 }
-                return Expect(claim, at: at, after: after)
+                return Expect(assertion, at: at, after: after)
             },
-            parts: { ($0.at, $0.after, $0.claim) }
+            parts: { ($0.at, $0.after, $0.assertion) }
         )
     ]
 }
 
-extension Expect.Claim: Formed {
-    package static let forms: [Form<Self>] = [
-        Form(
+extension Expect.Assertion: CodecRepresentable {
+    package static let codecs: [Codec<Self>] = [
+        Codec(
             "that",
             "Holds at the end; with a time, is never false for longer",
             .text("that", "The condition."),
             Field.optional(
                 .duration(
                     "within",
-                    in: Field<Duration>.aboveZero,
+                    in: Field<Duration>.positive,
                     "How long it may be false at a stretch."
                 )
             ),
@@ -233,21 +233,21 @@ extension Expect.Claim: Formed {
                 nil
             }
         },
-        Form("always", "Holds all the time", .text("always", "The condition."), make: { .always($0) }) {
+        Codec("always", "Holds all the time", .text("always", "The condition."), make: { .always($0) }) {
             if case .always(let text) = $0 {
                 text
             } else {
                 nil
             }
         },
-        Form("never", "Never holds", .text("never", "The condition."), make: { .never($0) }) {
+        Codec("never", "Never holds", .text("never", "The condition."), make: { .never($0) }) {
             if case .never(let text) = $0 {
                 text
             } else {
                 nil
             }
         },
-        Form(
+        Codec(
             "journal",
             "Holds for the requests in the journal",
             .journalCheck("journal", "The check."),

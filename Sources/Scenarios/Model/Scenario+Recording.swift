@@ -24,7 +24,7 @@ extension Scenario {
             servers: datacenters[0].servers,
             clients: datacenters[0].clients,
             datacenters: datacenters.count == 1 ? "" : datacenters.map(\.text).joined(separator: ","),
-            consulVersion: release == .standard ? nil : release,
+            consulVersion: release == .defaultRelease ? nil : release,
             configuration: Self.portable(recording.settings),
             token: try recording.managementToken()
         ) {
@@ -39,9 +39,9 @@ extension Scenario {
     /// take longer with another seed.
     private func derivedExpectations(seed: UInt64) -> [Expect] {
         var draft = self
-        draft.expectations = [Expect("leader elected", within: Self.lengths.upperBound)]
+        draft.expectations = [Expect("leader elected", within: Self.durationRange.upperBound)]
         guard let run = try? draft.run(seed: seed),
-            run.holds,
+            run.passed,
             let longest = run.checks.first?.longest
         else {
             return []
@@ -55,7 +55,7 @@ extension Scenario {
     /// Returns the settings that also make sense on another machine.
     private static func portable(_ settings: JSONValue) -> String {
         guard case .object(let members) = settings else { return "" }
-        var rest = members.filter { !bound.contains($0.name) }
+        var rest = members.filter { !nonPortableSettings.contains($0.name) }
         if let releases = settings["simulation"]?["agent_versions"] {
             rest.append(("simulation", .object([("agent_versions", releases)])))
         }
@@ -63,7 +63,7 @@ extension Scenario {
     }
 
     /// The settings that are specific to a process, or that the scenario sets itself.
-    private static let bound: Set<String> = [
+    private static let nonPortableSettings: Set<String> = [
         "addresses", "advertise_addr", "bind_addr", "bootstrap", "bootstrap_expect", "client_addr", "data_dir",
         "datacenter", "log_file", "log_level", "node_id", "node_name", "pid_file", "ports", "retry_join", "server",
         "simulation", "start_join", "tls",
@@ -72,7 +72,7 @@ extension Scenario {
 
 private struct RecordedSteps {
     let agents: [Testbed.Agent]
-    private var found: [Step] = []
+    private var allSteps: [Step] = []
     private var start: Duration?
     private var faults = 0
     /// The latest step for each kind of heartbeat, with the times of its first and last heartbeat.
@@ -86,7 +86,7 @@ private struct RecordedSteps {
 
     /// The steps. A step keeps its name only if another step heals it.
     var steps: [Step] {
-        let healed = found.compactMap {
+        let healed = allSteps.compactMap {
             if case .heal(let name) = $0.action {
                 name
             } else {
@@ -94,7 +94,7 @@ private struct RecordedSteps {
             }
         }
 
-        return found.map { step in
+        return allSteps.map { step in
             var step = step
             if !healed.contains(step.name) {
                 step.name = ""
@@ -117,13 +117,13 @@ private struct RecordedSteps {
         _ action: Action,
         at time: Duration,
         named name: String = "",
-        for lasts: Duration? = nil
+        for duration: Duration? = nil
     ) {
         // The first step happens after a second.
         let shift = start ?? time - .seconds(1)
         start = shift
         let at = Duration.milliseconds((time - shift).milliseconds)
-        found.append(Step(named: name, at: at, action, for: lasts))
+        allSteps.append(Step(named: name, at: at, action, for: duration))
     }
 
     mutating func add(_ request: Recording.Request) {
@@ -135,7 +135,7 @@ private struct RecordedSteps {
 
         if request.method == "DELETE" {
             let name = parts.count > 3 ? String(parts[3]) : Action.everything
-            if name == Action.everything || found.contains(where: { $0.name == name }) {
+            if name == Action.everything || allSteps.contains(where: { $0.name == name }) {
                 add(.heal(name), at: request.time)
             }
             return
@@ -182,7 +182,7 @@ private struct RecordedSteps {
         let line = "\(request.method) \(request.target)"
         let isHeartbeat = parts.count == 5 && parts[1...2] == ["agent", "check"] && parts[3] != "deregister"
 
-        if isHeartbeat, continues("\(agent) \(line) \(body)", at: request.time) {
+        if isHeartbeat, mergeHeartbeat("\(agent) \(line) \(body)", at: request.time) {
             return
         }
 
@@ -192,10 +192,10 @@ private struct RecordedSteps {
     /// Merges a heartbeat into its previous step as a repetition, if it arrives at about the same interval.
     ///
     /// - Returns: false if it needs a step of its own.
-    private mutating func continues(_ heartbeat: String, at time: Duration) -> Bool {
+    private mutating func mergeHeartbeat(_ heartbeat: String, at time: Duration) -> Bool {
         if var series = heartbeats[heartbeat] {
             let pause = time - series.last
-            let step = found[series.step]
+            let step = allSteps[series.step]
             if pause < .milliseconds(1) {
                 return true
             }
@@ -203,14 +203,14 @@ private struct RecordedSteps {
             if step.times == 1 || pause > step.every / 2 && pause < step.every * 3 / 2 {
                 series.last = time
                 heartbeats[heartbeat] = series
-                found[series.step].times += 1
+                allSteps[series.step].times += 1
                 let mean = (time - series.first) / step.times
-                found[series.step].every = .milliseconds(mean.nanoseconds / 1_000_000)
-                return found[series.step].every > .zero
+                allSteps[series.step].every = .milliseconds(mean.nanoseconds / 1_000_000)
+                return allSteps[series.step].every > .zero
             }
         }
 
-        heartbeats[heartbeat] = (found.count, time, time)
+        heartbeats[heartbeat] = (allSteps.count, time, time)
         return false
     }
 

@@ -19,7 +19,7 @@ import FakeConsul
 /// `text` returns the same scenario as a file for `fake-consul scenario run`.
 public struct Scenario: Sendable {
     /// A description of the scenario in a sentence or two.
-    public var about: String
+    public var summary: String
     /// The number of servers, if there is one datacenter.
     public var servers: Int
     /// The number of client agents, if there is one datacenter.
@@ -35,14 +35,14 @@ public struct Scenario: Sendable {
     /// The ACL token of the steps, and of loads without their own.
     public var token: String
     /// The duration of the scenario. By default it ends ten seconds after the last step.
-    public var lasts: Duration?
+    public var duration: Duration?
     /// The time within which the cluster must converge after all faults are healed.
-    public var settles: Duration
+    public var convergenceTimeout: Duration
     /// The Consul feature that this exam case tests. Exams skip the case for programs that don't use the feature. Nil
     /// if the case applies to all programs.
-    public var concerns: Concern?
+    public var requiredFeature: ConsulFeature?
     /// The time at which an exam starts the program, relative to the start of the scenario. Nil starts it beforehand.
-    public var startsProgram: Duration?
+    public var programStartTime: Duration?
 
     /// The actions that set up the cluster's initial state, in order.
     public var given: [Given] = []
@@ -56,26 +56,26 @@ public struct Scenario: Sendable {
 
     /// Creates a scenario.
     public init(
-        _ about: String,
+        _ summary: String,
         servers: Int = 3,
         clients: Int = 0,
         datacenters: String = "",
         consulVersion: ConsulRelease? = nil,
         configuration: String = "",
         token: String = "",
-        lasts: Duration? = nil,
-        settles: Duration = .seconds(120),
+        duration: Duration? = nil,
+        convergenceTimeout: Duration = .seconds(120),
         @ScenarioBuilder parts: () -> [any ScenarioPart]
     ) {
-        self.about = about
+        self.summary = summary
         self.servers = servers
         self.clients = clients
         self.datacenters = datacenters
         self.consulVersion = consulVersion
         self.configuration = configuration
         self.token = token
-        self.lasts = lasts
-        self.settles = settles
+        self.duration = duration
+        self.convergenceTimeout = convergenceTimeout
 
         for part in parts() {
             part.add(to: &self)
@@ -84,9 +84,9 @@ public struct Scenario: Sendable {
 }
 
 /// The blocks and fields of a scenario file.
-extension Scenario: Formed {
-    package static let forms: [Form<Self>] = [
-        Form(
+extension Scenario: CodecRepresentable {
+    package static let codecs: [Codec<Self>] = [
+        Codec(
             "scenario",
             "A scenario",
             .text("about", else: "", "The story in a sentence or two."),
@@ -98,9 +98,9 @@ extension Scenario: Formed {
                 "Several datacenters with servers and client agents: dc1=3+2,dc2=3."
             ),
             Field.optional(
-                .spelled(
+                .stringEncoded(
                     "consul_version",
-                    as: ConsulRelease.form,
+                    as: ConsulRelease.expectedFormat,
                     "The Consul release that the agents behave as."
                 )
             ),
@@ -111,10 +111,10 @@ extension Scenario: Formed {
                 "Simulated programs of services, as in Consul's stanza simulation { instances }."
             ),
             .text("token", else: "", "The ACL token of the steps, and of loads without their own."),
-            Field.optional(.duration("lasts", in: Self.lengths, "The length of the story.")),
+            Field.optional(.duration("lasts", in: Self.durationRange, "The length of the story.")),
             .duration(
                 "settles",
-                in: Self.lengths,
+                in: Self.durationRange,
                 else: .seconds(120),
                 "The time in which the cluster has to come to rest after everything was healed."
             ),
@@ -127,7 +127,7 @@ extension Scenario: Formed {
             Field.optional(
                 .duration(
                     "starts_program",
-                    in: Self.lengths,
+                    in: Self.durationRange,
                     "When an exam starts the program."
                 )
             ),
@@ -136,7 +136,7 @@ extension Scenario: Formed {
             Field.list("step", upTo: 10_000, "What happens."),
             Field.list("expect", upTo: 100, "What must hold."),
             make: {
-                about,
+                summary,
                 servers,
                 clients,
                 datacenters,
@@ -144,28 +144,28 @@ extension Scenario: Formed {
                 config,
                 instances,
                 token,
-                lasts,
-                settles,
-                concern,
-                late,
+                duration,
+                convergenceTimeout,
+                feature,
+                programStartTime,
                 given,
                 loads,
                 steps,
-                claims in
+                assertions in
                 var scenario = Scenario(
-                    about,
+                    summary,
                     servers: servers,
                     clients: clients,
                     datacenters: datacenters,
                     consulVersion: release,
                     configuration: config,
                     token: token,
-                    lasts: lasts,
-                    settles: settles
+                    duration: duration,
+                    convergenceTimeout: convergenceTimeout
                 ) {}
 
-                scenario.concerns = concern
-                scenario.startsProgram = late
+                scenario.requiredFeature = feature
+                scenario.programStartTime = programStartTime
 
                 if instances != .null, !config.isEmpty, JSONValue.reading(Array(config.utf8)) == nil {
                     throw SettingError("must be a block, as there are instances", field: "config")
@@ -175,12 +175,12 @@ extension Scenario: Formed {
                 scenario.given = given
                 scenario.loads = loads
                 scenario.steps = steps
-                scenario.expectations = claims
+                scenario.expectations = assertions
                 return scenario
             }
         ) {
             (
-                $0.about,
+                $0.summary,
                 $0.servers,
                 $0.clients,
                 $0.datacenters,
@@ -188,10 +188,10 @@ extension Scenario: Formed {
                 $0.configuration,
                 $0.instances,
                 $0.token,
-                $0.lasts,
-                $0.settles,
-                $0.concerns,
-                $0.startsProgram,
+                $0.duration,
+                $0.convergenceTimeout,
+                $0.requiredFeature,
+                $0.programStartTime,
                 $0.given,
                 $0.loads,
                 $0.steps,
@@ -213,7 +213,7 @@ extension Scenario: Formed {
         return config.changing(["simulation", "instances"]) { _ in .object(groups) }.compact
     }
 
-    static let lengths = Duration.seconds(1)...Duration.seconds(604_800)
+    static let durationRange = Duration.seconds(1)...Duration.seconds(604_800)
 }
 
 extension Field<String> {

@@ -55,7 +55,7 @@ enum JUnit {
 }
 
 /// Self-contained HTML reports, which need no network access.
-enum Page {
+enum HTMLReport {
     /// - Parameters:
     ///   - name: the template file for this kind of report.
     ///   - data: the report's data, for the scripts.
@@ -82,14 +82,19 @@ extension ScenarioRun {
     public var json: String { value.compact }
 
     /// A self-contained HTML report.
-    public var html: String { Page.html("report.html", value) }
+    public var html: String { HTMLReport.html("report.html", value) }
 
     public var junit: String {
         let expected = zip(scenario.expectations, checks).map { expectation, check in
-            (name: expectation.text, found: check.brokenAt == nil ? nil : "found " + check.found, gap: check.gap)
+            (
+                name: expectation.text, found: check.failedAt == nil ? nil : "found " + check.measuredValue,
+                gap: check.untestedReason
+            )
         }
         let others =
-            flaws.map { (name: $0, found: Optional($0), gap: String?.none) } + [("comes to rest", trouble?.reason, nil)]
+            findings.map { (name: $0, found: Optional($0), gap: String?.none) } + [
+                ("comes to rest", problem?.reason, nil)
+            ]
         return JUnit.xml(
             title,
             raftMultipliers: [raftMultiplier],
@@ -103,13 +108,13 @@ extension ScenarioRun {
     private func value(with others: [JSONValue]) -> JSONValue {
         var members: [(name: String, value: JSONValue)] = [
             ("scenario", .string(title)),
-            ("about", .string(scenario.about)),
+            ("about", .string(scenario.summary)),
             ("seed", .number("\(seed)")),
             ("result", .string(outcome.rawValue)),
-            ("seconds", .seconds(lasted)),
+            ("seconds", .seconds(duration)),
             ("command", .string(command)),
             ("raft_multiplier", .number(raftMultiplier)),
-            ("trace", .string(trace)),
+            ("trace", .string(traceHash)),
             ("agents", .array(agents.indices.map(agent))),
             ("instances", .array(instances.map(instance))),
             ("loads", .array(scenario.loads.indices.map(load) + others)),
@@ -117,13 +122,13 @@ extension ScenarioRun {
             ("links", .array(links.map(change))),
             ("steps", .array(steps)),
             ("locks", .array(timeline.locks.map { lock($0) })),
-            ("expectations", .array(scenario.expectations.indices.map(expectation) + otherFlaws)),
+            ("expectations", .array(scenario.expectations.indices.map(expectation) + otherFindings)),
         ]
 
-        if let healed {
-            members.append(("healed_at", .seconds(healed)))
+        if let healedAt {
+            members.append(("healed_at", .seconds(healedAt)))
         }
-        if let reason = trouble?.reason {
+        if let reason = problem?.reason {
             members.append(("reason", .string(reason)))
         }
 
@@ -141,7 +146,7 @@ extension ScenarioRun {
 
     private func instance(_ instance: Testbed.ServiceInstance) -> JSONValue {
         let states = instance.states.map { since, phase, term in
-            Timeline.State(since: max(.zero, since - began), phase: phase, term: term, server: nil).json
+            Timeline.State(since: max(.zero, since - startedAt), phase: phase, term: term, server: nil).json
         }
         return [
             "name": .string(instance.name),
@@ -155,13 +160,13 @@ extension ScenarioRun {
         ]
     }
 
-    private func band(_ fault: Timeline.Band) -> JSONValue {
+    private func band(_ fault: Timeline.Span) -> JSONValue {
         [
             "what": .string(fault.what),
             "detail": .string(fault.detail),
             "agents": .array(fault.agents.map { .string($0) }),
             "from": .seconds(fault.from),
-            "to": .seconds(fault.to ?? lasted),
+            "to": .seconds(fault.to ?? duration),
         ]
     }
 
@@ -169,12 +174,12 @@ extension ScenarioRun {
         .array([.seconds(links.at), .array(links.changed.map { .array($0.map { .string($0) }) })])
     }
 
-    private func lock(_ lock: Timeline.Band) -> JSONValue {
+    private func lock(_ lock: Timeline.Span) -> JSONValue {
         [
             "key": .string(lock.what),
             "holder": .string(lock.agents.first ?? ""),
             "from": .seconds(lock.from),
-            "to": .seconds(lock.to ?? lasted),
+            "to": .seconds(lock.to ?? duration),
         ]
     }
 
@@ -196,26 +201,26 @@ extension ScenarioRun {
         let check = checks[number]
         return [
             "what": .string(scenario.expectations[number].text),
-            "holds": .bool(check.brokenAt == nil),
-            "found": .string(check.finding),
-            "at": check.brokenAt.map { .seconds($0) } ?? .null,
+            "holds": .bool(check.failedAt == nil),
+            "found": .string(check.resultDescription),
+            "at": check.failedAt.map { .seconds($0) } ?? .null,
             "line": .number(scenario.source.line(of: "expect[\(number)]")),
         ]
     }
 
-    private var otherFlaws: [JSONValue] {
-        flaws.map {
+    private var otherFindings: [JSONValue] {
+        findings.map {
             [
                 "what": .string($0),
                 "holds": .bool(false),
                 "found": "",
-                "at": .seconds(lasted),
+                "at": .seconds(duration),
                 "line": .number(0),
             ]
         }
     }
 
-    private static let mostFailures = 200
+    private static let maxFailures = 200
     private static let slots = 120
 
     private func load(_ number: Int) -> JSONValue {
@@ -231,27 +236,27 @@ extension ScenarioRun {
     /// Converts journal entries to the request events of a client.
     private func events(_ requests: [JournalEntry]) -> [RequestEvent] {
         requests.flatMap { request -> [RequestEvent] in
-            let at = request.at - began
+            let at = request.at - startedAt
             guard at >= .zero else { return [] }
 
-            let question = RequestEvent(at: at, load: 0, client: 0, answer: nil)
-            guard let took = request.took else { return [question] }
+            let sent = RequestEvent(at: at, load: 0, client: 0, response: nil)
+            guard let took = request.duration else { return [sent] }
 
-            let words = "\(request.method) \(request.path): \(request.why)"
-            let ending = RequestEvent.Answer(
+            let message = "\(request.method) \(request.path): \(request.explanation)"
+            let response = RequestEvent.Response(
                 isError: request.hasFailed,
                 status: request.status ?? 0,
                 took: took,
-                words: String(words.prefix(200))
+                message: String(message.prefix(200))
             )
 
-            return [question, RequestEvent(at: at + took, load: 0, client: 0, answer: ending)]
+            return [sent, RequestEvent(at: at + took, load: 0, client: 0, response: response)]
         }
     }
 
     /// Returns the diagram data for an exam case: the run, with the program's requests as a load.
-    func picture(of observed: Observations) -> JSONValue {
-        let states = observed.states.map { JSONValue.array([.seconds($0.at - began), .string($0.text)]) }
+    func diagram(of observed: Observations) -> JSONValue {
+        let states = observed.states.map { JSONValue.array([.seconds($0.at - startedAt), .string($0.text)]) }
         let run = value(
             with: scenario.loads.isEmpty
                 ? [load("program", "", clients: 1, events(observed.requests + observed.calls))]
@@ -267,37 +272,37 @@ extension ScenarioRun {
         clients: Int,
         _ events: [RequestEvent]
     ) -> JSONValue {
-        let slot = max(.seconds(1), lasted / Self.slots)
+        let slot = max(.seconds(1), duration / Self.slots)
         var slots: [Int: (requests: Int, errors: Int, slowest: Duration)] = [:]
         var failures: [JSONValue] = []
         for event in events {
-            let place = Int(event.at / slot)
-            guard let answer = event.answer else {
-                slots[place, default: (0, 0, .zero)].requests += 1
+            let slotIndex = Int(event.at / slot)
+            guard let response = event.response else {
+                slots[slotIndex, default: (0, 0, .zero)].requests += 1
                 continue
             }
 
-            slots[place, default: (0, 0, .zero)].slowest = max(slots[place]?.slowest ?? .zero, answer.took)
-            guard answer.isError else { continue }
+            slots[slotIndex, default: (0, 0, .zero)].slowest = max(slots[slotIndex]?.slowest ?? .zero, response.took)
+            guard response.isError else { continue }
 
-            slots[place, default: (0, 0, .zero)].errors += 1
-            guard failures.count < Self.mostFailures else { continue }
+            slots[slotIndex, default: (0, 0, .zero)].errors += 1
+            guard failures.count < Self.maxFailures else { continue }
 
-            let parts = answer.words.split(separator: ": ", maxSplits: 1).map { JSONValue.string(String($0)) }
+            let parts = response.message.split(separator: ": ", maxSplits: 1).map { JSONValue.string(String($0)) }
             failures.append(
                 .array([
                     .seconds(event.at),
                     .number(event.client + 1),
                     parts.first ?? "",
-                    .number(answer.status),
+                    .number(response.status),
                     parts.last ?? "",
-                    .seconds(answer.took),
+                    .seconds(response.took),
                 ])
             )
         }
 
-        let counts = slots.keys.sorted().map { place in
-            let slot = (at: slot * place, sums: slots[place] ?? (0, 0, .zero))
+        let counts = slots.keys.sorted().map { slotIndex in
+            let slot = (at: slot * slotIndex, sums: slots[slotIndex] ?? (0, 0, .zero))
             return JSONValue.array([
                 .seconds(slot.at),
                 .number(slot.sums.requests),

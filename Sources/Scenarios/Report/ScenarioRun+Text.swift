@@ -6,23 +6,23 @@ extension ScenarioRun: CustomStringConvertible {
     /// A human-readable report: what failed, the events leading up to it, and how to reproduce it.
     public var description: String {
         var lines = [summary]
-        if case (.impossible, let reason)? = trouble {
+        if case (.aborted, let reason)? = problem {
             return (lines + ["  " + reason]).joined(separator: "\n")
         }
 
-        for (_, text, at) in broken {
+        for (_, text, at) in violations {
             lines.append("  broken at \(Self.time(at)): \(text)")
         }
 
-        if case (.unsettled, let reason)? = trouble {
+        if case (.notConverged, let reason)? = problem {
             lines.append("  \(reason)")
         }
 
-        if holds {
-            lines += zip(scenario.expectations, checks).map { "  \($0.text): \($1.finding)" }
+        if passed {
+            lines += zip(scenario.expectations, checks).map { "  \($0.text): \($1.resultDescription)" }
         } else {
             lines.append("  What happened before:")
-            lines += events(before: broken.first?.at ?? lasted).map { "    \(Self.time($0.at))  \($0.text)" }
+            lines += events(before: violations.first?.at ?? duration).map { "    \(Self.time($0.at))  \($0.text)" }
             lines.append("  Repeat it: " + command)
         }
 
@@ -32,23 +32,23 @@ extension ScenarioRun: CustomStringConvertible {
     private static let maxBufferedEvents = 12
 
     var summary: String {
-        let count = requests.count { $0.answer == nil }
-        let errors = requests.count { $0.answer?.isError ?? false }
-        let words =
+        let count = requests.count { $0.response == nil }
+        let errors = requests.count { $0.response?.isError ?? false }
+        let status =
             switch outcome {
-            case .held: "held"
-            case .broken: "did not hold"
-            case .unsettled: "did not come to rest"
-            case .impossible: "cannot be played"
+            case .passed: "held"
+            case .failed: "did not hold"
+            case .notConverged: "did not come to rest"
+            case .aborted: "cannot be played"
             }
 
         let load = count == 0 ? "" : ", \(count) requests, \(errors) errors"
         let missing = scenario.steps.count - Set(timeline.steps.map(\.step)).count
         let steps = missing == 0 ? "" : ", \(missing) of \(scenario.steps.count) steps did not happen"
-        let gaps = holds ? checks.count { $0.gap != nil } : 0
-        let untested = gaps == 0 ? "" : ", \(gaps) of \(checks.count) expectations not tested"
-        let conditions = "seed \(seed), \(Self.time(lasted)) of virtual time, \(Self.timing([raftMultiplier]))"
-        return "\(title) \(words): \(conditions)\(load)\(steps)\(untested)"
+        let untestedCount = passed ? checks.count { $0.untestedReason != nil } : 0
+        let untested = untestedCount == 0 ? "" : ", \(untestedCount) of \(checks.count) expectations not tested"
+        let conditions = "seed \(seed), \(Self.time(duration)) of virtual time, \(Self.timing([raftMultiplier]))"
+        return "\(title) \(status): \(conditions)\(load)\(steps)\(untested)"
     }
 
     /// Formats the multipliers of one or more runs: `raft_multiplier 1 and 5`.
@@ -60,7 +60,7 @@ extension ScenarioRun: CustomStringConvertible {
 
     var command: String {
         let name = scenario.source.name.isEmpty ? "FILE" : scenario.source.name
-        let rest = playedFor.map { " -- " + $0.map(Self.quoted).joined(separator: " ") } ?? ""
+        let rest = commandUnderTest.map { " -- " + $0.map(Self.quoted).joined(separator: " ") } ?? ""
         return "fake-consul scenario run \(Self.quoted(name)) -seed \(seed)\(rest)"
     }
 
@@ -116,8 +116,8 @@ extension ScenarioRun: CustomStringConvertible {
     private func errors(from start: Duration, to end: Duration) -> [(at: Duration, text: String)] {
         var errors: [Int: (at: Duration, first: String, count: Int)] = [:]
         for event in requests where event.at >= start && event.at < end {
-            guard let answer = event.answer, answer.isError else { continue }
-            errors[event.load, default: (event.at, answer.words, 0)].count += 1
+            guard let response = event.response, response.isError else { continue }
+            errors[event.load, default: (event.at, response.message, 0)].count += 1
         }
 
         return
@@ -142,7 +142,7 @@ extension ScenarioRun {
 
 extension ExpectationCheck {
     /// The measured value, plus the reason if the run did not exercise the expectation.
-    var finding: String { found + (gap.map { " (not tested: \($0))" } ?? "") }
+    var resultDescription: String { measuredValue + (untestedReason.map { " (not tested: \($0))" } ?? "") }
 }
 
 extension Step {

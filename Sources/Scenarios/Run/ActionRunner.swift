@@ -7,7 +7,7 @@ final class ActionRunner {
     private unowned let run: RunningScenario
     private var testbed: Testbed { run.testbed }
 
-    private struct Order {
+    private struct ActionRequest {
         let method: String
         let target: String
         let body: [UInt8]
@@ -29,7 +29,7 @@ final class ActionRunner {
     }
 
     /// The closures that undo each step.
-    private var remedies: [Int: [() -> Void]] = [:]
+    private var undoActions: [Int: [() -> Void]] = [:]
     /// The numbers of the registered instances of each service.
     private var instances: [String: Set<Int>] = [:]
     /// The steps that have registered instances. Each repetition of such a step registers new ones.
@@ -37,13 +37,13 @@ final class ActionRunner {
     private var snapshots: [String: [UInt8]] = [:]
 
     /// The maximum number of retries, one per second, for a request that the cluster cannot execute.
-    private static let patience = 60
+    private static let maxRetries = 60
 
     init(_ run: RunningScenario) {
         self.run = run
     }
 
-    typealias Done = (_ refusal: String?) -> Void
+    typealias Completion = (_ refusal: String?) -> Void
 
     /// Performs an action.
     ///
@@ -51,7 +51,7 @@ final class ActionRunner {
     ///   - step: the index of the action's step; nil during setup.
     ///   - time: the time after which the action is reverted.
     ///   - done: called once, with an error message if the action failed.
-    func carryOut(_ action: Action, of step: Int?, for time: Duration?, done: @escaping Done) {
+    func perform(_ action: Action, of step: Int?, for time: Duration?, done: @escaping Completion) {
         switch action {
         case .fault(let fault):
             inject(fault, of: step, for: time, done)
@@ -71,9 +71,9 @@ final class ActionRunner {
             }
         case .wire(var rule):
             rule.lifetime = rule.lifetime ?? time
-            start("/sim/v1/wire", rule.json, of: step, done) { [self] answer in
+            start("/sim/v1/wire", rule.json, of: step, done) { [self] response in
                 let agents = rule.match.agent.map { [$0] } ?? []
-                return (answer.text("id"), show("wire rule", rule.detail, on: agents, for: rule.lifetime))
+                return (response.text("id"), show("wire rule", rule.detail, on: agents, for: rule.lifetime))
             }
         case .heal(let name):
             if let step = run.scenario.steps.firstIndex(where: { $0.name == name }) {
@@ -99,23 +99,23 @@ final class ActionRunner {
             done(nil)
         case .advance(let time):
             send(
-                Order(
+                ActionRequest(
                     "POST",
                     "/sim/v1/clock/advance",
                     ["by": .string(GoDuration.format(time))]
                 )
-            ) { done($0.refusal) }
+            ) { done($0.errorMessage) }
         case .run(let command):
             testbed.run(command) { done($0) }
         case .save(let name):
-            send(Order("GET", "/v1/snapshot")) { [self] answer in
-                snapshots[name] = answer.body
-                done(answer.refusal)
+            send(ActionRequest("GET", "/v1/snapshot")) { [self] response in
+                snapshots[name] = response.body
+                done(response.errorMessage)
             }
         case .restore(let name):
             restore(name, done)
         case .put, .delete, .register, .deregister, .mark, .request:
-            sendAll(orders(for: action, of: step), done)
+            sendAll(requests(for: action, of: step), done)
         }
     }
 
@@ -129,8 +129,8 @@ final class ActionRunner {
         on agents: [String] = [],
         for time: Duration? = nil
     ) -> () -> Void {
-        let band = run.timeline.began(
-            Timeline.Band(
+        let band = run.timeline.recordStart(
+            Timeline.Span(
                 what: what,
                 detail: detail,
                 agents: agents,
@@ -138,7 +138,7 @@ final class ActionRunner {
             )
         )
 
-        let end = { [self] in run.timeline.ended(band, at: run.now) }
+        let end = { [self] in run.timeline.recordEnd(band, at: run.now) }
         if let time {
             testbed.after(time, end)
         }
@@ -146,7 +146,7 @@ final class ActionRunner {
         return end
     }
 
-    private func inject(_ fault: Fault, of step: Int?, for time: Duration?, _ done: @escaping Done) {
+    private func inject(_ fault: Fault, of step: Int?, for time: Duration?, _ done: @escaping Completion) {
         if case .transferLeadership(let to?) = fault,
             testbed.agents(for: to).allSatisfy(testbed.isLeader)
         {
@@ -155,46 +155,46 @@ final class ActionRunner {
 
         var losesLogs = if case .restart(_, wipingData: true, _, _, _) = fault { true } else { false }
         if case .upgrade(_, let release, _, _) = fault, !release.has(.writeAheadLog) {
-            losesLogs = (run.scenario.consulVersion ?? .standard).has(.writeAheadLog)
+            losesLogs = (run.scenario.consulVersion ?? .defaultRelease).has(.writeAheadLog)
         }
         if losesLogs {
             forgetLogs()
         }
 
         var shown: (id: String, end: () -> Void) = ("", {})
-        start("/sim/v1/faults", Injection(fault, lifetime: time).json, of: step) { [self] refusal in
-            guard let limit = fault.longestWait, refusal == nil, time == nil else {
-                return done(refusal.map(fault.inScenario))
+        start("/sim/v1/faults", Injection(fault, lifetime: time).json, of: step) { [self] errorMessage in
+            guard let limit = fault.longestWait, errorMessage == nil, time == nil else {
+                return done(errorMessage.map(fault.inScenario))
             }
 
-            awaitEnd(of: fault.kind, shown.id, until: testbed.now + limit) { refusal in
+            awaitEnd(of: fault.kind, shown.id, until: testbed.now + limit) { errorMessage in
                 shown.end()
-                done(refusal)
+                done(errorMessage)
             }
-        } show: { [self] answer in
+        } show: { [self] response in
             let end = show(
                 fault.kind,
                 fault.detail,
-                on: answer["agents"]?.elements.map(\.text) ?? [],
+                on: response["agents"]?.elements.map(\.text) ?? [],
                 for: time
             )
 
-            if fault.isMomentary {
+            if fault.isInstantaneous {
                 end()
             }
 
-            shown = (answer.text("id"), end)
+            shown = (response.text("id"), end)
             return shown
         }
     }
 
     /// Records that the servers may have lost their logs: terms restart, and writes are gone.
     private func forgetLogs() {
-        run.registers.forgetAll()
+        run.kvHistory.forgetAll()
         run.timeline.forgetLeaders()
     }
 
-    private func awaitEnd(of kind: String, _ id: String, until limit: Instant, _ done: @escaping Done) {
+    private func awaitEnd(of kind: String, _ id: String, until limit: Instant, _ done: @escaping Completion) {
         guard testbed.isActive(fault: id) else { return done(nil) }
         guard testbed.now < limit else { return done("the \(kind) is not over after an hour") }
         testbed.after(.milliseconds(100)) { [self] in awaitEnd(of: kind, id, until: limit, done) }
@@ -209,19 +209,19 @@ final class ActionRunner {
         _ body: JSONValue,
         of step: Int?,
         for time: Duration? = nil,
-        _ done: @escaping Done,
+        _ done: @escaping Completion,
         show: @escaping (JSONValue) -> (id: String, end: () -> Void)
     ) {
-        send(Order("POST", path, body)) { [self] answer in
-            if answer.refusal == nil {
-                let (id, end) = show(answer.json)
+        send(ActionRequest("POST", path, body)) { [self] response in
+            if response.errorMessage == nil {
+                let (id, end) = show(response.json)
                 undo(step, after: time) { [self] in
                     end()
                     remove("\(path)/\(PercentEncoding.encodePath(id))")
                 }
             }
 
-            done(answer.refusal)
+            done(response.errorMessage)
         }
     }
 
@@ -231,25 +231,25 @@ final class ActionRunner {
         return Array(holdersFirst.prefix(count ?? .max))
     }
 
-    private func restore(_ name: String, _ done: @escaping Done) {
+    private func restore(_ name: String, _ done: @escaping Completion) {
         guard let snapshot = snapshots[name] ?? (try? Files.read(name)) else {
             return done("there is no snapshot \(GoQuote.quote(name)): save it in an earlier step, or name a file")
         }
         // The restore discards all writes after the snapshot.
-        run.registers.forgetAll()
-        send(Order("PUT", "/v1/snapshot", snapshot)) { done($0.refusal) }
+        run.kvHistory.forgetAll()
+        send(ActionRequest("PUT", "/v1/snapshot", snapshot)) { done($0.errorMessage) }
     }
 
     // MARK: State
 
-    private func orders(for action: Action, of step: Int?) -> [Order] {
+    private func requests(for action: Action, of step: Int?) -> [ActionRequest] {
         switch action {
         case .put(let key, let value):
-            run.registers.touch(key)
-            return [Order("PUT", Client.path(of: key), Array(value.utf8))]
+            run.kvHistory.touch(key)
+            return [ActionRequest("PUT", Client.path(of: key), Array(value.utf8))]
         case .delete(let key):
-            run.registers.touch(key)
-            return [Order("DELETE", Client.path(of: key) + (key.hasSuffix("/") ? "?recurse" : ""))]
+            run.kvHistory.touch(key)
+            return [ActionRequest("DELETE", Client.path(of: key) + (key.hasSuffix("/") ? "?recurse" : ""))]
         case .register(let service, let count, let time):
             let known = instances[service] ?? []
             let isRepeated = step.map { !deployments.insert($0).inserted } ?? false
@@ -261,20 +261,20 @@ final class ActionRunner {
             instances[service]?.subtract(old)
             return old.map { number in
                 let id = PercentEncoding.encodePath("\(service)-\(number)")
-                return order("PUT", "/v1/agent/service/deregister/" + id, at: number)
+                return request("PUT", "/v1/agent/service/deregister/" + id, at: number)
             }
         case .mark(let service, let status, let count):
             return numbers(of: service, upTo: count).map { number in
                 let id = PercentEncoding.encodePath("service:\(service)-\(number)")
                 let body: JSONValue = ["Status": .string(status.rawValue)]
-                return order("PUT", "/v1/agent/check/update/" + id, body, at: number)
+                return request("PUT", "/v1/agent/check/update/" + id, body, at: number)
             }
         case .request(let line, let body, let to, let token):
             guard let (method, target) = Action.parts(of: line) else { return [] }
-            var order = Order(method, target, Array(body.utf8))
-            order.agent = to.flatMap { testbed.agents(for: $0).first }
-            order.token = token
-            return [order]
+            var request = ActionRequest(method, target, Array(body.utf8))
+            request.agent = to.flatMap { testbed.agents(for: $0).first }
+            request.token = token
+            return [request]
         case .fault, .fail, .wire, .heal, .stop, .advance, .run, .save, .restore:
             return []
         }
@@ -284,7 +284,7 @@ final class ActionRunner {
         (instances[service] ?? []).sorted().prefix(count ?? .max)
     }
 
-    private func register(_ service: String, _ number: Int, deregistersAfter time: Duration?) -> Order {
+    private func register(_ service: String, _ number: Int, deregistersAfter time: Duration?) -> ActionRequest {
         let body = Action.registration(
             of: service,
             number,
@@ -292,48 +292,48 @@ final class ActionRunner {
             deregistersAfter: time
         )
 
-        return order("PUT", "/v1/agent/service/register", body, at: number)
+        return request("PUT", "/v1/agent/service/register", body, at: number)
     }
 
     /// Returns a request for the agent that an instance belongs to.
-    private func order(
+    private func request(
         _ method: String,
         _ target: String,
         _ body: JSONValue? = nil,
         at instance: Int
-    ) -> Order {
-        var order = Order(method, target, body?.json ?? [])
+    ) -> ActionRequest {
+        var request = ActionRequest(method, target, body?.json ?? [])
         let agents = testbed.agents(for: nil)
-        order.agent = agents[instance % agents.count]
-        return order
+        request.agent = agents[instance % agents.count]
+        return request
     }
 
     // MARK: Undoing
 
-    private func undo(_ step: Int?, after time: Duration?, _ remedy: @escaping () -> Void) {
+    private func undo(_ step: Int?, after time: Duration?, _ undoAction: @escaping () -> Void) {
         var isDone = false
         let once = {
             if isDone {
                 return
             }
             isDone = true
-            remedy()
+            undoAction()
         }
 
-        remedies[step ?? -1, default: []].append(once)
+        undoActions[step ?? -1, default: []].append(once)
         if let time {
             testbed.after(time, once)
         }
     }
 
     private func undo(_ step: Int) {
-        for remedy in remedies.removeValue(forKey: step) ?? [] {
-            remedy()
+        for undoAction in undoActions.removeValue(forKey: step) ?? [] {
+            undoAction()
         }
     }
 
     func healAll() {
-        for step in remedies.keys.sorted() {
+        for step in undoActions.keys.sorted() {
             undo(step)
         }
         remove("/sim/v1/faults")
@@ -341,57 +341,57 @@ final class ActionRunner {
 
     /// Removes a fault, failure or wire rule, which may already have ended.
     private func remove(_ target: String) {
-        send(Order("DELETE", target), triesLeft: 0)
+        send(ActionRequest("DELETE", target), attemptsLeft: 0)
     }
 
     // MARK: Requests
 
     /// Sends all requests concurrently, so that a request that hangs does not delay the others.
-    private func sendAll(_ orders: [Order], _ done: @escaping Done) {
-        if orders.isEmpty {
+    private func sendAll(_ requests: [ActionRequest], _ done: @escaping Completion) {
+        if requests.isEmpty {
             return done(nil)
         }
 
-        var left = orders.count
-        var refusal: String?
-        for order in orders {
-            send(order) { answer in
-                left -= 1
-                refusal = refusal ?? answer.refusal
-                if left == 0 {
-                    done(refusal)
+        var remaining = requests.count
+        var errorMessage: String?
+        for request in requests {
+            send(request) { response in
+                remaining -= 1
+                errorMessage = errorMessage ?? response.errorMessage
+                if remaining == 0 {
+                    done(errorMessage)
                 }
             }
         }
     }
 
     /// Sends a request to any agent, and retries it after transient errors.
-    func send(_ method: String, _ target: String, then: @escaping (HTTPAnswer) -> Void) {
-        send(Order(method, target), then: then)
+    func send(_ method: String, _ target: String, then: @escaping (ConsulResponse) -> Void) {
+        send(ActionRequest(method, target), then: then)
     }
 
     private func send(
-        _ order: Order,
-        triesLeft: Int = patience,
-        then: @escaping (HTTPAnswer) -> Void = { _ in }
+        _ request: ActionRequest,
+        attemptsLeft: Int = maxRetries,
+        then: @escaping (ConsulResponse) -> Void = { _ in }
     ) {
-        let agent = order.isForSimulation ? nil : order.agent ?? testbed.runningAgent
-        let token = order.isForSimulation ? "" : order.token ?? run.scenario.token
+        let agent = request.isForSimulation ? nil : request.agent ?? testbed.runningAgent
+        let token = request.isForSimulation ? "" : request.token ?? run.scenario.token
         let limit = Duration.seconds(15)
         testbed.send(
-            order.method,
-            order.target,
-            order.body,
+            request.method,
+            request.target,
+            request.body,
             token: token,
             to: agent,
             within: limit
-        ) { [self] answer in
-            let mayYetSucceed = answer.status == 0 || answer.status == 429 || answer.status >= 500
-            let isWorthATry = mayYetSucceed || order.isForSimulation && answer.status >= 400
-            if triesLeft == 0 || !isWorthATry {
-                return then(answer)
+        ) { [self] response in
+            let isTransient = response.status == 0 || response.status == 429 || response.status >= 500
+            let shouldRetry = isTransient || request.isForSimulation && response.status >= 400
+            if attemptsLeft == 0 || !shouldRetry {
+                return then(response)
             }
-            testbed.after(.seconds(1)) { [self] in send(order, triesLeft: triesLeft - 1, then: then) }
+            testbed.after(.seconds(1)) { [self] in send(request, attemptsLeft: attemptsLeft - 1, then: then) }
         }
     }
 }
@@ -422,9 +422,9 @@ extension Action {
     }
 }
 
-extension HTTPAnswer {
+extension ConsulResponse {
     /// The reason why the request failed; nil if it succeeded.
-    fileprivate var refusal: String? {
+    fileprivate var errorMessage: String? {
         switch status {
         case 0: "no answer"
         case 200..<300: nil
@@ -438,7 +438,7 @@ extension Fault {
     fileprivate var longestWait: Duration? {
         switch self {
         case .upgrade: .seconds(3600)
-        case .restart(_, _, _, _, let down) where !isMomentary: (down ?? .zero) + .seconds(3600)
+        case .restart(_, _, _, _, let down) where !isInstantaneous: (down ?? .zero) + .seconds(3600)
         default: nil
         }
     }

@@ -5,29 +5,29 @@ import FakeConsul
 /// Calls to the instances of a service.
 extension Client {
     /// Starts discovering and calling instances.
-    func call(_ service: String, _ finds: Clients.Finder, _ rate: Rate, within limit: Duration) {
-        switch finds {
+    func call(_ service: String, _ discovery: Clients.Discovery, _ rate: Rate, within limit: Duration) {
+        switch discovery {
         case .dns:
             break
         case .dnsOnce:
-            findOnce(service)
+            resolveOnce(service)
         case .blockingQuery:
             watch(service: service, from: 0)
         case .like(let kind):
             for task in kind.tasks {
-                TaskRunner(task, of: self, service: service).begin()
+                TaskRunner(task, of: self, service: service).startRound()
             }
         }
 
-        let asksFirst = if case .dns = finds { true } else { false }
-        repeatCalls(to: service, every: rate.interval, within: limit, asksFirst: asksFirst)
+        let resolvesFirst = if case .dns = discovery { true } else { false }
+        repeatCalls(to: service, every: rate.interval, within: limit, resolvesFirst: resolvesFirst)
     }
 
-    private func findOnce(_ service: String) {
+    private func resolveOnce(_ service: String) {
         resolve(service + ".service.consul") { [self] found, _ in
             targets = found ?? []
             if targets.isEmpty {
-                wait(.seconds(1)) { [self] in findOnce(service) }
+                wait(.seconds(1)) { [self] in resolveOnce(service) }
             }
         }
     }
@@ -35,16 +35,16 @@ extension Client {
     /// Calls at a fixed rate, because the client's own users don't wait for each other.
     private func repeatCalls(
         to service: String,
-        every pace: Duration,
+        every interval: Duration,
         within limit: Duration,
-        asksFirst: Bool
+        resolvesFirst: Bool
     ) {
-        wait(pace) { [self] in
-            repeatCalls(to: service, every: pace, within: limit, asksFirst: asksFirst)
+        wait(interval) { [self] in
+            repeatCalls(to: service, every: interval, within: limit, resolvesFirst: resolvesFirst)
         }
-        let sent = run.note(self, nil)
+        let sent = run.record(self, nil)
 
-        if asksFirst {
+        if resolvesFirst {
             return resolve(service + ".service.consul", within: limit) { [self] found, _ in
                 call(found?.first, of: service, sent, limit)
             }
@@ -61,35 +61,35 @@ extension Client {
     private func call(_ target: String?, of service: String, _ sent: Duration, _ limit: Duration) {
         guard let target else { return end(sent, 0, "finds no instance") }
 
-        run.testbed.call(target, of: service, by: name, within: limit) { [self] answer in
-            let isFine = (1..<500).contains(answer.status)
+        run.testbed.call(target, of: service, by: name, within: limit) { [self] response in
+            let isSuccess = (1..<500).contains(response.status)
             end(
                 sent,
-                answer.status,
-                isFine ? "" : "GET \(target): \(answer.status == 0 ? "no answer" : answer.text)"
+                response.status,
+                isSuccess ? "" : "GET \(target): \(response.status == 0 ? "no answer" : response.text)"
             )
         }
     }
 
-    private func end(_ sent: Duration, _ status: Int, _ trouble: String) {
+    private func end(_ sent: Duration, _ status: Int, _ errorMessage: String) {
         if run.isOver {
             return
         }
 
-        let answer = RequestEvent.Answer(
-            isError: !trouble.isEmpty,
+        let response = RequestEvent.Response(
+            isError: !errorMessage.isEmpty,
             status: status,
             took: run.now - sent,
-            words: trouble.shortened
+            message: errorMessage.truncated
         )
 
-        run.note(self, answer)
+        run.record(self, response)
     }
 }
 
 extension String {
     /// The first 200 characters. The byte count is checked first, because counting characters is much slower.
-    var shortened: String { utf8.count <= 200 ? self : String(prefix(200)) }
+    var truncated: String { utf8.count <= 200 ? self : String(prefix(200)) }
 }
 
 extension JSONValue {

@@ -5,7 +5,7 @@ import FakeConsul
 /// A simulated client, which sends its requests sequentially.
 final class Client {
     /// The latest result of a client's watch.
-    enum Sight: Hashable {
+    enum WatchResult: Hashable {
         case nothing
         case instances([String])
         case addresses(Int)
@@ -13,19 +13,19 @@ final class Client {
     }
 
     /// A client's view of the cluster. Clients with equal views are evaluated as a group.
-    struct Knowledge: Hashable {
+    struct View: Hashable {
         let datacenter: String
-        var sight = Sight.nothing
+        var lastResult = WatchResult.nothing
         /// True if the latest list of instances was empty, and the client kept the previous one.
         var distrustsList = false
     }
 
     let load: Int
     let number: Int
-    let habit: Load.Habit?
+    let misbehavior: Load.Misbehavior?
     private let agent: Int
-    var datacenter: String { knowledge.datacenter }
-    private let isElsewhere: Bool
+    var datacenter: String { view.datacenter }
+    private let isRemote: Bool
     private let token: String
     /// The client's name in the journal: that of its load.
     let name: String
@@ -34,17 +34,17 @@ final class Client {
     unowned let run: RunningScenario
     var random: SeededRandom
 
-    private(set) var knowledge: Knowledge {
+    private(set) var view: View {
         didSet {
-            if knowledge != oldValue {
-                run.learned(self, after: oldValue)
+            if view != oldValue {
+                run.viewChanged(self, after: oldValue)
             }
         }
     }
 
-    var sight: Sight {
-        get { knowledge.sight }
-        set { knowledge.sight = newValue }
+    var lastResult: WatchResult {
+        get { view.lastResult }
+        set { view.lastResult = newValue }
     }
 
     /// The addresses of the instances that the client knows, for calls.
@@ -67,10 +67,10 @@ final class Client {
     var isStopped = false {
         didSet {
             guard !isStopped else { return }
-            let works = postponed
+            let pendingWork = postponed
             postponed = []
-            for work in works {
-                act(work)
+            for work in pendingWork {
+                runUnlessStopped(work)
             }
         }
     }
@@ -83,10 +83,10 @@ final class Client {
         self.load = load
         self.agent = agent
         let own = run.testbed.agents[agent].datacenter
-        knowledge = Knowledge(datacenter: description.datacenter ?? own)
-        isElsewhere = knowledge.datacenter != own
+        view = View(datacenter: description.datacenter ?? own)
+        isRemote = view.datacenter != own
         self.run = run
-        habit = description.habit
+        misbehavior = description.misbehavior
         name = description.name
         isCaller = if case .callers = description.clients { true } else { false }
         token = description.token ?? run.scenario.token
@@ -95,8 +95,8 @@ final class Client {
 
     /// Starts the client after a random delay, so that clients are not synchronized.
     func start(_ clients: Clients) {
-        let begin = { [self] (spread: Duration, work: @escaping () -> Void) in
-            wait(random.duration(upTo: spread), then: work)
+        let begin = { [self] (jitter: Duration, work: @escaping () -> Void) in
+            wait(random.duration(upTo: jitter), then: work)
         }
         switch clients {
         case .writers(let count, let folder, let rate):
@@ -108,27 +108,27 @@ final class Client {
         case .keyWatchers(_, let key, let rate):
             begin(.seconds(1)) { [self] in watch(key: key, from: 0, rate) }
         case .lockers(_, let key, let time, let ttl):
-            let job = Job(lock: key, lasts: time, ttl: ttl)
-            begin(.seconds(1)) { [self] in openSession(for: job) }
+            let job = Job(lock: key, duration: time, ttl: ttl)
+            begin(.seconds(1)) { [self] in createSession(for: job) }
         case .registrars(_, let service, let ttl, let end):
             begin(.seconds(1)) { [self] in register(service, ttl, end) }
         case .resolvers(_, let service, let rate):
             begin(rate.interval) { [self] in lookUp(service, rate) }
-        case .callers(_, let service, let finds, let rate, let limit):
-            begin(rate.interval) { [self] in call(service, finds, rate, within: limit) }
+        case .callers(_, let service, let discovery, let rate, let limit):
+            begin(rate.interval) { [self] in call(service, discovery, rate, within: limit) }
         case .like(let kind, _, let service):
             // Real programs start at different times, so their tasks are not synchronized.
             for task in kind.tasks {
                 begin(max(task.every, .seconds(1))) { [self] in
-                    TaskRunner(task, of: self, service: service).begin()
+                    TaskRunner(task, of: self, service: service).startRound()
                 }
             }
         }
     }
 
     /// A description of the client's state, for exams.
-    var words: String {
-        switch sight {
+    var stateDescription: String {
+        switch lastResult {
         case .nothing:
             // A database without its lock is read-only. Other clients only have to do their work later.
             if case .like(let kind, _, let service) = run.scenario.loads[load].clients,
@@ -149,7 +149,7 @@ final class Client {
 
     // MARK: Requests
 
-    private func act(_ work: @escaping () -> Void) {
+    private func runUnlessStopped(_ work: @escaping () -> Void) {
         if run.isOver {
             return
         }
@@ -162,24 +162,24 @@ final class Client {
     }
 
     func wait(_ time: Duration, then work: @escaping () -> Void) {
-        run.testbed.after(time) { [self] in act(work) }
+        run.testbed.after(time) { [self] in runUnlessStopped(work) }
     }
 
     /// Waits before the next request, with exponential back-off after errors.
-    func rest(_ time: Duration, then work: @escaping () -> Void) {
+    func waitWithBackoff(_ time: Duration, then work: @escaping () -> Void) {
         guard failures > 0 else { return wait(time, then: work) }
-        if habit == .noBackOff {
+        if misbehavior == .noBackOff {
             return wait(.milliseconds(10), then: work)
         }
         let longest = Duration.seconds(1 << min(failures - 1, 5))
         wait(max(time, random.duration(in: longest / 2..<longest)), then: work)
     }
 
-    private func note(_ answer: RequestEvent.Answer?) -> Duration {
+    private func record(_ response: RequestEvent.Response?) -> Duration {
         if !isCaller {
-            return run.note(self, answer)
+            return run.record(self, response)
         }
-        if answer == nil {
+        if response == nil {
             run.lookups += 1
         }
 
@@ -187,16 +187,16 @@ final class Client {
     }
 
     /// Sends a request. The statuses in `expectedStatuses` do not count as errors.
-    func ask(
+    func send(
         _ method: String,
         _ target: String,
         _ body: String = "",
         within limit: Duration = .seconds(10),
-        fine: [Int] = [200],
-        then: @escaping (HTTPAnswer, _ isFine: Bool) -> Void
+        expectedStatuses: [Int] = [200],
+        then: @escaping (ConsulResponse, _ isFine: Bool) -> Void
     ) {
-        let sent = note(nil)
-        let target = isElsewhere ? target + (target.contains("?") ? "&" : "?") + "dc=" + datacenter : target
+        let sent = record(nil)
+        let target = isRemote ? target + (target.contains("?") ? "&" : "?") + "dc=" + datacenter : target
         run.testbed.send(
             method,
             target,
@@ -205,24 +205,25 @@ final class Client {
             by: name,
             to: agent,
             within: limit
-        ) { [self] answer in
-            act { [self] in
-                let isFine = fine.contains(answer.status)
-                let words = isFine ? "" : "\(method) \(target): " + (answer.status == 0 ? "no answer" : answer.text)
-                end(sent, status: answer.status, isFine: isFine, words.shortened)
-                then(answer, isFine)
+        ) { [self] response in
+            runUnlessStopped { [self] in
+                let isSuccess = expectedStatuses.contains(response.status)
+                let message =
+                    isSuccess ? "" : "\(method) \(target): " + (response.status == 0 ? "no answer" : response.text)
+                end(sent, status: response.status, isSuccess: isSuccess, message.truncated)
+                then(response, isSuccess)
             }
         }
     }
 
-    private func end(_ sent: Duration, status: Int, isFine: Bool, _ words: String) {
-        failures = isFine ? 0 : failures + 1
-        _ = note(
-            RequestEvent.Answer(
-                isError: !isFine,
+    private func end(_ sent: Duration, status: Int, isSuccess: Bool, _ message: String) {
+        failures = isSuccess ? 0 : failures + 1
+        _ = record(
+            RequestEvent.Response(
+                isError: !isSuccess,
                 status: status,
                 took: run.now - sent,
-                words: words
+                message: message
             )
         )
     }
@@ -230,12 +231,12 @@ final class Client {
     // MARK: Keys
 
     private func write(to folder: String, of keys: Int, _ count: Int, _ rate: Rate) {
-        let key = run.registers.key(random.below(UInt64(keys)), in: folder)
+        let key = run.kvHistory.key(random.below(UInt64(keys)), in: folder)
         let value = "\(load)-\(number)-\(count)"
-        let operation = run.registers.begin(value, key, in: datacenter, by: number, at: run.now)
-        ask("PUT", Self.path(of: key), value) { [self] answer, _ in
-            run.registers.end(operation, answer, at: run.now)
-            rest(rate.interval) { [self] in write(to: folder, of: keys, count + 1, rate) }
+        let operation = run.kvHistory.begin(value, key, in: datacenter, by: number, at: run.now)
+        send("PUT", Self.path(of: key), value) { [self] response, _ in
+            run.kvHistory.end(operation, response, at: run.now)
+            waitWithBackoff(rate.interval) { [self] in write(to: folder, of: keys, count + 1, rate) }
         }
     }
 
@@ -245,15 +246,15 @@ final class Client {
         _ rate: Rate,
         _ consistency: Clients.Consistency
     ) {
-        let key = run.registers.key(random.below(UInt64(keys)), in: folder)
-        let isJudged = consistency == .consistent
-        let operation = isJudged ? run.registers.begin(nil, key, in: datacenter, by: number, at: run.now) : nil
+        let key = run.kvHistory.key(random.below(UInt64(keys)), in: folder)
+        let isChecked = consistency == .consistent
+        let operation = isChecked ? run.kvHistory.begin(nil, key, in: datacenter, by: number, at: run.now) : nil
         let query = consistency == .default ? "" : "&" + consistency.rawValue
-        ask("GET", Self.path(of: key) + "?raw" + query, fine: [200, 404]) { [self] answer, _ in
+        send("GET", Self.path(of: key) + "?raw" + query, expectedStatuses: [200, 404]) { [self] response, _ in
             if let operation {
-                run.registers.end(operation, answer, at: run.now)
+                run.kvHistory.end(operation, response, at: run.now)
             }
-            rest(rate.interval) { [self] in read(from: folder, of: keys, rate, consistency) }
+            waitWithBackoff(rate.interval) { [self] in read(from: folder, of: keys, rate, consistency) }
         }
     }
 
@@ -265,18 +266,18 @@ final class Client {
 
     func watch(service: String, from index: UInt64, _ rate: Rate = .perSecond(10)) {
         let path = "/v1/health/service/" + PercentEncoding.encodePath(service) + "?passing&"
-        follow(path, from: index, fine: [200], rate) { [self] answer in
-            let (found, addresses) = run.instances(in: answer)
+        runBlockingQuery(path, from: index, expectedStatuses: [200], rate) { [self] response in
+            let (found, addresses) = run.instances(in: response)
             // If all instances disappear at the same time, Consul is more likely wrong than right.
             if found.isEmpty,
-                habit != .trustsEmptyList,
-                case .instances(let known) = sight,
+                misbehavior != .trustsEmptyList,
+                case .instances(let known) = lastResult,
                 !known.isEmpty
             {
-                return knowledge.distrustsList = true
+                return view.distrustsList = true
             }
 
-            knowledge = Knowledge(datacenter: datacenter, sight: .instances(found))
+            view = View(datacenter: datacenter, lastResult: .instances(found))
             targets = addresses
         } next: { [self] in
             watch(service: service, from: $0, rate)
@@ -284,43 +285,44 @@ final class Client {
     }
 
     private func watch(key: String, from index: UInt64, _ rate: Rate) {
-        follow(Self.path(of: key) + "?raw&", from: index, fine: [200, 404], rate) { [self] answer in
-            sight = .value(answer.status == 200 ? answer.text : nil)
+        runBlockingQuery(Self.path(of: key) + "?raw&", from: index, expectedStatuses: [200, 404], rate) {
+            [self] response in
+            lastResult = .value(response.status == 200 ? response.text : nil)
         } next: { [self] in
             watch(key: key, from: $0, rate)
         }
     }
 
-    private func follow(
+    private func runBlockingQuery(
         _ target: String,
         from index: UInt64,
-        fine: [Int],
+        expectedStatuses: [Int],
         _ rate: Rate,
-        see: @escaping (HTTPAnswer) -> Void,
+        onResponse: @escaping (ConsulResponse) -> Void,
         next: @escaping (UInt64) -> Void
     ) {
         let sent = run.now
         let target = target + "index=\(index)&wait=5m"
-        ask("GET", target, within: .seconds(330), fine: fine) { [self] answer, isFine in
-            guard isFine else { return rest(.zero) { next(index) } }
+        send("GET", target, within: .seconds(330), expectedStatuses: expectedStatuses) { [self] response, isSuccess in
+            guard isSuccess else { return waitWithBackoff(.zero) { next(index) } }
 
-            see(answer)
+            onResponse(response)
             // Treat an immediate response without a newer index as an error, to avoid a busy loop.
-            if answer.index <= index, index > 0, run.now - sent < .seconds(1) {
+            if response.index <= index, index > 0, run.now - sent < .seconds(1) {
                 failures += 1
             }
 
-            let isBack = answer.index < index && habit != .ignoresIndex
-            rest(rate.interval) { next(isBack ? 0 : max(index, answer.index)) }
+            let indexWentBack = response.index < index && misbehavior != .ignoresIndex
+            waitWithBackoff(rate.interval) { next(indexWentBack ? 0 : max(index, response.index)) }
         }
     }
 
     private func lookUp(_ service: String, _ rate: Rate) {
-        resolve("\(service).service.\(isElsewhere ? datacenter + "." : "")consul") { [self] found, _ in
-            if let count = found?.count, count > 0 || habit == .trustsEmptyList || sight == .nothing {
-                sight = .addresses(count)
+        resolve("\(service).service.\(isRemote ? datacenter + "." : "")consul") { [self] found, _ in
+            if let count = found?.count, count > 0 || misbehavior == .trustsEmptyList || lastResult == .nothing {
+                lastResult = .addresses(count)
             }
-            rest(rate.interval) { [self] in lookUp(service, rate) }
+            waitWithBackoff(rate.interval) { [self] in lookUp(service, rate) }
         }
     }
 
@@ -331,11 +333,11 @@ final class Client {
         within limit: Duration = .seconds(5),
         then: @escaping ([String]?, _ code: String) -> Void
     ) {
-        let sent = note(nil)
+        let sent = record(nil)
         run.testbed.lookUp(name, type: type, at: agent, within: limit) { [self] found, code in
-            act { [self] in
-                let words = found == nil ? "DNS \(name): \(code)" : ""
-                end(sent, status: found == nil ? 0 : 200, isFine: found != nil, words)
+            runUnlessStopped { [self] in
+                let message = found == nil ? "DNS \(name): \(code)" : ""
+                end(sent, status: found == nil ? 0 : 200, isSuccess: found != nil, message)
                 then(found, code)
             }
         }
@@ -346,22 +348,22 @@ final class Client {
     /// The work that a client does under a lock.
     private struct Job {
         let lock: String
-        let lasts: Duration
+        let duration: Duration
         let ttl: Duration
     }
 
-    private func openSession(for job: Job) {
+    private func createSession(for job: Job) {
         let body: JSONValue = [
             "Name": .string("client \(number)"),
             "TTL": .string(GoDuration.format(job.ttl)),
         ]
 
-        let asked = run.now
-        ask("PUT", "/v1/session/create", body.compact) { [self] answer, isFine in
-            guard isFine, let id = answer.json["ID"]?.text else {
-                return rest(.seconds(1)) { [self] in openSession(for: job) }
+        let sentAt = run.now
+        send("PUT", "/v1/session/create", body.compact) { [self] response, isSuccess in
+            guard isSuccess, let id = response.json["ID"]?.text else {
+                return waitWithBackoff(.seconds(1)) { [self] in createSession(for: job) }
             }
-            session = (id, asked)
+            session = (id, sentAt)
             renew(id, for: job)
             awaitLock(for: job, id)
         }
@@ -379,15 +381,15 @@ final class Client {
         wait(job.ttl / 3) { [self] in
             guard session.id == id else { return }
 
-            let asked = run.now
-            ask("PUT", "/v1/session/renew/" + id, within: job.ttl / 2) { [self] answer, isFine in
+            let sentAt = run.now
+            send("PUT", "/v1/session/renew/" + id, within: job.ttl / 2) { [self] response, isSuccess in
                 guard session.id == id else { return }
 
-                if isFine {
-                    session.since = asked
+                if isSuccess {
+                    session.since = sentAt
                 }
 
-                if answer.status == 404 {
+                if response.status == 404 {
                     loseSession(for: job)
                 } else {
                     renew(id, for: job)
@@ -399,38 +401,38 @@ final class Client {
     /// Stops the work and contends for the lock again. A client that is still waiting for the lock notices by itself.
     private func loseSession(for job: Job) {
         session.id = ""
-        guard holdsLock, habit != .keepsLostLock else { return }
+        guard holdsLock, misbehavior != .keepsLostLock else { return }
         holdsLock = false
-        openSession(for: job)
+        createSession(for: job)
     }
 
     /// Waits until the lock is free and acquires it, as Consul's own client does.
     private func awaitLock(for job: Job, _ id: String, from index: UInt64 = 0) {
-        guard session.id == id else { return openSession(for: job) }
+        guard session.id == id else { return createSession(for: job) }
 
         let target = Self.path(of: job.lock) + "?wait=15s&index=\(index)"
-        ask("GET", target, within: .seconds(30), fine: [200, 404]) { [self] answer, isFine in
-            let holder = answer.json.elements.first?.text("Session") ?? ""
+        send("GET", target, within: .seconds(30), expectedStatuses: [200, 404]) { [self] response, isSuccess in
+            let holder = response.json.elements.first?.text("Session") ?? ""
             // The client may still hold the lock if its release failed.
-            if isFine, holder.isEmpty || holder == id {
-                return takeLock(for: job, id)
+            if isSuccess, holder.isEmpty || holder == id {
+                return acquireLock(for: job, id)
             }
-            rest(isFine ? .zero : .seconds(1)) { [self] in awaitLock(for: job, id, from: answer.index) }
+            waitWithBackoff(isSuccess ? .zero : .seconds(1)) { [self] in awaitLock(for: job, id, from: response.index) }
         }
     }
 
-    private func takeLock(for job: Job, _ id: String) {
-        guard session.id == id else { return openSession(for: job) }
+    private func acquireLock(for job: Job, _ id: String) {
+        guard session.id == id else { return createSession(for: job) }
 
-        ask("PUT", Self.path(of: job.lock) + "?acquire=" + id, "\(number)") { [self] answer, isFine in
-            guard isFine, answer.text.hasPrefix("true"), session.id == id else {
+        send("PUT", Self.path(of: job.lock) + "?acquire=" + id, "\(number)") { [self] response, isSuccess in
+            guard isSuccess, response.text.hasPrefix("true"), session.id == id else {
                 // Another client was faster, or the lock-delay has not expired.
-                return rest(.seconds(5)) { [self] in awaitLock(for: job, id) }
+                return waitWithBackoff(.seconds(5)) { [self] in awaitLock(for: job, id) }
             }
 
             holdsLock = true
-            wait(job.lasts) { [self] in
-                if session.id == id || habit == .keepsLostLock {
+            wait(job.duration) { [self] in
+                if session.id == id || misbehavior == .keepsLostLock {
                     releaseLock(for: job, id)
                 }
             }
@@ -439,9 +441,9 @@ final class Client {
 
     private func releaseLock(for job: Job, _ id: String) {
         holdsLock = false
-        guard session.id == id else { return openSession(for: job) }
-        ask("PUT", Self.path(of: job.lock) + "?release=" + id) { [self] _, _ in
-            rest(.seconds(1)) { [self] in awaitLock(for: job, id) }
+        guard session.id == id else { return createSession(for: job) }
+        send("PUT", Self.path(of: job.lock) + "?release=" + id) { [self] _, _ in
+            waitWithBackoff(.seconds(1)) { [self] in awaitLock(for: job, id) }
         }
     }
 
@@ -449,24 +451,24 @@ final class Client {
 
     private func register(_ service: String, _ ttl: Duration, _ end: Duration?) {
         let body = Action.registration(of: service, number, ttl: ttl, deregistersAfter: end)
-        ask("PUT", "/v1/agent/service/register", body.compact) { [self] _, isFine in
-            if isFine {
-                beat(service, ttl, end)
+        send("PUT", "/v1/agent/service/register", body.compact) { [self] _, isSuccess in
+            if isSuccess {
+                sendHeartbeat(service, ttl, end)
             } else {
-                rest(ttl / 3) { [self] in register(service, ttl, end) }
+                waitWithBackoff(ttl / 3) { [self] in register(service, ttl, end) }
             }
         }
     }
 
-    private func beat(_ service: String, _ ttl: Duration, _ end: Duration?) {
+    private func sendHeartbeat(_ service: String, _ ttl: Duration, _ end: Duration?) {
         let id = PercentEncoding.encodePath("service:\(service)-\(number)")
-        ask("PUT", "/v1/agent/check/pass/" + id) { [self] answer, _ in
-            let isForgotten = answer.status == 404 && habit != .registersOnce
-            rest(ttl / 3) { [self] in
+        send("PUT", "/v1/agent/check/pass/" + id) { [self] response, _ in
+            let isForgotten = response.status == 404 && misbehavior != .registersOnce
+            waitWithBackoff(ttl / 3) { [self] in
                 if isForgotten {
                     register(service, ttl, end)
                 } else {
-                    beat(service, ttl, end)
+                    sendHeartbeat(service, ttl, end)
                 }
             }
         }

@@ -7,40 +7,40 @@ struct ExpectationCheck {
     /// Nil for a journal assertion, which is evaluated at the end.
     private let expected: ResolvedScenario.Expectation?
     /// The request statistics since the expectation became active; nil until then.
-    private var tally: Tally?
+    private var stats: RequestStats?
     private var falseSince: Duration?
     /// The longest time for which the condition was false.
     private(set) var longest = Duration.zero
     /// True if the condition was still false at the last measurement, so that `longest` is only a lower bound.
-    private(set) var isCutOff = false
+    private(set) var isLowerBound = false
     /// The time at which the expectation failed; nil if it has not.
-    private(set) var brokenAt: Duration?
+    private(set) var failedAt: Duration?
     /// The latest measurement, such as `12%`.
-    private(set) var found = ""
+    private(set) var measuredValue = ""
     /// True while a condition on the cluster's state has never been false, even before the expectation became active.
     private var wasAlwaysTrue: Bool
     /// The reason why the run does not exercise the expectation; nil if it does.
-    private(set) var gap: String?
+    private(set) var untestedReason: String?
 
     init(_ expected: ResolvedScenario.Expectation?) {
         self.expected = expected
-        wasAlwaysTrue = expected.map { $0.manner.mayBeFalse && !$0.condition.measure.isCounted } ?? false
+        wasAlwaysTrue = expected.map { $0.mode.mayBeFalse && !$0.condition.measure.isCumulative } ?? false
     }
 
     /// Evaluates the expectation at the current time.
     ///
     /// - Parameter recheck: receives the delay after which the caller must evaluate the expectation again.
-    mutating func look(at run: RunningScenario, recheck: (Duration) -> Void) {
-        guard brokenAt == nil, let expected else { return }
+    mutating func evaluate(at run: RunningScenario, recheck: (Duration) -> Void) {
+        guard failedAt == nil, let expected else { return }
 
-        if wasAlwaysTrue, run.canJudge(expected.condition) {
-            var tally = Tally(from: 0)
-            wasAlwaysTrue = run.check(expected.condition, &tally).holds
+        if wasAlwaysTrue, run.canEvaluate(expected.condition) {
+            var stats = RequestStats(from: 0)
+            wasAlwaysTrue = run.check(expected.condition, &stats).holds
         }
 
-        guard begins(expected, run, recheck) else { return }
+        guard activate(expected, run, recheck) else { return }
 
-        switch expected.manner {
+        switch expected.mode {
         case .end:
             return
         case .always:
@@ -51,7 +51,7 @@ struct ExpectationCheck {
             let holds = measure(expected, run)
             let since = falseSince ?? run.now
             longest = max(longest, run.now - since)
-            isCutOff = run.now - since >= longest && !holds
+            isLowerBound = run.now - since >= longest && !holds
 
             if holds {
                 falseSince = nil
@@ -64,22 +64,22 @@ struct ExpectationCheck {
 
             falseSince = since
             if run.now - since > limit {
-                brokenAt = run.now
+                failedAt = run.now
             }
         }
     }
 
     /// Activates the expectation if its trigger has fired, and returns true if it is active.
-    private mutating func begins(
+    private mutating func activate(
         _ expected: ResolvedScenario.Expectation,
         _ run: RunningScenario,
         _ recheck: (Duration) -> Void
     ) -> Bool {
-        if tally != nil {
+        if stats != nil {
             return true
         }
 
-        guard run.canJudge(expected.condition) else { return false }
+        guard run.canEvaluate(expected.condition) else { return false }
 
         switch expected.start {
         case .at(let time):
@@ -89,17 +89,17 @@ struct ExpectationCheck {
                 }
                 return false
             }
-        case .over(let step):
+        case .afterStep(let step):
             if !run.isOver(step: step) {
                 return false
             }
         case .when(let condition):
-            if !run.hasCome(condition) {
+            if !run.isTriggered(condition) {
                 return false
             }
         }
 
-        tally = Tally(from: run.requests.count)
+        stats = RequestStats(from: run.requests.count)
         return true
     }
 
@@ -107,10 +107,10 @@ struct ExpectationCheck {
         _ expected: ResolvedScenario.Expectation,
         _ run: RunningScenario
     ) -> Bool {
-        var tally = self.tally ?? Tally(from: 0)
-        let state = run.check(expected.condition, &tally)
-        self.tally = tally
-        found = state.found
+        var stats = self.stats ?? RequestStats(from: 0)
+        let state = run.check(expected.condition, &stats)
+        self.stats = stats
+        measuredValue = state.measuredValue
         return state.holds
     }
 
@@ -120,13 +120,13 @@ struct ExpectationCheck {
         hasToHold: Bool
     ) {
         if measure(expected, run) != hasToHold {
-            brokenAt = run.now
+            failedAt = run.now
         }
     }
 
     /// A description of the condition if it is false but still within its time limit; nil otherwise.
     var pending: String? {
-        guard falseSince != nil, brokenAt == nil else { return nil }
+        guard falseSince != nil, failedAt == nil else { return nil }
         return expected.map { "\($0.condition.text) does not hold" }
     }
 
@@ -134,44 +134,44 @@ struct ExpectationCheck {
     ///
     /// - Parameter isCutShort: true if the run's command exited early. Expectations that never became active don't fail
     ///   then.
-    mutating func conclude(_ claim: Expect.Claim, _ run: RunningScenario, isCutShort: Bool) {
-        guard brokenAt == nil else { return }
+    mutating func conclude(_ assertion: Expect.Assertion, _ run: RunningScenario, isCutShort: Bool) {
+        guard failedAt == nil else { return }
 
         if let expected {
-            if tally == nil {
-                found = "never began to count"
+            if stats == nil {
+                measuredValue = "never began to count"
                 if !isCutShort {
-                    brokenAt = run.now
+                    failedAt = run.now
                 }
-            } else if case .end = expected.manner {
+            } else if case .end = expected.mode {
                 check(expected, run, hasToHold: true)
-            } else if case .within = expected.manner, !wasAlwaysTrue {
-                found += ", false for at most \(GoDuration.format(.milliseconds(longest.milliseconds)))"
+            } else if case .within = expected.mode, !wasAlwaysTrue {
+                measuredValue += ", false for at most \(GoDuration.format(.milliseconds(longest.milliseconds)))"
             }
 
-            gap = gap(expected, in: run.scenario)
-        } else if case .journal(let match, let expectation) = claim {
+            untestedReason = untestedReason(expected, in: run.scenario)
+        } else if case .journal(let match, let expectation) = assertion {
             let verdict = run.testbed.verify(JournalCheck(match, expectation))
-            found = verdict.reason
-            if !verdict.holds {
-                brokenAt = run.now
+            measuredValue = verdict.reason
+            if !verdict.passed {
+                failedAt = run.now
             }
         }
     }
 
-    private func gap(_ expected: ResolvedScenario.Expectation, in scenario: Scenario) -> String? {
-        guard brokenAt == nil, let tally else { return nil }
+    private func untestedReason(_ expected: ResolvedScenario.Expectation, in scenario: Scenario) -> String? {
+        guard failedAt == nil, let stats else { return nil }
 
         let condition = expected.condition
-        if condition.isCertain(toHold: expected.manner.hasToHold, in: scenario) {
+        if condition.isTrivial(toHold: expected.mode.hasToHold, in: scenario) {
             return "this can never be false"
         }
         if wasAlwaysTrue {
             return "this was true before the story began, and ever since"
         }
 
-        let isAboutRequests = condition.measure.isCounted && condition.measure != .elections
-        let isEmpty = tally.requests == 0 && tally.answers == 0 && !condition.subject.hasPrefix("/")
+        let isAboutRequests = condition.measure.isCumulative && condition.measure != .elections
+        let isEmpty = stats.requests == 0 && stats.responses == 0 && !condition.subject.hasPrefix("/")
         return isAboutRequests && isEmpty ? "there were no requests" : nil
     }
 }
@@ -180,13 +180,13 @@ struct ExpectationCheck {
 struct ConditionState {
     let holds: Bool
     /// The measured value, such as `12%`.
-    let found: String
+    let measuredValue: String
 }
 
 /// Evaluation of conditions against the current state of the run.
 extension RunningScenario {
     /// - Parameter tally: the requests that count for this condition.
-    func check(_ condition: Condition, _ tally: inout Tally) -> ConditionState {
+    func check(_ condition: Condition, _ stats: inout RequestStats) -> ConditionState {
         let load = condition.load(in: scenario)
         let datacenter = condition.datacenter ?? testbed.agents[0].datacenter
         switch condition.measure {
@@ -195,11 +195,11 @@ extension RunningScenario {
             let value = testbed.value(of: condition.subject, in: datacenter)
             return ConditionState(
                 holds: value.map { condition.comparison.holds($0, bound) } ?? (condition.comparison == .unequal),
-                found: value.map(GoQuote.quote) ?? "no such key"
+                measuredValue: value.map(GoQuote.quote) ?? "no such key"
             )
         case .errors, .requests, .slowest, .outage:
-            tally.read(requests, of: load)
-            return compare(condition, requestNumber(condition, tally))
+            stats.read(requests, of: load)
+            return compare(condition, requestMetric(condition, stats))
         case .leaders:
             let all = condition.datacenter.map { [$0] } ?? testbed.datacenters
             let leaderless = all.filter { testbed.leader(of: $0) == nil }
@@ -207,7 +207,7 @@ extension RunningScenario {
             guard case .number(let bound, _) = condition.bound else { break }
             return ConditionState(
                 holds: condition.comparison.holds(leaderless.isEmpty ? 1 : 0, bound),
-                found: found
+                measuredValue: found
             )
         case .instances:
             return compare(condition, testbed.passingCount(condition.subject, in: datacenter))
@@ -226,31 +226,31 @@ extension RunningScenario {
         case .holders:
             return compare(condition, clients.count { $0.load == load && $0.holdsLock && !$0.isStopped })
         case .backends:
-            return compare(condition, knowledge[load ?? -1]?.keys.map(backends).min() ?? 0)
+            return compare(condition, viewCounts[load ?? -1]?.keys.map(backends).min() ?? 0)
         case .outdated:
             return compare(condition, load.map(outdated) ?? 0)
         }
 
-        return ConditionState(holds: false, found: "")
+        return ConditionState(holds: false, measuredValue: "")
     }
 
-    private func requestNumber(_ condition: Condition, _ tally: Tally) -> Double {
+    private func requestMetric(_ condition: Condition, _ stats: RequestStats) -> Double {
         guard case .number(_, let unit) = condition.bound else { return 0 }
 
         switch (condition.measure, unit) {
         case (.errors, .percent):
-            return tally.answers == 0 ? 0 : 100 * Double(tally.errors) / Double(tally.answers)
+            return stats.responses == 0 ? 0 : 100 * Double(stats.errors) / Double(stats.responses)
         case (.errors, _):
-            return Double(tally.errors)
+            return Double(stats.errors)
         case (.slowest, _):
-            return Double(tally.slowest.nanoseconds)
+            return Double(stats.slowest.nanoseconds)
         case (.outage, _):
-            return Double(tally.outage(at: now).nanoseconds)
+            return Double(stats.outage(at: now).nanoseconds)
         case (_, .perSecond):
-            return Double(tally.busiest)
+            return Double(stats.peakRate)
         default:
             let isPath = condition.subject.hasPrefix("/")
-            return Double(isPath ? testbed.requests(to: condition.subject) : tally.requests)
+            return Double(isPath ? testbed.requests(to: condition.subject) : stats.requests)
         }
     }
 
@@ -260,7 +260,7 @@ extension RunningScenario {
 
     private func compare(_ condition: Condition, _ measured: Double) -> ConditionState {
         guard case .number(let bound, let unit) = condition.bound else {
-            return ConditionState(holds: false, found: "")
+            return ConditionState(holds: false, measuredValue: "")
         }
 
         let number = measured.short
@@ -276,11 +276,11 @@ extension RunningScenario {
                 number
             }
 
-        return ConditionState(holds: condition.comparison.holds(measured, bound), found: found)
+        return ConditionState(holds: condition.comparison.holds(measured, bound), measuredValue: found)
     }
 
-    private func backends(_ client: Client.Knowledge) -> Int {
-        switch client.sight {
+    private func backends(_ client: Client.View) -> Int {
+        switch client.lastResult {
         case .instances(let found): found.count
         case .addresses(let count): count
         case .nothing, .value: 0
@@ -289,20 +289,22 @@ extension RunningScenario {
 
     /// Returns the number of clients that have not seen the latest state of what they watch.
     private func outdated(_ load: Int) -> Int {
-        (knowledge[load] ?? [:]).reduce(0) { sum, group in
-            guard let truth = truth(for: group.key, of: load) else { return sum }
-            return sum + (truth == (group.key.distrustsList ? .instances([]) : group.key.sight) ? 0 : group.value)
+        (viewCounts[load] ?? [:]).reduce(0) { sum, group in
+            guard let expectedResult = expectedResult(for: group.key, of: load) else { return sum }
+            return sum
+                + (expectedResult == (group.key.distrustsList ? .instances([]) : group.key.lastResult)
+                    ? 0 : group.value)
         }
     }
 
     /// Returns the result that a client should see; nil if it watches nothing.
-    private func truth(for client: Client.Knowledge, of load: Int) -> Client.Sight? {
+    private func expectedResult(for client: Client.View, of load: Int) -> Client.WatchResult? {
         switch scenario.loads[load].clients {
         case .watchers(_, let service, _):
             .instances(testbed.passing(service, in: client.datacenter))
         case .like(_, _, let service):
             // Some well-known clients watch something other than instances.
-            if case .instances = client.sight {
+            if case .instances = client.lastResult {
                 .instances(testbed.passing(service, in: client.datacenter))
             } else {
                 nil
@@ -325,25 +327,25 @@ extension Double {
 
 /// A simulated client's request, or the response to it.
 struct RequestEvent {
-    struct Answer {
+    struct Response {
         let isError: Bool
         let status: Int
         let took: Duration
         /// The request and the start of the response; empty unless it is an error.
-        let words: String
+        let message: String
     }
 
     let at: Duration
     let load: Int
     let client: Int
     /// Nil for the event of sending the request.
-    let answer: Answer?
+    let response: Response?
 }
 
 /// Request statistics for one load or for all, starting at a given event.
-struct Tally {
+struct RequestStats {
     private(set) var requests = 0
-    private(set) var answers = 0
+    private(set) var responses = 0
     private(set) var errors = 0
     private(set) var slowest = Duration.zero
     /// The longest completed outage: the time that a client went without a successful response.
@@ -351,7 +353,7 @@ struct Tally {
     /// The start of each client's ongoing outage.
     private var outages: [Client: Duration] = [:]
     /// The peak number of requests within one second.
-    private(set) var busiest = 0
+    private(set) var peakRate = 0
 
     private struct Client: Hashable {
         let load, number: Int
@@ -367,7 +369,7 @@ struct Tally {
     }
 
     /// Returns true if the longest outage has not ended, so that `outage` is only a lower bound.
-    func isOutageCutOff(at now: Duration) -> Bool {
+    func isOutageOngoing(at now: Duration) -> Bool {
         outage(at: now) > longestOutage
     }
 
@@ -380,27 +382,27 @@ struct Tally {
     /// Adds the events since the last call, for one load or, if `load` is nil, for all.
     mutating func read(_ events: [RequestEvent], of load: Int?) {
         for event in events[next...] where load == nil || load == event.load {
-            guard let answer = event.answer else {
+            guard let response = event.response else {
                 requests += 1
                 recent += 1
 
                 while events[tail].at + .seconds(1) <= event.at {
-                    if events[tail].answer == nil, load == nil || load == events[tail].load {
+                    if events[tail].response == nil, load == nil || load == events[tail].load {
                         recent -= 1
                     }
                     tail += 1
                 }
 
-                busiest = max(busiest, recent)
+                peakRate = max(peakRate, recent)
                 continue
             }
 
-            answers += 1
-            slowest = max(slowest, answer.took)
+            responses += 1
+            slowest = max(slowest, response.took)
             let client = Client(load: event.load, number: event.client)
-            if answer.isError {
+            if response.isError {
                 errors += 1
-                outages[client] = outages[client] ?? event.at - answer.took
+                outages[client] = outages[client] ?? event.at - response.took
             } else if let since = outages.removeValue(forKey: client) {
                 longestOutage = max(longestOutage, event.at - since)
             }

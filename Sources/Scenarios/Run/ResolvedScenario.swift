@@ -7,12 +7,12 @@ struct ResolvedScenario {
     /// The trigger that starts a step or a load, or activates an expectation.
     enum Trigger {
         case at(Duration)
-        case over(Int)
+        case afterStep(Int)
         case when(Condition)
     }
 
     struct Expectation {
-        enum Manner {
+        enum Mode {
             case end, always, never
             case within(Duration)
 
@@ -33,7 +33,7 @@ struct ResolvedScenario {
             }
         }
 
-        let manner: Manner
+        let mode: Mode
         let condition: Condition
         let start: Trigger
     }
@@ -47,12 +47,13 @@ struct ResolvedScenario {
 
     /// The measures that are evaluated continuously during the run.
     private var watched: Set<Condition.Measure> {
-        let beginnings = triggers.map(\.condition) + (starts + expectations.map { $0?.start }).map { $0?.condition }
-        let claims = expectations.map { expectation -> Condition? in
-            let isCounted = expectation?.condition.measure.isCounted ?? true
-            return if case .end? = expectation?.manner, isCounted { nil } else { expectation?.condition }
+        let startConditions =
+            triggers.map(\.condition) + (starts + expectations.map { $0?.start }).map { $0?.condition }
+        let conditions = expectations.map { expectation -> Condition? in
+            let isCounted = expectation?.condition.measure.isCumulative ?? true
+            return if case .end? = expectation?.mode, isCounted { nil } else { expectation?.condition }
         }
-        return Set((beginnings + claims).compactMap { $0?.measure })
+        return Set((startConditions + conditions).compactMap { $0?.measure })
     }
 
     /// True if any request can change the result of a condition.
@@ -87,14 +88,14 @@ struct ResolvedScenario {
             if let at = step.at {
                 triggers.append(.at(at))
             } else if step.after.isEmpty {
-                triggers.append(index == 0 ? .at(.zero) : .over(index - 1))
+                triggers.append(index == 0 ? .at(.zero) : .afterStep(index - 1))
             } else {
                 triggers.append(try names.trigger(step.after, at: path + ".after"))
             }
         }
 
         self.triggers = triggers
-        if let step = Self.endlessStep(triggers) {
+        if let step = Self.stepInCycle(triggers) {
             throw SettingError("the steps wait for each other", field: "step[\(step)].after")
         }
 
@@ -117,20 +118,20 @@ struct ResolvedScenario {
         self.expectations = expectations
         for (kind, names) in [("load", names.loads), ("step", names.steps)] {
             var known: Set<String> = []
-            guard let twice = names.firstIndex(where: { !$0.isEmpty && !known.insert($0).inserted }) else {
+            guard let duplicate = names.firstIndex(where: { !$0.isEmpty && !known.insert($0).inserted }) else {
                 continue
             }
-            throw SettingError("there is another \(kind) of this name", field: "\(kind)[\(twice)].name")
+            throw SettingError("there is another \(kind) of this name", field: "\(kind)[\(duplicate)].name")
         }
     }
 
     /// Returns a step that can never start because of a dependency cycle, or nil.
-    private static func endlessStep(_ triggers: [Trigger]) -> Int? {
-        var isFine = triggers.map { _ in false }
+    private static func stepInCycle(_ triggers: [Trigger]) -> Int? {
+        var canStart = triggers.map { _ in false }
         for start in triggers.indices {
             var step = start
             var path = [Int]()
-            while !isFine[step], case .over(let earlier) = triggers[step] {
+            while !canStart[step], case .afterStep(let earlier) = triggers[step] {
                 if path.count == triggers.count {
                     return start
                 }
@@ -139,7 +140,7 @@ struct ResolvedScenario {
             }
 
             for step in path {
-                isFine[step] = true
+                canStart[step] = true
             }
         }
 
@@ -156,8 +157,8 @@ struct ResolvedScenario {
 
         for (index, load) in scenario.loads.enumerated() {
             if case .callers(_, let service, _, _, _) = load.clients, !testbed.hasInstances(of: service) {
-                let words = "nobody answers there: add instances \(GoQuote.quote(service)) { count = 3 }"
-                throw SettingError(words, field: "load[\(index)].service")
+                let message = "nobody answers there: add instances \(GoQuote.quote(service)) { count = 3 }"
+                throw SettingError(message, field: "load[\(index)].service")
             }
             guard let via = load.via else { continue }
             try Self.at("load[\(index)].via") { () throws(SettingError) in try testbed.check(via) }
@@ -182,7 +183,7 @@ struct ResolvedScenario {
         }
 
         for (index, expectation) in scenario.expectations.enumerated() {
-            guard case .journal(let match, _) = expectation.claim else { continue }
+            guard case .journal(let match, _) = expectation.assertion else { continue }
             try Self.at("expect[\(index)].journal") { () throws(SettingError) in
                 try testbed.check(match)
             }
@@ -248,8 +249,8 @@ struct ResolvedScenario {
             if texts.contains(where: { $0.contains(service) }) {
                 continue
             }
-            guard let near = NearestWord.hint(for: service, among: known) else { continue }
-            throw SettingError("nothing registers \(GoQuote.quote(service))\(near)", field: path)
+            guard let suggestion = SpellingSuggestion.hint(for: service, among: known) else { continue }
+            throw SettingError("nothing registers \(GoQuote.quote(service))\(suggestion)", field: path)
         }
     }
 
@@ -300,14 +301,14 @@ private struct Names {
 
     func trigger(_ text: String, at path: String) throws(SettingError) -> ResolvedScenario.Trigger {
         if let step = steps.firstIndex(of: text) {
-            return .over(step)
+            return .afterStep(step)
         }
 
         if !text.contains(" ") {
             let names = steps.filter { !$0.isEmpty }
             let others = names.isEmpty ? "" : "; the steps with names are " + names.joined(separator: ", ")
-            let near = NearestWord.hint(for: text, among: names)
-            throw SettingError("there is no step \(text)\(near ?? others)", field: path)
+            let suggestion = SpellingSuggestion.hint(for: text, among: names)
+            throw SettingError("there is no step \(text)\(suggestion ?? others)", field: path)
         }
 
         return .when(try condition(text, at: path))
@@ -323,16 +324,16 @@ private struct Names {
 
         let isPath = condition.subject.hasPrefix("/")
         switch condition.measure.subject {
-        case .perhapsLoadOrPath where isPath:
+        case .optionalLoadOrPath where isPath:
             break
-        case .load, .perhapsLoad, .perhapsLoadOrPath:
+        case .load, .optionalLoad, .optionalLoadOrPath:
             if !condition.subject.isEmpty {
                 try find(condition.subject, "load", among: loads, at: path)
             }
-            let clients = scenario.loads.first { $0.name == condition.subject }?.clients.formName ?? ""
+            let clients = scenario.loads.first { $0.name == condition.subject }?.clients.kindName ?? ""
             if let needed = condition.measure.clients, !needed.contains(clients) {
-                let words = "\(condition.measure) needs \(needed.joined(separator: " or "))"
-                throw SettingError("\(words), but \(condition.subject) has \(clients)", field: path)
+                let message = "\(condition.measure) needs \(needed.joined(separator: " or "))"
+                throw SettingError("\(message), but \(condition.subject) has \(clients)", field: path)
             }
         case .none, .service, .key:
             break
@@ -345,22 +346,22 @@ private struct Names {
         _ expectation: Expect,
         at path: String
     ) throws(SettingError) -> ResolvedScenario.Expectation? {
-        let (manner, name, text): (ResolvedScenario.Expectation.Manner, String, String)
-        switch expectation.claim {
+        let (mode, name, text): (ResolvedScenario.Expectation.Mode, String, String)
+        switch expectation.assertion {
         case .that(let that, within: nil):
-            manner = .end
+            mode = .end
             name = "that"
             text = that
         case .that(let that, .some(let limit)):
-            manner = .within(limit)
+            mode = .within(limit)
             name = "that"
             text = that
         case .always(let always):
-            manner = .always
+            mode = .always
             name = "always"
             text = always
         case .never(let never):
-            manner = .never
+            mode = .never
             name = "never"
             text = never
         case .journal:
@@ -373,12 +374,12 @@ private struct Names {
             : try trigger(expectation.after, at: path + ".after")
 
         let condition = try condition(text, at: path + "." + name)
-        if case .end = manner, expectation.at != nil, !condition.measure.isCounted {
-            let words = "has no effect on what holds at the end: add within, or use always or never"
-            throw SettingError(words, field: path + ".at")
+        if case .end = mode, expectation.at != nil, !condition.measure.isCumulative {
+            let message = "has no effect on what holds at the end: add within, or use always or never"
+            throw SettingError(message, field: path + ".at")
         }
 
-        return ResolvedScenario.Expectation(manner: manner, condition: condition, start: start)
+        return ResolvedScenario.Expectation(mode: mode, condition: condition, start: start)
     }
 
     func check(_ action: Action, before step: Int, at path: String) throws(SettingError) {
@@ -389,9 +390,9 @@ private struct Names {
             if services.contains(service) {
                 return
             }
-            let hint = NearestWord.hint(for: service, among: services.sorted()) ?? ""
-            let words = "no given and no step registers \(GoQuote.quote(service))"
-            throw SettingError(words + hint, field: "\(path).\(action.formName)")
+            let hint = SpellingSuggestion.hint(for: service, among: services.sorted()) ?? ""
+            let message = "no given and no step registers \(GoQuote.quote(service))"
+            throw SettingError(message + hint, field: "\(path).\(action.kindName)")
         case .stop(let name, _):
             try find(name, "load", among: loads, at: path + ".stop")
         case .request(let line, _, _, _) where Action.parts(of: line) == nil:
@@ -423,7 +424,7 @@ private struct Names {
         if names.contains(name) {
             return
         }
-        let near = NearestWord.hint(for: name, among: names) ?? ""
-        throw SettingError("there is no \(kind) \(GoQuote.quote(name))\(near)", field: path)
+        let suggestion = SpellingSuggestion.hint(for: name, among: names) ?? ""
+        throw SettingError("there is no \(kind) \(GoQuote.quote(name))\(suggestion)", field: path)
     }
 }

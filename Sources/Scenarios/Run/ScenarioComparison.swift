@@ -14,54 +14,54 @@ package struct ScenarioComparison: Sendable {
         case percent, milliseconds, count
     }
 
-    private let rows: [(values: [String], runs: [Figures])]
+    private let rows: [(values: [String], runs: [RunMetrics])]
 
     private struct Measurement: Sendable, Comparable {
         let value: Double
         /// True if the measurement stopped at a limit or at the end of the run, so that the true value is higher.
-        var isCutOff = false
+        var isLowerBound = false
 
         static func < (a: Self, b: Self) -> Bool {
-            a.value == b.value ? !a.isCutOff && b.isCutOff : a.value < b.value
+            a.value == b.value ? !a.isLowerBound && b.isLowerBound : a.value < b.value
         }
     }
 
     /// The metrics of one run.
-    private struct Figures: Sendable {
+    private struct RunMetrics: Sendable {
         /// A number for each column.
         let numbers: [Measurement]
         let raftMultiplier: Int
         /// The first failure; nil if the run passed.
-        let complaint: String?
+        let firstFailure: String?
 
         /// - Parameter timed: the indexes of the expectations that have a column.
-        init(_ run: ScenarioRun, awaited: [Int]) {
-            let tallies = run.scenario.loads.indices.map { load in
-                var tally = Tally(from: 0)
-                tally.read(run.requests, of: load)
-                return tally
+        init(_ run: ScenarioRun, timed: [Int]) {
+            let loadStats = run.scenario.loads.indices.map { load in
+                var stats = RequestStats(from: 0)
+                stats.read(run.requests, of: load)
+                return stats
             }
 
             // Blocking queries get no response for minutes, even in a healthy cluster.
-            let outages = zip(run.scenario.loads, tallies)
-                .filter { !$0.0.clients.block }
-                .map { _, tally in
-                    let outage = Double(tally.outage(at: run.lasted).milliseconds)
-                    return Measurement(value: outage, isCutOff: tally.isOutageCutOff(at: run.lasted))
+            let outages = zip(run.scenario.loads, loadStats)
+                .filter { !$0.0.clients.usesBlockingQueries }
+                .map { _, stats in
+                    let outage = Double(stats.outage(at: run.duration).milliseconds)
+                    return Measurement(value: outage, isLowerBound: stats.isOutageOngoing(at: run.duration))
                 }
 
-            let waits = awaited.map { number in
+            let waits = timed.map { number in
                 let check = run.checks[number]
-                return Measurement(value: Double(check.longest.milliseconds), isCutOff: check.isCutOff)
+                return Measurement(value: Double(check.longest.milliseconds), isLowerBound: check.isLowerBound)
             }
 
-            let shares = tallies.map {
-                Measurement(value: 100 * Double($0.errors) / Double(max(1, $0.answers)))
+            let errorRates = loadStats.map {
+                Measurement(value: 100 * Double($0.errors) / Double(max(1, $0.responses)))
             }
             let outage = outages.max() ?? Measurement(value: 0)
-            numbers = shares + [outage] + waits + [Measurement(value: Double(run.questions))]
+            numbers = errorRates + [outage] + waits + [Measurement(value: Double(run.consulRequestCount))]
             raftMultiplier = run.raftMultiplier
-            complaint = run.holds ? nil : run.failures.first ?? run.outcome.rawValue
+            firstFailure = run.passed ? nil : run.failures.first ?? run.outcome.rawValue
         }
     }
 
@@ -76,22 +76,22 @@ package struct ScenarioComparison: Sendable {
     ) throws(SettingError) {
         let count =
             variations.reduce(1.0) { $0 * Double($1.values.count) } * (Double(seeds.upperBound - seeds.lowerBound) + 1)
-        guard count <= Self.mostRuns else {
+        guard count <= Self.maxRuns else {
             throw SettingError(
-                "these are \(Int(exactly: count.rounded()) ?? .max) runs; the most are \(Int(Self.mostRuns))"
+                "these are \(Int(exactly: count.rounded()) ?? .max) runs; the most are \(Int(Self.maxRuns))"
             )
         }
 
         names = variations.map(\.name)
-        let awaited = scenario.expectations.enumerated().compactMap { number, expectation in
-            if case .that(let text, within: _?) = expectation.claim {
+        let timed = scenario.expectations.enumerated().compactMap { number, expectation in
+            if case .that(let text, within: _?) = expectation.assertion {
                 (number: number, text: text)
             } else {
                 nil
             }
         }
 
-        let times = ["outage"] + awaited.map { "until " + $0.text }
+        let times = ["outage"] + timed.map { "until " + $0.text }
         columns =
             scenario.loads.map { ($0.name + " failed", Unit.percent) } + times.map { ($0, Unit.milliseconds) } + [
                 ("requests to Consul", Unit.count)
@@ -109,14 +109,14 @@ package struct ScenarioComparison: Sendable {
         }
 
         let jobs = scenarios.flatMap { scenario in seeds.map { (scenario, $0) } }
-        let memory = scenarios.map(\.leastMemory).max() ?? 0
-        var runs: [Figures] = []
+        let memory = scenarios.map(\.minimumMemory).max() ?? 0
+        var runs: [RunMetrics] = []
         while runs.count < jobs.count {
             progress(Double(runs.count) / Double(jobs.count))
             let batch = Array(jobs[runs.count..<min(jobs.count, runs.count + Self.batch)])
             let results = Threads.map(batch, bytesEach: memory) { scenario, seed in
                 Result { () throws(SettingError) in
-                    Figures(try scenario.run(seed: seed), awaited: awaited.map(\.number))
+                    RunMetrics(try scenario.run(seed: seed), timed: timed.map(\.number))
                 }
             }
 
@@ -125,11 +125,11 @@ package struct ScenarioComparison: Sendable {
             }
         }
 
-        let each = seeds.count
-        rows = combinations.enumerated().map { ($1, Array(runs[$0 * each..<($0 + 1) * each])) }
+        let runsPerRow = seeds.count
+        rows = combinations.enumerated().map { ($1, Array(runs[$0 * runsPerRow..<($0 + 1) * runsPerRow])) }
     }
 
-    private static let mostRuns = 100_000.0
+    private static let maxRuns = 100_000.0
     private static let batch = 64
 
     /// The `raft_multiplier` of the runs, such as `raft_multiplier 5`.
@@ -140,18 +140,18 @@ package struct ScenarioComparison: Sendable {
         [names + titles + [""]]
             + rows.map { values, runs in
                 let cells = titles.indices.map { number in
-                    let (median, worst) = Self.sum(runs, number)
+                    let (median, worst) = Self.summarize(runs, number)
                     return runs.count == 1 ? text(median, number) : "\(text(median, number)) (\(text(worst, number)))"
                 }
 
-                let held = runs.count { $0.complaint == nil }
-                let result = runs.count == 1 ? runs[0].complaint ?? "held" : "\(held) of \(runs.count) held"
+                let passCount = runs.count { $0.firstFailure == nil }
+                let result = runs.count == 1 ? runs[0].firstFailure ?? "held" : "\(passCount) of \(runs.count) held"
                 return values + cells + [result]
             }
     }
 
-    private static func sum(
-        _ runs: [Figures],
+    private static func summarize(
+        _ runs: [RunMetrics],
         _ number: Int
     ) -> (median: Measurement, worst: Measurement) {
         let sorted = runs.map { $0.numbers[number] }.sorted()
@@ -163,7 +163,7 @@ package struct ScenarioComparison: Sendable {
         case .count:
             "\(Int(measured.value))"
         case .milliseconds:
-            (measured.isCutOff ? "> " : "") + ScenarioRun.time(.milliseconds(Int(measured.value)))
+            (measured.isLowerBound ? "> " : "") + ScenarioRun.time(.milliseconds(Int(measured.value)))
         case .percent:
             measured.value.short + "%"
         }
@@ -173,17 +173,17 @@ package struct ScenarioComparison: Sendable {
     /// are only lower bounds.
     package var json: String {
         let rows = rows.map { values, runs -> JSONValue in
-            let sums = titles.indices.map { Self.sum(runs, $0) }
+            let summaries = titles.indices.map { Self.summarize(runs, $0) }
             let numbers = { (numbers: [Measurement]) in
                 JSONValue.object(zip(titles, numbers).map { ($0, .number($1.value.short)) })
             }
-            let cutOff = zip(titles, sums).filter { $1.median.isCutOff || $1.worst.isCutOff }.map(\.0)
+            let cutOff = zip(titles, summaries).filter { $1.median.isLowerBound || $1.worst.isLowerBound }.map(\.0)
             return [
                 "values": .object(zip(names, values).map { ($0, .string($1)) }),
                 "runs": .number(runs.count),
-                "held": .number(runs.count { $0.complaint == nil }),
-                "median": numbers(sums.map(\.median)),
-                "worst": numbers(sums.map(\.worst)),
+                "held": .number(runs.count { $0.firstFailure == nil }),
+                "median": numbers(summaries.map(\.median)),
+                "worst": numbers(summaries.map(\.worst)),
                 "cut_off": .array(cutOff.map(JSONValue.string)),
                 "raft_multiplier": .number(runs[0].raftMultiplier),
             ]

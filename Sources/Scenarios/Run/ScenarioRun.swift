@@ -6,13 +6,13 @@ import FakeConsul
 public struct ScenarioRun: Sendable {
     /// The overall result of a run.
     public enum Outcome: String, Sendable {
-        case held
+        case passed = "held"
         /// An expectation failed, or an invariant was violated.
-        case broken
+        case failed = "broken"
         /// The cluster did not converge after all faults were healed.
-        case unsettled
+        case notConverged = "unsettled"
         /// A step could not be executed, or the scenario is too large.
-        case impossible
+        case aborted = "impossible"
     }
 
     /// The scenario that was run.
@@ -24,59 +24,59 @@ public struct ScenarioRun: Sendable {
 
     /// The failed expectations, with the measured values; empty if the run passed.
     public var failures: [String] {
-        switch trouble {
-        case (.impossible, let reason)?: [reason]
-        case (_, let reason)?: broken.map(\.text) + ["did not come to rest in time: \(reason)"]
-        case nil: broken.map(\.text)
+        switch problem {
+        case (.aborted, let reason)?: [reason]
+        case (_, let reason)?: violations.map(\.text) + ["did not come to rest in time: \(reason)"]
+        case nil: violations.map(\.text)
         }
     }
 
-    public var outcome: Outcome { trouble?.outcome ?? (broken.isEmpty ? .held : .broken) }
+    public var outcome: Outcome { problem?.outcome ?? (violations.isEmpty ? .passed : .failed) }
 
     /// True if all expectations and invariants were met, and the cluster converged.
-    public var holds: Bool { outcome == .held }
+    public var passed: Bool { outcome == .passed }
 
     /// The reason why the run was aborted or did not converge; nil otherwise.
-    let trouble: (outcome: Outcome, reason: String)?
+    let problem: (outcome: Outcome, reason: String)?
     /// All failures with their times, in order. `text` includes the measured value.
-    let broken: [(what: String, text: String, at: Duration)]
+    let violations: [(what: String, text: String, at: Duration)]
     /// Violated invariants, and steps that did not run.
-    let flaws: [String]
+    let findings: [String]
     let checks: [ExpectationCheck]
     /// The time at which the run started.
-    let began: Instant
+    let startedAt: Instant
     let timeline: Timeline
     let requests: [RequestEvent]
     /// The number of requests to Consul.
-    let questions: Int
+    let consulRequestCount: Int
     let links: [(at: Duration, changed: [[String]])]
     let agents: [Testbed.Agent]
     let instances: [Testbed.ServiceInstance]
     /// The calls to each instance.
     let calls: [String: [JournalEntry]]
-    let lasted: Duration
-    let playedFor: [String]?
-    let healed: Duration?
+    let duration: Duration
+    let commandUnderTest: [String]?
+    let healedAt: Duration?
     /// A hash of everything that happened in the cluster.
-    public let trace: String
+    public let traceHash: String
 
-    init(_ running: RunningScenario, _ trouble: (outcome: Outcome, reason: String)?) {
+    init(_ running: RunningScenario, _ problem: (outcome: Outcome, reason: String)?) {
         scenario = running.scenario
         seed = running.testbed.seed
         raftMultiplier = running.testbed.raftMultiplier
-        self.trouble = trouble
+        self.problem = problem
         let texts = zip(running.scenario.expectations, running.checks).compactMap { expectation, check in
             let what = expectation.text
-            return check.brokenAt.map { (what: what, text: "\(what): found \(check.found)", at: $0) }
+            return check.failedAt.map { (what: what, text: "\(what): found \(check.measuredValue)", at: $0) }
         }
 
-        flaws = running.flaws.map(\.text)
-        let others = running.flaws.map {
+        findings = running.findings.map(\.text)
+        let others = running.findings.map {
             (what: String($0.text.prefix { $0 != ":" }), text: $0.text, at: $0.at)
         }
-        broken = (texts + others).sorted { $0.at < $1.at }
+        violations = (texts + others).sorted { $0.at < $1.at }
         checks = running.checks
-        began = running.testbed.now - running.now
+        startedAt = running.testbed.now - running.now
         timeline = running.timeline
         requests = running.requests
         let callers = running.scenario.loads.map {
@@ -87,15 +87,15 @@ public struct ScenarioRun: Sendable {
             }
         }
 
-        questions = running.lookups + requests.count { $0.answer == nil && !callers[$0.load] }
-        links = running.testbed.changedLinks(since: began)
+        consulRequestCount = running.lookups + requests.count { $0.response == nil && !callers[$0.load] }
+        links = running.testbed.changedLinks(since: startedAt)
         agents = running.testbed.agents
-        instances = running.testbed.instances(since: began)
+        instances = running.testbed.instances(since: startedAt)
         calls = instances.isEmpty ? [:] : Dictionary(grouping: running.testbed.calls(after: 0), by: \.agent)
-        lasted = running.now
-        playedFor = running.command
-        healed = running.healed
-        trace = running.testbed.traceHash
+        duration = running.now
+        commandUnderTest = running.command
+        healedAt = running.healedAt
+        traceHash = running.testbed.traceHash
     }
 }
 
@@ -107,7 +107,7 @@ extension Expect {
         let starts = members.filter {
             ["at", "after"].contains($0.name) && $0.value != .string("") && $0.value != .null
         }
-        return ([claim.json] + [.object(starts)])
+        return ([assertion.json] + [.object(starts)])
             .map(\.memberText)
             .filter { !$0.isEmpty }
             .joined(separator: "  ")
@@ -141,7 +141,7 @@ extension Scenario {
             isOver = true
         }
 
-        _ = testbed.advance(within: Self.lengths.upperBound * 2) { isOver }
+        _ = testbed.advance(within: Self.durationRange.upperBound * 2) { isOver }
         testbed.endRecording()
         testbed.cancelTimers()
         guard let run else { throw SettingError("the story does not end") }
@@ -159,11 +159,11 @@ extension Scenario {
     package func start(
         on testbed: Testbed,
         for command: [String]? = nil,
-        pace: RunningScenario.Pace = RunningScenario.Pace(),
+        timing: RunningScenario.Timing = RunningScenario.Timing(),
         begin: @escaping () -> Void = {},
         finish: @escaping (ScenarioRun) -> Void
     ) throws(SettingError) -> RunningScenario {
-        let resolved = try located { () throws(SettingError) in
+        let resolved = try withErrorLocations { () throws(SettingError) in
             let resolved = try ResolvedScenario(self)
             try resolved.check(on: testbed, isAlone: command == nil)
             return resolved
@@ -173,7 +173,7 @@ extension Scenario {
             resolved,
             on: testbed,
             for: command,
-            pace: pace,
+            timing: timing,
             begin: begin,
             finish: finish
         )
@@ -189,13 +189,13 @@ extension Scenario {
         recording: RecordingTarget? = nil,
         isObserved: Bool = true
     ) throws(SettingError) -> Testbed {
-        if let shortage = Memory.shortage(of: leastMemory) {
+        if let shortage = Memory.shortage(of: minimumMemory) {
             throw SettingError(shortage)
         }
 
-        return try located { () throws(SettingError) in
+        return try withErrorLocations { () throws(SettingError) in
             try Testbed(
-                simulation: shape,
+                simulation: simulationSettings,
                 configuration: settings,
                 seed: seed,
                 recording: recording,
@@ -205,7 +205,7 @@ extension Scenario {
     }
 
     /// The minimum memory that a run needs, in bytes.
-    var leastMemory: Int {
+    var minimumMemory: Int {
         let counts = datacenters.split { ",=+".contains($0) }.compactMap { UInt16($0) }
         let agents = datacenters.isEmpty ? servers &+ clients : counts.reduce(0) { $0 + Int($1) }
         let registered = (given.map { ($0.action, 1) } + steps.map { ($0.action, $0.times) }).map { action, times in
@@ -217,11 +217,11 @@ extension Scenario {
         }
 
         let clients = loads.reduce(0) { $0 + Double($1.clients.count) }
-        return Memory.least(agents: agents, instancesAndClients: registered.reduce(clients, +))
+        return Memory.minimumBytes(agents: agents, instancesAndClients: registered.reduce(clients, +))
     }
 
     /// The settings of the cluster, as in the `simulation` stanza.
-    package var shape: JSONValue {
+    package var simulationSettings: JSONValue {
         var members: [(name: String, value: JSONValue)] = [
             ("servers", .number(servers)),
             ("clients", .number(clients)),
@@ -248,7 +248,7 @@ struct Timeline {
         let server: Int?
     }
 
-    struct Band {
+    struct Span {
         let what: String
         /// Details that the agents don't report, such as `latency 200ms`.
         var detail = ""
@@ -262,36 +262,36 @@ struct Timeline {
 
     private let agents: [Testbed.Agent]
     private(set) var states: [[State]]
-    private(set) var faults: [Band] = []
+    private(set) var faults: [Span] = []
     private(set) var steps: [(step: Int, at: Duration)] = []
     /// The start time of each load; negative if its clients started before the run.
     var loads: [Int: Duration] = [:]
     /// The locks, with the client in place of the agents.
-    private(set) var locks: [Band] = []
+    private(set) var locks: [Span] = []
     /// The leader of each datacenter and term.
     private var leaders: [String: [UInt64: Int]] = [:]
     private var electionCounts: [String: Int] = [:]
     /// A description of two leaders in the same term; nil if that never happened.
-    private(set) var flaw: String?
+    private(set) var safetyViolation: String?
     /// With more agents than this, the timeline samples each agent's server only twice a second.
-    private static let mostAgentsInDetail = 128
-    private var nextFullLook = Duration.zero
+    private static let maxAgentsInDetail = 128
+    private var nextFullSample = Duration.zero
 
     init(_ testbed: Testbed) {
         agents = testbed.agents
         states = testbed.agents.map { _ in [] }
     }
 
-    mutating func look(at testbed: Testbed, _ now: Duration) {
+    mutating func sample(at testbed: Testbed, _ now: Duration) {
         var changed = testbed.takeChangedAgents()
-        if agents.count <= Self.mostAgentsInDetail || now >= nextFullLook {
+        if agents.count <= Self.maxAgentsInDetail || now >= nextFullSample {
             changed = Array(agents.indices)
-            nextFullLook = now + .milliseconds(500)
+            nextFullSample = now + .milliseconds(500)
         }
 
         for agent in changed {
             let (phase, term) = testbed.phase(of: agent)
-            let server = testbed.askedServer(of: agent)
+            let server = testbed.preferredServer(of: agent)
             if let last = states[agent].last,
                 last.phase == phase,
                 last.term == term,
@@ -305,7 +305,7 @@ struct Timeline {
 
             let datacenter = agents[agent].datacenter
             if let other = leaders[datacenter]?[term], other != agent {
-                flaw = "\(agents[other].name) and \(agents[agent].name) both lead in term \(term)"
+                safetyViolation = "\(agents[other].name) and \(agents[agent].name) both lead in term \(term)"
             }
             if leaders[datacenter]?[term] == nil {
                 electionCounts[datacenter, default: -1] += 1
@@ -327,17 +327,17 @@ struct Timeline {
         leaders = [:]
     }
 
-    mutating func happened(_ step: Int, at time: Duration) {
+    mutating func recordStep(_ step: Int, at time: Duration) {
         steps.append((step, time))
     }
 
     /// Records the start of a fault or another disruption. Returns its index, for `recordEnd`.
-    mutating func began(_ fault: Band) -> Int {
+    mutating func recordStart(_ fault: Span) -> Int {
         faults.append(fault)
         return faults.count - 1
     }
 
-    mutating func ended(_ fault: Int, at time: Duration) {
+    mutating func recordEnd(_ fault: Int, at time: Duration) {
         faults[fault].to = faults[fault].to ?? time
     }
 
@@ -351,7 +351,7 @@ struct Timeline {
 
         let name = "\(load.name) \(client.number + 1)"
         if client.holdsLock {
-            return locks.append(Band(what: key, agents: [name], from: time))
+            return locks.append(Span(what: key, agents: [name], from: time))
         }
         if let held = locks.lastIndex(where: { $0.agents == [name] && $0.to == nil }) {
             locks[held].to = time

@@ -20,60 +20,60 @@ package struct Variation: Sendable {
 
         self.values = values.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
         let file = scenario.json
-        let words = name.split(separator: ".").map(String.init)
+        let components = name.split(separator: ".").map(String.init)
         let fields = file.fields(in: [])
-        var found = fields.filter {
-            $0.last == words.last && $0.dropLast().contains(inOrder: words.dropLast())
+        var matches = fields.filter {
+            $0.last == components.last && $0.dropLast().contains(inOrder: components.dropLast())
         }
 
-        if found.isEmpty {
+        if matches.isEmpty {
             // Fields with default values are not in the file, so try each object and keep those that accept the field.
             let value = self.values[0]
             let accepts = { (path: [String]) in
                 (try? Scenario(file.setting(path, to: value), at: "").check()) != nil
             }
-            found = file.places(for: words).filter(accepts)
+            matches = file.candidatePaths(for: components).filter(accepts)
 
-            if found.isEmpty {
-                found = Self.settings(matching: words).filter(accepts)
+            if matches.isEmpty {
+                matches = Self.settings(matching: components).filter(accepts)
             }
         }
 
-        if let exact = found.first(where: { $0 == words }) {
-            found = [exact]
+        if let exact = matches.first(where: { $0 == components }) {
+            matches = [exact]
         }
 
-        path = found.first ?? []
+        path = matches.first ?? []
         if path.count > 1, path[0] == "config", case .string? = file["config"] {
             throw SettingError("must be a block to vary \(name), not a text", field: "config")
         }
-        if found.count == 1 {
+        if matches.count == 1 {
             return
         }
 
-        if found.isEmpty {
+        if matches.isEmpty {
             try scenario.check()
             // There are many paths, so only the last component gets a spelling suggestion.
-            let near = NearestWord.to(words.last ?? "", among: fields.compactMap(\.last))
-            let names = Self.list(near == nil ? fields : fields.filter { $0.last == near })
+            let suggestion = SpellingSuggestion.closest(components.last ?? "", among: fields.compactMap(\.last))
+            let names = Self.list(suggestion == nil ? fields : fields.filter { $0.last == suggestion })
             throw SettingError("no field \(name) can be \(self.values[0]); there are \(names); and Consul's settings")
         }
 
-        throw SettingError("\(name) can be \(Self.list(found))")
+        throw SettingError("\(name) can be \(Self.list(matches))")
     }
 
     /// Returns the paths of the Consul settings that match the components.
-    private static func settings(matching words: [String]) -> [[String]] {
-        let paths = Testbed.settings(named: words.last ?? "").map { ["config"] + $0 }
-        return paths.filter { $0.contains(inOrder: words) }
+    private static func settings(matching components: [String]) -> [[String]] {
+        let paths = Testbed.settings(named: components.last ?? "").map { ["config"] + $0 }
+        return paths.filter { $0.contains(inOrder: components) }
     }
 
     private static func list(_ paths: [[String]]) -> String {
-        let names = paths.prefix(mostNames).map { $0.joined(separator: ".") }
-        return names.joined(separator: ", ") + (paths.count > mostNames ? ", ..." : "")
+        let names = paths.prefix(maxNames).map { $0.joined(separator: ".") }
+        return names.joined(separator: ", ") + (paths.count > maxNames ? ", ..." : "")
     }
 
-    private static let mostNames = 20
+    private static let maxNames = 20
 
     func applied(_ value: String, to file: JSONValue) -> JSONValue {
         file.setting(path, to: value)
@@ -81,7 +81,7 @@ package struct Variation: Sendable {
 }
 
 extension JSONValue {
-    private static let mostPlaces = 100
+    private static let maxCandidates = 100
 
     /// The parts of an object, or of a list of objects: by name, or by number.
     private var namedParts: [(name: String, value: JSONValue)] {
@@ -107,13 +107,13 @@ extension JSONValue {
     }
 
     /// Returns the paths that a new field with this name could have.
-    fileprivate func places(for words: [String]) -> [[String]] {
+    fileprivate func candidatePaths(for components: [String]) -> [[String]] {
         let objects = objects(in: []) + (self["config"] == nil ? [["config"]] : [])
-        let places = words.indices.flatMap { start in
-            objects.filter { $0.contains(inOrder: words[..<start]) }.map { $0 + words[start...] }
+        let candidatePaths = components.indices.flatMap { start in
+            objects.filter { $0.contains(inOrder: components[..<start]) }.map { $0 + components[start...] }
         }
         // An existing object yields the same path as its parent does.
-        return places.prefix(Self.mostPlaces).unique
+        return candidatePaths.prefix(Self.maxCandidates).unique
     }
 
     /// Returns the scenario's file with a new value for a field. A release, such as 1.20, only looks like a number.
@@ -154,8 +154,8 @@ extension JSONValue {
 
 extension Collection<String> {
     /// Returns true if the words are among the elements, in the same order.
-    fileprivate func contains(inOrder words: some Collection<String>) -> Bool {
-        var rest = words[...]
+    fileprivate func contains(inOrder components: some Collection<String>) -> Bool {
+        var rest = components[...]
         for element in self where element == rest.first {
             rest = rest.dropFirst()
         }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
-import LibC
+import FakeConsulLibC
 import Scenarios
 
 extension Subcommand {
@@ -21,7 +21,9 @@ extension Subcommand {
         run: RunCommand.run
     )
 
-    static let validate: Subcommand = consul("validate", reach: .none, action: validate).refusingFlags(repeatedAs: "")
+    static let validate: Subcommand = consul("validate", apiOptions: .none, action: validate).rejectingInvalidFlags(
+        repeatedAs: ""
+    )
 
     private static func validate(_ call: CommandCall) throws {
         guard !call.arguments.isEmpty else {
@@ -37,7 +39,7 @@ extension Subcommand {
         do {
             let files = call.arguments.map { "-config-file=\($0)" }
             let flags = try AgentFlags(parsing: format.isEmpty ? files : files + ["-config-format=\(format)"])
-            (_, warnings) = try Machine.load(flags, isToStart: false)
+            (_, warnings) = try Machine.load(flags, willStart: false)
         } catch {
             throw CommandError("Config validation failed: \(AgentCommand.describe(error))")
         }
@@ -50,12 +52,12 @@ extension Subcommand {
             Terminal.printError(warning)
         }
 
-        let isRefused = warnings.contains(where: Machine.isRefusal)
-        Terminal.print(isRefused ? "fake-consul accepts this configuration." : "Configuration is valid!")
+        let isRejected = warnings.contains(where: Machine.isRejectedByConsul)
+        Terminal.print(isRejected ? "fake-consul accepts this configuration." : "Configuration is valid!")
     }
 
     /// `version`: prints the Consul version, which some clients parse (`consul command/version`).
-    static let version: Subcommand = consul("version", reach: .none) { call in
+    static let version: Subcommand = consul("version", apiOptions: .none) { call in
         switch call.values["format"] ?? "pretty" {
         case "pretty": Terminal.print(release.versionText)
         case "json": Terminal.print(release.versionJSON)
@@ -63,7 +65,7 @@ extension Subcommand {
         }
     }
 
-    static let keygen: Subcommand = consul("keygen", reach: .none) { _ in
+    static let keygen: Subcommand = consul("keygen", apiOptions: .none) { _ in
         Terminal.print(Base64.standard.encode((0..<32).map { _ in .random(in: 0...255) }))
     }
 }
@@ -74,12 +76,12 @@ enum AgentCommand {
     fileprivate static let usage = help.usage(of: "fake-consul agent", [("Command Options", help.flags)])
 
     /// Returns the message for invalid flags, or the help text if the user requested it.
-    static func explanation(of refusal: FlagSet.Refusal) -> String {
-        switch refusal {
+    static func explanation(of error: FlagSet.ParseError) -> String {
+        switch error {
         case .help:
             usage
         case .invalid(let message):
-            flags.explanation(of: refusal) + "==> error parsing flags: \(message)"
+            flags.explanation(of: error) + "==> error parsing flags: \(message)"
         case .extra(let arguments):
             "==> Unexpected extra arguments: [\(arguments.joined(separator: " "))]"
         }
@@ -111,7 +113,7 @@ enum AgentCommand {
             warnings: warnings,
             scenarios: .library,
             configurationPaths: flags.configurationPaths,
-            watching: AgentWatches.start
+            watchStarter: AgentWatches.start
         ) { try Machine.load(flags).configuration }
     }
 
@@ -127,13 +129,13 @@ enum AgentCommand {
 enum RunCommand {
     fileprivate static let usage = CommandHelp(of: "run").usage(of: "fake-consul run")
 
-    static let standardFlags = ["-dev", "-http-port=0"]
+    static let defaultFlags = ["-dev", "-http-port=0"]
 
     fileprivate static func run(_ arguments: [String]) -> Int32 {
         var command: [String] = []
         let flags: AgentFlags
         do throws(FlagSet.Refusal) {
-            flags = try AgentFlags(parsing: standardFlags + arguments, rest: &command)
+            flags = try AgentFlags(parsing: defaultFlags + arguments, rest: &command)
         } catch {
             Terminal.printError(error == .help ? usage : explain(error))
             return 1
@@ -157,9 +159,9 @@ enum RunCommand {
         }
     }
 
-    private static func explain(_ refusal: FlagSet.Refusal) -> String {
-        guard case .invalid(let message) = refusal else { return AgentCommand.explanation(of: refusal) }
-        let hint = AgentCommand.flags.hint(for: refusal) ?? ". `fake-consul agent -help` lists the options"
+    private static func explain(_ error: FlagSet.ParseError) -> String {
+        guard case .invalid(let message) = error else { return AgentCommand.explanation(of: error) }
+        let hint = AgentCommand.flags.hint(for: error) ?? ". `fake-consul agent -help` lists the options"
         return "fake-consul run: \(message)\(hint)"
     }
 
@@ -217,7 +219,7 @@ enum RunCommand {
             ]
 
             let start = ContinuousClock.now
-            let status = run(command, try AgentFlags(parsing: standardFlags + options + own))
+            let status = run(command, try AgentFlags(parsing: defaultFlags + options + own))
             let time = GoDuration.format(.milliseconds((ContinuousClock.now - start).milliseconds / 100 * 100))
             rows.append(["\(release)", status == 0 ? "passed" : "failed with status \(status)", time])
 

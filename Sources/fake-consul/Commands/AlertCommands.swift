@@ -34,7 +34,7 @@ extension Subcommand {
     }
 
     private static func test(_ call: CommandCall) throws {
-        let file = try readRules(try call.only("a rule file"))
+        let file = try readRules(try call.requiredArgument("a rule file"))
         if file.alerts.isEmpty {
             throw CommandError("\(file.name) has no alerts")
         }
@@ -43,13 +43,13 @@ extension Subcommand {
         options.keepsCurves = call.values["html"] != nil
         options.outage = try call.duration("outage", in: .zero...Duration.seconds(7_200))
         options.servers = try call.integer("servers", in: 1...9)
-        options.share = try call.integer("share", in: 1...100) ?? options.share
-        options.judgesEachScenario = call.values["scenario"] != nil
-        let seeds = try call.integer("seeds", in: 1...10_000) ?? (options.judgesEachScenario ? 10 : 1)
+        options.requiredPercentage = try call.integer("share", in: 1...100) ?? options.requiredPercentage
+        options.checksEachScenario = call.values["scenario"] != nil
+        let seeds = try call.integer("seeds", in: 1...10_000) ?? (options.checksEachScenario ? 10 : 1)
         let names = { (flag: String) in call.values[flag]?.split(separator: ",").map(String.init) }
-        let scenarios = try (names("scenario") ?? Scenario.names).map(ScenarioPlayer.read)
+        let scenarios = try (names("scenario") ?? Scenario.names).map(ScenarioCommand.read)
         var progress = Progress()
-        let report = try AlertTest(file, alerts: names("alert") ?? [], options).play(scenarios, seeds: seeds) {
+        let report = try AlertTest(file, alerts: names("alert") ?? [], options).run(scenarios, seeds: seeds) {
             progress.show("\($0) of \(scenarios.count * seeds) runs")
         }
         progress.clear()
@@ -62,7 +62,7 @@ extension Subcommand {
         }
 
         Terminal.print(call.isOn("json") ? report.json : "\(report)")
-        if !report.isGood {
+        if !report.passed {
             throw CommandError(assumptions(of: call), status: 2)
         }
     }
@@ -83,9 +83,9 @@ extension Subcommand {
             lines.append("If the agents have telemetry.disable_hostname, add -disable-hostname.")
         }
 
-        if call.values["sim-consul-version"] == nil, Environment[ConsulRelease.variable] == nil {
+        if call.values["sim-consul-version"] == nil, Environment[ConsulRelease.environmentVariable] == nil {
             lines.append(
-                "If your servers began with another Consul than \(ConsulRelease.standard), add -sim-consul-version."
+                "If your servers began with another Consul than \(ConsulRelease.defaultRelease), add -sim-consul-version."
             )
         }
 
@@ -106,7 +106,8 @@ extension Subcommand {
         }
 
         scraping.hidesHostname = call.isOn("disable-hostname")
-        scraping.release = try (call.values["sim-consul-version"] ?? Environment[ConsulRelease.variable]).map {
+        scraping.release = try (call.values["sim-consul-version"] ?? Environment[ConsulRelease.environmentVariable]).map
+        {
             try Subcommand.release($0, of: "sim-consul-version")
         }
 

@@ -1,54 +1,55 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
-import LibC
+import FakeConsulLibC
 import Scenarios
 
 extension Subcommand {
-    static let exam = Subcommand("exam", takesCommand: true, action: ExamRunner.hold)
+    static let exam = Subcommand("exam", takesCommand: true, action: ExamRunner.execute)
 }
 
 /// `fake-consul exam`.
 private enum ExamRunner {
-    static func hold(_ call: CommandCall) throws {
-        try call.refuseArguments()
+    static func execute(_ call: CommandCall) throws {
+        try call.rejectArguments()
         if call.isOn("list") {
             return try list()
         }
 
-        let known = try call.values["like"].map { try ClientKind(named: $0) }
-        guard known != nil || call.command?.isEmpty == false else {
-            throw call.misuse("No program to examine")
+        let knownClient = try call.values["like"].map { try ClientKind(named: $0) }
+        guard knownClient != nil || call.command?.isEmpty == false else {
+            throw call.usageError("No program to examine")
         }
 
-        if known != nil, let flag = ownFlags.first(where: { call.values[$0] != nil }) {
+        if knownClient != nil, let flag = programFlags.first(where: { call.values[$0] != nil }) {
             throw CommandError("-\(flag): cannot be combined with -like")
         }
 
         var exam = Exam(command: call.command ?? [])
-        exam.situations = try situations(call)
+        exam.testCases = try testCases(call)
         exam.jobs = try call.integer("jobs") ?? 15 * Threads.processors
         guard exam.jobs > 0 else { throw CommandError("-jobs: must be at least 1") }
 
         if let text = call.values["peace"] {
-            guard let peace = try? GoDuration.parse(text),
-                (.seconds(1)...Duration.seconds(3_600)).contains(peace)
+            guard let baselineDuration = try? GoDuration.parse(text),
+                (.seconds(1)...Duration.seconds(3_600)).contains(baselineDuration)
             else {
                 throw CommandError("-peace: must be a duration from 1s to 1h, not \(text)")
             }
-            exam.peace = peace
+            exam.baselineDuration = baselineDuration
         }
 
-        exam.setup = call.values["setup"] ?? ""
-        exam.state = call.values["state"] ?? ""
+        exam.setupCommand = call.values["setup"] ?? ""
+        exam.stateCommand = call.values["state"] ?? ""
         exam.configuration = try call.values["config-file"].map(read) ?? ""
-        exam.consulVersion = try (call.values["sim-consul-version"] ?? Environment[ConsulRelease.variable]).map {
-            try Subcommand.release($0, of: "sim-consul-version")
-        }
+        exam.consulVersion = try (call.values["sim-consul-version"] ?? Environment[ConsulRelease.environmentVariable])
+            .map {
+                try Subcommand.release($0, of: "sim-consul-version")
+            }
 
         if let file = call.values["rules"] {
             do {
-                exam.rules = try ExamRule.rules(changedBy: read(file))
+                exam.rules = try ExamRule.rules(overriddenBy: read(file))
             } catch {
                 throw CommandError("\(file):\(error)")
             }
@@ -77,12 +78,12 @@ private enum ExamRunner {
         }
 
         let report =
-            try known.map { client in
+            try knownClient.map { client in
                 let load = Load(client.name, .like(client, service: "web"))
                 return try ExamReport(
                     examining: load,
                     services: ["web", "api"],
-                    in: exam.situations,
+                    in: exam.testCases,
                     rules: exam.rules
                 )
             } ?? run(exam)
@@ -92,22 +93,22 @@ private enum ExamRunner {
             try Subcommand.write(report[keyPath: content], to: file)
         }
 
-        let failures = report.situations.filter { $0.failure != nil }
+        let failures = report.testCases.filter { $0.failure != nil }
         if !failures.isEmpty {
             let hint =
                 "If copies of the program disturb each other, for example by a fixed port, use $EXAM_PORT, or -jobs 1"
             throw CommandError("Some situations could not be examined. \(hint)")
         }
 
-        let weak = report.situations.filter { $0.verdict > .good }.map(\.name).joined(separator: ",")
-        if !weak.isEmpty, known == nil {
-            let flags = ownFlags.compactMap { flag in
+        let weak = report.testCases.filter { $0.verdict > .good }.map(\.name).joined(separator: ",")
+        if !weak.isEmpty, knownClient == nil {
+            let flags = programFlags.compactMap { flag in
                 call.values[flag].map { "-\(flag) \(ScenarioRun.quoted($0)) " }
             }
             Terminal.print("Again, only these: fake-consul exam -only \(weak) \(flags.joined())-- \(report.program)")
         }
 
-        if known == nil, exam.state.isEmpty {
+        if knownClient == nil, exam.stateCommand.isEmpty {
             Terminal.print(
                 "Consul does not see what the program makes of the answers. To see that, add: -state COMMAND"
             )
@@ -118,13 +119,13 @@ private enum ExamRunner {
         }
 
         guard let baseline else {
-            if !report.isPassed {
+            if !report.passed {
                 throw CommandError("", status: 2)
             }
             return
         }
 
-        let worse = try report.worsened(since: baseline).map(\.name).joined(separator: ", ")
+        let worse = try report.regressions(since: baseline).map(\.name).joined(separator: ", ")
         if !worse.isEmpty {
             throw CommandError("Worse than in the baseline: \(worse)", status: 2)
         }
@@ -133,20 +134,20 @@ private enum ExamRunner {
     }
 
     /// The flags that apply only to a real program, not to a simulated client.
-    private static let ownFlags = ["setup", "state", "config-file", "sim-consul-version", "jobs", "peace"]
+    private static let programFlags = ["setup", "state", "config-file", "sim-consul-version", "jobs", "peace"]
 
     private static func read(_ file: String) throws -> String {
         String(decoding: try Subcommand.read(file), as: UTF8.self)
     }
 
     private static func list() throws {
-        let rows = try Scenario.situationNames.map { [$0, try Scenario(named: $0).about] }
+        let rows = try Scenario.examCaseNames.map { [$0, try Scenario(named: $0).summary] }
         Terminal.table(rows).forEach(Terminal.print)
     }
 
-    private static func situations(_ call: CommandCall) throws -> [Scenario] {
-        let names = call.values["only"]?.split(separator: ",").map(String.init) ?? Scenario.situationNames
-        return try (names + call.list("also")).map(ScenarioPlayer.read)
+    private static func testCases(_ call: CommandCall) throws -> [Scenario] {
+        let names = call.values["only"]?.split(separator: ",").map(String.init) ?? Scenario.examCaseNames
+        return try (names + call.list("also")).map(ScenarioCommand.read)
     }
 
     /// Runs the exam on other threads while this one handles signals. Otherwise Ctrl-C would orphan the programs.
@@ -154,14 +155,14 @@ private enum ExamRunner {
         let loop = EventLoop()
         let result = Locked<Result<ExamReport, any Error>?>(nil)
         let done = Locked((count: 0, progress: Progress()))
-        let count = exam.situations.count
+        let count = exam.testCases.count
         Terminal.printError("\(count) situations, each with a simulated Consul. This takes one to three minutes.")
         let task = Task {
             do {
-                let report = try await exam.run { situation in
+                let report = try await exam.run { testCase in
                     done { done in
                         done.count += 1
-                        done.progress.show("\(done.count) of \(count): \(situation.name)")
+                        done.progress.show("\(done.count) of \(count): \(testCase.name)")
                     }
                 }
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
-import LibC
+import FakeConsulLibC
 
 extension Subcommand {
     static let replay: Subcommand = Subcommand("replay", action: replay)
 
     private static func replay(_ call: CommandCall) throws {
-        let path = try call.only("the file of a recording")
+        let path = try call.requiredArgument("the file of a recording")
         let limit = try call.values["until"].map { text in
             guard let limit = Duration(goText: text), limit >= .zero else {
                 throw CommandError("-until: must be a duration such as 12.3s, not \(text)")
@@ -37,7 +37,7 @@ extension Subcommand {
         let time = GoDuration.format(replay.elapsed)
         Terminal.print("\(replay.requestCount) requests and \(replay.eventCount) events in \(time)")
 
-        if let ending = replay.ending {
+        if let ending = replay.endReason {
             Terminal.print("The recording ends here: \(ending)")
         }
         if replay.difference == nil {
@@ -103,7 +103,7 @@ extension Subcommand {
     }
 
     static let upgrade: Subcommand = Subcommand("upgrade") { call in
-        let path = try call.only("the file of a recording")
+        let path = try call.requiredArgument("the file of a recording")
         guard let target = call.values["to"] else {
             throw CommandError("-to: name the release to upgrade to, such as 1.22")
         }
@@ -128,6 +128,6 @@ extension Subcommand {
         if let release = ConsulRelease(text) {
             return release
         }
-        throw CommandError("-\(flag): must be \(ConsulRelease.form), not \(text)")
+        throw CommandError("-\(flag): must be \(ConsulRelease.expectedFormat), not \(text)")
     }
 }

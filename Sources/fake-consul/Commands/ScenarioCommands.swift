@@ -13,17 +13,17 @@ extension Subcommand {
     private static let runScenario: Subcommand = Subcommand(
         "scenario run",
         takesCommand: true,
-        action: ScenarioPlayer.play
+        action: ScenarioCommand.execute
     )
 
     private static let listScenarios: Subcommand = Subcommand("scenario list") { call in
-        try call.refuseArguments()
-        let rows = try Scenario.names.map { [$0, try Scenario(named: $0).about] }
+        try call.rejectArguments()
+        let rows = try Scenario.names.map { [$0, try Scenario(named: $0).summary] }
         Terminal.table(rows).forEach(Terminal.print)
     }
 
     private static let showScenario: Subcommand = Subcommand("scenario show") { call in
-        let name = try call.only("the name of a scenario")
+        let name = try call.requiredArgument("the name of a scenario")
         _ = try Scenario(named: name)
         Terminal.print(String((Scenario.file(named: name) ?? "").dropLast()))
     }
@@ -31,38 +31,38 @@ extension Subcommand {
     private static let validateScenarios: Subcommand = Subcommand("scenario validate") { call in
         guard !call.arguments.isEmpty else { throw CommandError("This command takes files") }
 
-        var flaws: [String] = []
+        var errors: [String] = []
         for file in call.arguments {
             do {
-                try ScenarioPlayer.read(file).check()
+                try ScenarioCommand.read(file).check()
             } catch {
-                flaws.append("\(error)")
+                errors.append("\(error)")
             }
         }
 
-        if !flaws.isEmpty {
-            throw CommandError(flaws.joined(separator: "\n"))
+        if !errors.isEmpty {
+            throw CommandError(errors.joined(separator: "\n"))
         }
 
         Terminal.print(call.arguments.count == 1 ? "The scenario is valid." : "The scenarios are valid.")
     }
 
     private static let recordScenario: Subcommand = Subcommand("scenario record") { call in
-        let recording = try Recording(path: call.only("the file of a recording"))
+        let recording = try Recording(path: call.requiredArgument("the file of a recording"))
         Terminal.print(String(try Scenario(recording).text.dropLast()))
     }
 
     private static let scenarioSchema: Subcommand = Subcommand("scenario schema") { call in
-        try call.refuseArguments()
+        try call.rejectArguments()
         Terminal.print(Scenario.schema)
     }
 }
 
-enum ScenarioPlayer {
-    fileprivate static func play(_ call: CommandCall) throws {
-        var scenario = try read(try call.only("the name of a scenario, or a file"))
+enum ScenarioCommand {
+    fileprivate static func execute(_ call: CommandCall) throws {
+        var scenario = try read(try call.requiredArgument("the name of a scenario, or a file"))
         // The file takes precedence over the environment, as it does for agents.
-        let environment = scenario.consulVersion == nil ? Environment[ConsulRelease.variable] : nil
+        let environment = scenario.consulVersion == nil ? Environment[ConsulRelease.environmentVariable] : nil
         if let text = call.values["sim-consul-version"] ?? environment {
             scenario.consulVersion = try Subcommand.release(text, of: "sim-consul-version")
         }
@@ -89,12 +89,12 @@ enum ScenarioPlayer {
             for flag in ["seeds", "shard", "shrink"] where call.values[flag] != nil {
                 throw CommandError("-\(flag): only in virtual time, without a command")
             }
-            run = try play(scenario, for: command, seed: seed ?? 1, recording: recording)
+            run = try execute(scenario, for: command, seed: seed ?? 1, recording: recording)
         } else if let text = call.values["seeds"] {
             if seed != nil {
                 throw CommandError("-seed: cannot be combined with -seeds")
             }
-            let found = try hunt(scenario, seeds: text, shard: call.values["shard"])
+            let found = try searchSeeds(scenario, seeds: text, shard: call.values["shard"])
             run = recording == nil ? found : try scenario.run(seed: found.seed, recording: recording)
         } else {
             if call.values["shard"] != nil {
@@ -107,15 +107,15 @@ enum ScenarioPlayer {
             try Subcommand.write(run[keyPath: content], to: file)
         }
 
-        if run.holds {
+        if run.passed {
             return call.command == nil ? Terminal.print("\(run)") : Terminal.printError("\(run)")
         }
 
         if call.values["shrink"] == nil ? call.values["seeds"] != nil : call.isOn("shrink"),
-            run.outcome != .impossible
+            run.outcome != .aborted
         {
             Terminal.printError("\(run)\n\nLooking for the shortest story that still breaks ...\n")
-            scenario = scenario.shortened(seed: run.seed)
+            scenario = scenario.minimized(seed: run.seed)
             Terminal.print("# Breaks with: -seed \(run.seed)\n" + scenario.text)
             throw CommandError("", status: status(of: run))
         }
@@ -126,10 +126,10 @@ enum ScenarioPlayer {
 
     private static func status(of run: ScenarioRun) -> Int32 {
         switch run.outcome {
-        case .held: 0
-        case .impossible: 1
-        case .broken: 2
-        case .unsettled: 3
+        case .passed: 0
+        case .aborted: 1
+        case .failed: 2
+        case .notConverged: 3
         }
     }
 
@@ -190,7 +190,7 @@ enum ScenarioPlayer {
         return bounds
     }
 
-    private static func hunt(
+    private static func searchSeeds(
         _ scenario: Scenario,
         seeds text: String,
         shard: String?
@@ -215,7 +215,7 @@ enum ScenarioPlayer {
             tenths = done * 10 / count
         }
 
-        if run.holds {
+        if run.passed {
             Terminal.print("All \(count) seeds held. The last one:")
         }
 
@@ -238,14 +238,14 @@ enum ScenarioPlayer {
 
     // MARK: Real time
 
-    private static func play(
+    private static func execute(
         _ scenario: Scenario,
         for command: [String],
         seed: UInt64,
         recording: String?
     ) throws -> ScenarioRun {
         var arguments = ["-dev", "-http-port=0", "-sim-seed=\(seed)", "-hcl=" + scenario.settings]
-        for (name, value) in scenario.shape.members {
+        for (name, value) in scenario.simulationSettings.members {
             arguments.append("-sim-\(String(name.map { $0 == "_" ? "-" : $0 }))=\(value.text)")
         }
 
@@ -259,11 +259,11 @@ enum ScenarioPlayer {
         var isRunning = false
         _ = process.run(command) { status in
             isRunning = false
-            running?.commandEnded(with: status)
+            running?.commandExited(with: status)
             if result != nil {
-                process.end(with: 0)
+                process.stop(with: 0)
             }
-        } beginning: { testbed, start in
+        } onReady: { testbed, start in
             let begin = {
                 isRunning = true
                 start()
@@ -273,12 +273,12 @@ enum ScenarioPlayer {
                 running = try scenario.start(on: testbed, for: command, begin: begin) {
                     result = .success($0)
                     if !isRunning {
-                        process.end(with: 0)
+                        process.stop(with: 0)
                     }
                 }
             } catch {
                 result = .failure(error)
-                process.end(with: 0)
+                process.stop(with: 0)
             }
         }
 

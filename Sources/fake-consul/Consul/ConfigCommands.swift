@@ -17,9 +17,9 @@ extension Subcommand {
         }
 
         let entry = try entry(in: call.arguments[0], call)
-        let consul = try call.consul(orRefuse: "Error connect to Consul agent")
+        let consul = try call.consul(errorPrefix: "Error connect to Consul agent")
         let name = "\(entry.kind)/\(entry.name)"
-        let isWritten = try call.explaining("Error writing config entry \(name)") {
+        let isWritten = try call.withErrorPrefix("Error writing config entry \(name)") {
             do {
                 return try consul.write(
                     entry.json,
@@ -41,8 +41,8 @@ extension Subcommand {
     }
 
     private static func entry(in file: String, _ call: CommandCall) throws -> ClientConfigEntry {
-        let bytes = try call.explaining("Failed to load data") { try Text.read(file) }
-        return try call.explaining("Failed to decode config entry input") {
+        let bytes = try call.withErrorPrefix("Failed to load data") { try ArgumentData.read(file) }
+        return try call.withErrorPrefix("Failed to decode config entry input") {
             try ClientConfigEntry(parsing: bytes, release)
         }
     }
@@ -79,22 +79,22 @@ extension Subcommand {
 
     private static let readEntry: Subcommand = consul("config read") { call in
         let (kind, name) = try call.entryName()
-        let consul = try call.consul(orRefuse: "Error connect to Consul agent")
-        try call.explaining("Error reading config entry \(kind)/\(name)") {
+        let consul = try call.consul(errorPrefix: "Error connect to Consul agent")
+        try call.withErrorPrefix("Error reading config entry \(kind)/\(name)") {
             Terminal.print(try consul.entry(kind, name).json.pretty(indentation: "    "))
         }
     }
 
     private static let listEntries: Subcommand = consul("config list") { call in
-        guard let kind = call.given("kind") else {
+        guard let kind = call.nonEmptyValue("kind") else {
             throw CommandError("Must specify the -kind parameter")
         }
 
-        let consul = try call.consul(orRefuse: "Error connect to Consul agent")
-        let entries = try call.explaining("Error listing config entries for kind \(GoQuote.quote(kind))") {
-            let filter = call.given("filter").map { [(name: "filter", value: $0)] } ?? []
+        let consul = try call.consul(errorPrefix: "Error connect to Consul agent")
+        let entries = try call.withErrorPrefix("Error listing config entries for kind \(GoQuote.quote(kind))") {
+            let filter = call.nonEmptyValue("filter").map { [(name: "filter", value: $0)] } ?? []
             return try consul.get("/v1/config/" + kind.escaped, filter).elements.map {
-                try ClientConfigEntry(answer: $0, release)
+                try ClientConfigEntry(response: $0, release)
             }
         }
 
@@ -104,8 +104,8 @@ extension Subcommand {
     }
 
     private static let deleteEntry: Subcommand = consul("config delete") { call in
-        let file = call.given("filename")
-        let isNamed = call.given("kind") != nil || call.given("name") != nil
+        let file = call.nonEmptyValue("filename")
+        let isNamed = call.nonEmptyValue("kind") != nil || call.nonEmptyValue("name") != nil
         if file != nil, isNamed {
             throw CommandError("filename can't be used with kind or name")
         }
@@ -128,8 +128,8 @@ extension Subcommand {
             name = entry.name
         }
 
-        let consul = try call.consul(orRefuse: "Error connect to Consul agent")
-        let answer = try call.explaining("Error deleting config entry \(kind)/\(name)") {
+        let consul = try call.consul(errorPrefix: "Error connect to Consul agent")
+        let response = try call.withErrorPrefix("Error deleting config entry \(kind)/\(name)") {
             if name.isEmpty {
                 throw CommandError("Both kind and name parameters must not be empty")
             }
@@ -138,7 +138,7 @@ extension Subcommand {
         }
 
         // Only a check-and-set delete reports whether it took effect.
-        if index != 0, answer != .bool(true) {
+        if index != 0, response != .bool(true) {
             throw CommandError("Config entry not deleted: \(kind)/\(name)")
         }
 
@@ -148,14 +148,14 @@ extension Subcommand {
 
 extension CommandCall {
     fileprivate func entryName() throws(CommandError) -> (kind: String, name: String) {
-        guard let kind = given("kind") else { throw CommandError("Must specify the -kind parameter") }
-        guard let name = given("name") else { throw CommandError("Must specify the -name parameter") }
+        guard let kind = nonEmptyValue("kind") else { throw CommandError("Must specify the -kind parameter") }
+        guard let name = nonEmptyValue("name") else { throw CommandError("Must specify the -name parameter") }
         return (kind, name)
     }
 
     /// Returns the type and the name of a resource. The flags come after them.
     fileprivate func resource() throws -> (type: String, name: String) {
-        try explaining("Incorrect argument format") {
+        try withErrorPrefix("Incorrect argument format") {
             guard arguments.count > 1 else {
                 throw CommandError("Must specify two arguments: resource type and resource name")
             }
@@ -196,7 +196,7 @@ extension ConsulClient {
         }
 
         return try ClientConfigEntry(
-            answer: get(Self.path(ofEntry: kind, name), query),
+            response: get(Self.path(ofEntry: kind, name), query),
             Subcommand.release
         )
     }
@@ -205,7 +205,7 @@ extension ConsulClient {
     func findEntry(_ kind: String, _ name: String, _ query: Query = []) throws -> JSONValue? {
         do {
             return try entry(kind, name, query).json
-        } catch let error as Refusal where error.status == 404 {}
+        } catch let error as StatusError where error.status == 404 {}
         return nil
     }
 
@@ -227,7 +227,7 @@ extension Subcommand {
     )
 
     private static let listResources: Subcommand = consul("resource list") { call in
-        let type = try call.explaining("Incorrect argument format") {
+        let type = try call.withErrorPrefix("Incorrect argument format") {
             guard let first = call.arguments.first else {
                 throw CommandError("Must include resource type argument")
             }
@@ -243,13 +243,13 @@ extension Subcommand {
             return first
         }
 
-        let answer = try call.ask(
+        let response = try call.fetch(
             path(type),
             consistency(call),
             or: "Error reading resources for type \(type)"
         )
 
-        Terminal.print(answer.pretty(indentation: "    "))
+        Terminal.print(response.pretty(indentation: "    "))
     }
 
     /// Resources are read consistently, unless `-stale` is set.
@@ -259,29 +259,29 @@ extension Subcommand {
 
     private static let readResource: Subcommand = consul("resource read") { call in
         let (type, name) = try call.resource()
-        let answer = try call.ask(
+        let response = try call.fetch(
             "\(path(type))/\(name.escaped)",
             consistency(call),
             or: "Error reading resource \(type)/\(name)"
         )
 
-        Terminal.print(answer.pretty(indentation: "    "))
+        Terminal.print(response.pretty(indentation: "    "))
     }
 
     private static let deleteResource: Subcommand = consul("resource delete") { call in
         let (type, name) = try call.resource()
-        let consul = try call.consul(orRefuse: "Error connect to Consul agent")
-        try call.explaining("Error deleting resource \(type)/\(name)") {
+        let consul = try call.consul(errorPrefix: "Error connect to Consul agent")
+        try call.withErrorPrefix("Error deleting resource \(type)/\(name)") {
             do {
                 try consul.delete("\(path(type))/\(name.escaped)")
-            } catch let answer as ConsulClient.Refusal where answer.status == 204 {}
+            } catch let response as ConsulClient.StatusError where response.status == 204 {}
         }
 
         Terminal.print("\(type)/\(name) deleted")
     }
 
     private static let applyResource: Subcommand = consul("resource apply") { call in
-        guard call.given("f") != nil || !call.arguments.isEmpty else {
+        guard call.nonEmptyValue("f") != nil || !call.arguments.isEmpty else {
             throw CommandError(
                 "Incorrect argument format: Must provide exactly one positional argument to specify the resource to "
                     + "write"

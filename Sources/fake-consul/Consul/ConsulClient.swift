@@ -10,7 +10,7 @@ struct ConsulClient {
     typealias Query = [Parameter]
 
     /// A response with an unexpected status.
-    struct Refusal: Error, CustomStringConvertible {
+    struct StatusError: Error, CustomStringConvertible {
         let status: Int
         let text: String
         var description: String { "Unexpected response code: \(status) (\(text))" }
@@ -22,7 +22,7 @@ struct ConsulClient {
     }
 
     /// The agent's address if neither a flag nor the environment names one.
-    static let standardAddress = Subcommand.release.has(.localhost) ? "localhost:8500" : "127.0.0.1:8500"
+    static let defaultAddress = Subcommand.release.has(.localhost) ? "localhost:8500" : "127.0.0.1:8500"
 
     private let client: AgentClient
     /// Parameters of every request: the datacenter, the namespace, the partition.
@@ -32,15 +32,15 @@ struct ConsulClient {
     func find(_ path: String, _ query: Query = []) throws -> JSONValue? {
         do {
             return try get(path, query)
-        } catch let refusal as Refusal where refusal.status == 404 {
+        } catch let failure as StatusError where failure.status == 404 {
             return nil
         }
     }
 
     /// Sends a GET request. Any status but 200 is an error.
     func get(_ path: String, _ query: Query = []) throws -> JSONValue {
-        let answer = try send("GET", path, query)
-        return JSONValue.reading(answer.body) ?? .null
+        let response = try send("GET", path, query)
+        return JSONValue.reading(response.body) ?? .null
     }
 
     /// Sends a write with a JSON body, or none. Any status but 200 is an error.
@@ -65,14 +65,14 @@ struct ConsulClient {
         _ path: String,
         _ query: Query = [],
         _ body: [UInt8] = [],
-        patience: Duration = .seconds(660),
-        piece: ((ArraySlice<UInt8>) -> Bool)? = nil
-    ) throws -> HTTPAnswer {
-        let answer = try exchange(method, path, query, body, patience: patience, piece: piece)
-        if answer.status == 200 {
-            return answer
+        timeout: Duration = .seconds(660),
+        onChunk: ((ArraySlice<UInt8>) -> Bool)? = nil
+    ) throws -> ConsulResponse {
+        let response = try exchange(method, path, query, body, timeout: timeout, onChunk: onChunk)
+        if response.status == 200 {
+            return response
         }
-        throw Refusal(status: answer.status, text: answer.text)
+        throw StatusError(status: response.status, text: response.text)
     }
 
     /// Like `send`, but returns the response whatever its status.
@@ -81,22 +81,22 @@ struct ConsulClient {
         _ path: String,
         _ query: Query,
         _ body: [UInt8],
-        patience: Duration,
-        piece: ((ArraySlice<UInt8>) -> Bool)? = nil
-    ) throws(CommandError) -> HTTPAnswer {
+        timeout: Duration,
+        onChunk: ((ArraySlice<UInt8>) -> Bool)? = nil
+    ) throws(CommandError) -> ConsulResponse {
         let target = Self.target(path, parameters + query)
         do {
-            let answer = try client.send(method, target, body, patience: patience, piece: piece)
-            guard [301, 307].contains(answer.status),
-                let place = answer.header("Location"),
-                place.hasPrefix("/")
+            let response = try client.send(method, target, body, timeout: timeout, onChunk: onChunk)
+            guard [301, 307].contains(response.status),
+                let location = response.header("Location"),
+                location.hasPrefix("/")
             else {
-                return answer
+                return response
             }
 
             // The agent redirects paths that contain a double slash. After a 301, Go repeats any request as a GET.
-            let (method, body) = answer.status == 307 ? (method, body) : ("GET", [])
-            return try client.redirected.send(method, place, body, patience: patience, piece: piece)
+            let (method, body) = response.status == 307 ? (method, body) : ("GET", [])
+            return try client.redirected.send(method, location, body, timeout: timeout, onChunk: onChunk)
         } catch {
             let verb = method.prefix(1) + method.dropFirst().lowercased()
             throw CommandError("\(verb) \"\(client.url(of: target))\": \(error)")
@@ -141,7 +141,7 @@ extension ConsulClient {
         }
 
         client = try AgentClient(
-            address: call.setting("http-addr", "CONSUL_HTTP_ADDR") ?? Self.standardAddress,
+            address: call.setting("http-addr", "CONSUL_HTTP_ADDR") ?? Self.defaultAddress,
             headers: headers,
             usesTLS: Self.isOn("CONSUL_HTTP_SSL", byDefault: false),
             tls: tls,
@@ -156,8 +156,8 @@ extension ConsulClient {
     }
 
     /// Returns a boolean environment variable. Like Consul, it warns about an invalid value and treats it as false.
-    private static func isOn(_ variable: String, byDefault standard: Bool) -> Bool {
-        guard let text = Environment[variable] else { return standard }
+    private static func isOn(_ variable: String, byDefault defaultValue: Bool) -> Bool {
+        guard let text = Environment[variable] else { return defaultValue }
 
         if let value = FlagSet.bool(text) {
             return value

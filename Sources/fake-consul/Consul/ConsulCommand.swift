@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
-import LibC
+import FakeConsulLibC
 
 extension Subcommand {
     /// Consul's own commands for a running cluster.
@@ -10,7 +10,7 @@ extension Subcommand {
         + since(.resourceCommands, resources)
 
     /// The Consul release whose commands are offered. `CommandLineTool.run` has already rejected unknown releases.
-    static let release = Environment[ConsulRelease.variable].flatMap { ConsulRelease($0) } ?? .standard
+    static let release = Environment[ConsulRelease.environmentVariable].flatMap { ConsulRelease($0) } ?? .defaultRelease
 
     /// Returns the commands or flags that a change introduced, or none if the release lacks the change.
     static func since<Element>(_ change: Change, _ elements: [Element]) -> [Element] {
@@ -18,7 +18,7 @@ extension Subcommand {
     }
 
     /// The set of HTTP API options that one of Consul's own commands accepts.
-    enum Reach {
+    enum APIOptions {
         /// The address, the token and the certificates.
         case agent
         /// Also the datacenter and `-stale`.
@@ -32,11 +32,11 @@ extension Subcommand {
     /// Describes one of Consul's own commands. It speaks plain HTTP, so it works with real agents, too.
     static func consul(
         _ name: String,
-        reach: Reach = .namespace,
+        apiOptions: APIOptions = .namespace,
         action: @escaping @Sendable (CommandCall) throws -> Void
     ) -> Subcommand {
         let options = { @Sendable in
-            switch reach {
+            switch apiOptions {
             case .none:
                 [FlagSet.Flag]()
             case .agent:
@@ -47,9 +47,9 @@ extension Subcommand {
         }
 
         let tenancy = { @Sendable in
-            reach == .namespace ? ["namespace", "partition"].map(CommandHelp.shared) : []
+            apiOptions == .namespace ? ["namespace", "partition"].map(CommandHelp.shared) : []
         }
-        return Subcommand(name, reach: options, flags: tenancy(), action: action)
+        return Subcommand(name, apiOptions: options, flags: tenancy(), action: action)
     }
 
     /// Returns a group of Consul's own commands, followed by its subcommands, which can be groups themselves.
@@ -64,7 +64,7 @@ extension Subcommand {
 
     /// Returns a copy of the command that rejects invalid flags as some of Consul's do: with a different exit status,
     /// or with the error repeated at the end.
-    func refusingFlags(
+    func rejectingInvalidFlags(
         with status: Int32 = 1,
         repeatedAs prefix: String? = "Failed to parse args: "
     ) -> Subcommand {
@@ -85,7 +85,7 @@ extension Subcommand {
 }
 
 /// Loads the data that the arguments of Consul's commands refer to.
-enum Text {
+enum ArgumentData {
     /// Reads an argument: `@FILE`, `-` for standard input, or a literal value.
     static func load(_ argument: String) throws(CommandError) -> [UInt8] {
         if argument == "-" {
@@ -126,11 +126,11 @@ enum Text {
 
     private static func standardInput() -> [UInt8] {
         var bytes: [UInt8] = []
-        var room = [UInt8](repeating: 0, count: 1 << 16)
+        var buffer = [UInt8](repeating: 0, count: 1 << 16)
         while true {
-            let count = LibC.read(STDIN_FILENO, &room, room.count)
+            let count = FakeConsulLibC.read(STDIN_FILENO, &buffer, buffer.count)
             if count > 0 {
-                bytes += room[..<count]
+                bytes += buffer[..<count]
             } else if count == 0 || errno != EINTR {
                 return bytes
             }
@@ -171,7 +171,7 @@ extension CommandCall {
     }
 
     /// The flag's value; nil if it is empty or absent.
-    func given(_ flag: String) -> String? {
+    func nonEmptyValue(_ flag: String) -> String? {
         lacks(flag) ? nil : text(flag)
     }
 
@@ -204,15 +204,15 @@ extension CommandCall {
         return pairs.sorted { $0.key < $1.key }.map { ($0.key, .string($0.value)) }
     }
 
-    func takeArguments(upTo most: Int) throws(CommandError) {
-        if arguments.count <= most {
+    func checkArgumentCount(upTo maxCount: Int) throws(CommandError) {
+        if arguments.count <= maxCount {
             return
         }
-        throw CommandError("Too many arguments (expected \(most), got \(arguments.count))")
+        throw CommandError("Too many arguments (expected \(maxCount), got \(arguments.count))")
     }
 
     /// Rejects all positional arguments, with the message of `login`, `logout` and `connect proxy`.
-    func takeFlagsOnly() throws(CommandError) {
+    func requireNoArguments() throws(CommandError) {
         if !arguments.isEmpty {
             throw CommandError("Should have no non-flag arguments.")
         }
@@ -221,7 +221,7 @@ extension CommandCall {
     /// Connects to the agent that the flags and the environment name. Flags win.
     ///
     /// - Parameter text: the prefix of the error message, which differs among Consul's commands.
-    func consul(orRefuse text: String = "Error connecting to Consul agent") throws(CommandError) -> ConsulClient {
+    func consul(errorPrefix text: String = "Error connecting to Consul agent") throws(CommandError) -> ConsulClient {
         do {
             return try ConsulClient(self)
         } catch {
@@ -231,7 +231,7 @@ extension CommandCall {
 
     /// Runs the closure, and prefixes the message of any error that it throws: `Error! Did not write: ...`.
     @discardableResult
-    func explaining<Result>(_ text: String, _ work: () throws -> Result) throws -> Result {
+    func withErrorPrefix<Result>(_ text: String, _ work: () throws -> Result) throws -> Result {
         do {
             return try work()
         } catch {
@@ -242,7 +242,7 @@ extension CommandCall {
     /// Sends a GET request to an agent. Parameters without a value are omitted.
     ///
     /// - Parameter text: the prefix of the error message.
-    func ask(
+    func fetch(
         _ path: String,
         _ query: KeyValuePairs<String, String?> = [:],
         of consul: ConsulClient? = nil,
@@ -250,7 +250,7 @@ extension CommandCall {
     ) throws -> JSONValue {
         let consul = try consul ?? self.consul()
         let query = query.compactMap { name, value in value.map { (name: name, value: $0) } }
-        return try explaining(text) { try consul.get(path, query) }
+        return try withErrorPrefix(text) { try consul.get(path, query) }
     }
 
     /// Prints a result in the format that `-format` names.

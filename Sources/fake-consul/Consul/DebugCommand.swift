@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
-import LibC
+import FakeConsulLibC
 import Scenarios
 
 extension Subcommand {
-    static let debug: Subcommand = consul("debug", reach: .agent) { call in
+    static let debug: Subcommand = consul("debug", apiOptions: .agent) { call in
         do {
             try DebugRecording(call).run()
         } catch {
             throw CommandError("==> \(error)")
         }
-    }.refusingFlags(repeatedAs: "==> Error parsing flags: ")
+    }.rejectingInvalidFlags(repeatedAs: "==> Error parsing flags: ")
 }
 
 private final class DebugRecording {
@@ -53,7 +53,7 @@ private final class DebugRecording {
     }
 
     func run() throws {
-        let version = try call.explaining("Capture validation failed", prepare)
+        let version = try call.withErrorPrefix("Capture validation failed", prepare)
         let isArchive = call.isOn("archive", byDefault: true)
         let path = output + (isArchive ? ".tar.gz" : "")
         Terminal.print(
@@ -69,11 +69,11 @@ private final class DebugRecording {
 
         for target in ["host", "agent", "members"] where captured.contains(target) {
             do {
-                let answer = try consul.get(
+                let response = try consul.get(
                     Self.targets[target] ?? "",
                     target == "members" ? [("wan", "1")] : []
                 )
-                files.append((target + ".json", Array(answer.pretty(indentation: "\t").utf8)))
+                files.append((target + ".json", Array(response.pretty(indentation: "\t").utf8)))
             } catch {
                 Terminal.printError("Static capture failed: \(error)")
             }
@@ -94,7 +94,7 @@ private final class DebugRecording {
         ]
 
         files.append(("index.json", Array(index.pretty(indentation: "\t").utf8)))
-        try call.explaining("Archive creation failed") {
+        try call.withErrorPrefix("Archive creation failed") {
             try isArchive ? writeArchive(path) : writeFiles()
         }
         Terminal.print("    Saved debug archive: \(path)")
@@ -128,7 +128,7 @@ private final class DebugRecording {
             throw CommandError("output directory already exists: \(output)")
         }
 
-        try call.explaining("could not create output directory") {
+        try call.withErrorPrefix("could not create output directory") {
             try Files.makeDirectories(output, mode: 0o755)
         }
         return agent["Config"]?.text("Version") ?? ""
@@ -170,9 +170,9 @@ private final class DebugRecording {
                     "GET",
                     Self.targets[target] ?? "",
                     query,
-                    patience: .seconds(1 << 31)
-                ) { piece in
-                    bytes { $0 += piece }
+                    timeout: .seconds(1 << 31)
+                ) { chunk in
+                    bytes { $0 += chunk }
                     return true
                 }
             } catch {

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
-import LibC
+import FakeConsulLibC
 import Scenarios
 
 extension Subcommand {
     static let intentions = consulGroup(
         "intention",
         [
-            checkIntention.refusingFlags(with: 2, repeatedAs: nil),
+            checkIntention.rejectingInvalidFlags(with: 2, repeatedAs: nil),
             createIntentions,
             deleteIntention,
             getIntention,
             listIntentions,
-            matchIntentions.refusingFlags(with: 2, repeatedAs: nil),
+            matchIntentions.rejectingInvalidFlags(with: 2, repeatedAs: nil),
         ]
     )
 
@@ -23,7 +23,7 @@ extension Subcommand {
             throw CommandError("Only one of -allow or -deny may be specified.")
         }
 
-        let intentions = try call.explaining("Error") {
+        let intentions = try call.withErrorPrefix("Error") {
             if call.isOn("file") {
                 return try call.arguments.map(intention)
             }
@@ -33,8 +33,8 @@ extension Subcommand {
                 throw CommandError("Must specify two arguments: source and destination")
             }
 
-            let source = try call.explaining("Invalid intention source") { try IntentionSide(names[0]) }
-            let target = try call.explaining("Invalid intention destination") { try IntentionSide(names[1]) }
+            let source = try call.withErrorPrefix("Invalid intention source") { try IntentionSide(names[0]) }
+            let target = try call.withErrorPrefix("Invalid intention destination") { try IntentionSide(names[1]) }
             let intention = IntentionSide.intention(
                 from: source,
                 to: target,
@@ -50,7 +50,7 @@ extension Subcommand {
                 continue
             }
 
-            try call.explaining("Error creating intention \(GoQuote.quote(intention.intentionText))") {
+            try call.withErrorPrefix("Error creating intention \(GoQuote.quote(intention.intentionText))") {
                 try consul.send("POST", "/v1/connect/intentions", [], intention.json)
             }
             Terminal.print("Created: \(intention.intentionText)")
@@ -91,12 +91,12 @@ extension Subcommand {
             [new.text(side + "NS"), new.text(side + "Name")].filter { !$0.isEmpty }.joined(separator: "/")
         }
         let what = "with source \(GoQuote.quote(sides[0])) and destination \(GoQuote.quote(sides[1]))"
-        let old = try call.explaining("Error looking up intention for replacement \(what)") {
+        let old = try call.withErrorPrefix("Error looking up intention for replacement \(what)") {
             try consul.intention(sides)
         }
         guard let old else { return false }
 
-        try call.explaining("Error replacing intention \(what)") {
+        try call.withErrorPrefix("Error replacing intention \(what)") {
             try consul.put(
                 "/v1/connect/intentions/" + old.text("ID"),
                 [],
@@ -109,15 +109,15 @@ extension Subcommand {
 
     private static let deleteIntention: Subcommand = consul("intention delete") { call in
         let consul = try call.consul()
-        let (path, query) = try ConsulClient.place(ofIntention: call.arguments)
-        try call.explaining("Error deleting the intention") { try consul.delete(path, query) }
+        let (path, query) = try ConsulClient.endpoint(ofIntention: call.arguments)
+        try call.withErrorPrefix("Error deleting the intention") { try consul.delete(path, query) }
         Terminal.print("Intention deleted.")
     }
 
     private static let getIntention: Subcommand = consul("intention get") { call in
         let consul = try call.consul()
-        _ = try ConsulClient.place(ofIntention: call.arguments)
-        let found = try call.explaining("Error reading the intention") {
+        _ = try ConsulClient.endpoint(ofIntention: call.arguments)
+        let found = try call.withErrorPrefix("Error reading the intention") {
             try consul.intention(call.arguments)
         }
         guard let found else {
@@ -160,8 +160,8 @@ extension Subcommand {
     }
 
     private static let listIntentions: Subcommand = consul("intention list") { call in
-        let answer = try call.ask("/v1/connect/intentions", or: "Failed to retrieve the intentions list")
-        let intentions = answer.elements
+        let response = try call.fetch("/v1/connect/intentions", or: "Failed to retrieve the intentions list")
+        let intentions = response.elements
         if intentions.isEmpty {
             throw CommandError("There are no intentions.", status: 2)
         }
@@ -182,7 +182,7 @@ extension Subcommand {
         }
 
         let consul = try call.consul()
-        let found = try call.explaining("Error matching the connection") {
+        let found = try call.withErrorPrefix("Error matching the connection") {
             let side = call.isOn("source") ? "source" : "destination"
             return try consul.get("/v1/connect/intentions/match", [("by", side), ("name", names[0])])
         }
@@ -197,18 +197,18 @@ extension Subcommand {
             throw CommandError("Error: command requires exactly two arguments: src and dst", status: 2)
         }
 
-        let answer: JSONValue
+        let response: JSONValue
         do {
             let consul = try call.consul()
-            answer = try call.explaining("Error checking the connection") {
-                let query = try ConsulClient.place(ofIntention: call.arguments).query + [("source-type", "consul")]
+            response = try call.withErrorPrefix("Error checking the connection") {
+                let query = try ConsulClient.endpoint(ofIntention: call.arguments).query + [("source-type", "consul")]
                 return try consul.get("/v1/connect/intentions/check", query)
             }
         } catch let failure as CommandError {
             throw CommandError(failure.message, status: 2)
         }
 
-        let isAllowed = answer["Allowed"] == .bool(true)
+        let isAllowed = response["Allowed"] == .bool(true)
         Terminal.print(isAllowed ? "Allowed" : "Denied")
 
         if !isAllowed {
@@ -265,7 +265,7 @@ extension JSONValue {
 
 extension ConsulClient {
     /// The path and the parameters of an intention, which is named by its ID or by its source and destination.
-    fileprivate static func place(ofIntention names: [String]) throws(CommandError) -> (path: String, query: Query) {
+    fileprivate static func endpoint(ofIntention names: [String]) throws(CommandError) -> (path: String, query: Query) {
         switch names.count {
         case 1: return ("/v1/connect/intentions/" + names[0].escaped, [])
         case 2: return ("/v1/connect/intentions/exact", [("source", names[0]), ("destination", names[1])])
@@ -275,12 +275,12 @@ extension ConsulClient {
 
     /// Looks up an intention by its ID, or by its source and destination; nil if there is none.
     func intention(_ names: [String]) throws -> JSONValue? {
-        let (path, query) = try Self.place(ofIntention: names)
+        let (path, query) = try Self.endpoint(ofIntention: names)
         do {
             return try find(path, query)
-        } catch let refusal as Refusal {
+        } catch let failure as StatusError {
             // Consul's client words this error differently from the others.
-            throw CommandError("Unexpected response \(refusal.status): \(refusal.text)")
+            throw CommandError("Unexpected response \(failure.status): \(failure.text)")
         }
     }
 }

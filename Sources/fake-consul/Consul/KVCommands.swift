@@ -18,13 +18,13 @@ extension Subcommand {
         let path = "/v1/kv/" + key.escaped
         if names, !lists {
             let separator = call.values["separator"] ?? "/"
-            let found = try call.explaining("Error querying Consul agent") {
+            let found = try call.withErrorPrefix("Error querying Consul agent") {
                 try consul.find(path, [("keys", ""), ("separator", separator)] + call.staleQuery)
             }
             return found?.elements.forEach { Terminal.print($0.text) } ?? ()
         }
 
-        let pairs = try call.explaining("Error querying Consul agent") {
+        let pairs = try call.withErrorPrefix("Error querying Consul agent") {
             try consul.find(path, call.staleQuery + (lists ? [("recurse", "")] : []))?.elements ?? []
         }
         if pairs.isEmpty, !lists {
@@ -63,7 +63,7 @@ extension Subcommand {
     private static let exportKeys: Subcommand = consul("kv export") { call in
         let key = try call.key()
         let consul = try call.consul()
-        let pairs = try call.explaining("Error querying Consul agent") {
+        let pairs = try call.withErrorPrefix("Error querying Consul agent") {
             try consul.find("/v1/kv/" + key.escaped, [("recurse", "")] + call.staleQuery)?.elements ?? []
         }
         let entries = pairs.map { pair in
@@ -92,7 +92,7 @@ extension Subcommand {
 
         var data: [UInt8] = []
         if call.arguments.count == 2 {
-            data = try Text.data(call.arguments[1])
+            data = try ArgumentData.data(call.arguments[1])
         }
 
         if call.isOn("base64") {
@@ -118,12 +118,12 @@ extension Subcommand {
         }
 
         let what = mode == "cas" ? "Error! Did not write to \(key)" : "Error! Failed writing data"
-        let answer = try call.explaining(what) {
-            try refuseSlash(before: key)
+        let response = try call.withErrorPrefix(what) {
+            try rejectLeadingSlash(before: key)
             return try call.consul().send("PUT", "/v1/kv/" + key.escaped, query, data)
         }
 
-        let isDone = answer.text.hasPrefix("true")
+        let isDone = response.text.hasPrefix("true")
         switch mode {
         case "cas" where !isDone:
             let reason = index == "0" ? "CAS performed with index=0 and key already exists." : "CAS failed"
@@ -134,7 +134,7 @@ extension Subcommand {
             break
         }
 
-        if let warning = answer.header("X-Consul-KV-Warning") {
+        if let warning = response.header("X-Consul-KV-Warning") {
             Terminal.printError("Warning: " + warning)
         }
 
@@ -170,7 +170,7 @@ extension Subcommand {
             ? "Error! Did not delete prefix \(key)"
             : call.isOn("cas") ? "Error! Did not delete key \(key)" : "Error deleting key \(key)"
 
-        let isDone = try call.explaining(what) {
+        let isDone = try call.withErrorPrefix(what) {
             try call.consul().delete("/v1/kv/" + key.escaped, query)
         }
         if isDone == .bool(false) {
@@ -192,7 +192,7 @@ extension Subcommand {
             throw CommandError("Error! Empty DATA argument")
         }
 
-        let data = try Text.data(argument)
+        let data = try ArgumentData.data(argument)
         let consul = try call.consul()
         let entries: JSONValue
         do throws(FormatError) {
@@ -222,8 +222,8 @@ extension Subcommand {
             let query = [("flags", entry["flags"]?.text ?? "0"), ("ns", entry.text("namespace"))]
                 .filter { !$0.1.isEmpty && $0.1 != "0" }
                 .map { (name: $0, value: $1) }
-            try call.explaining("Error! Failed writing data for key \(key)") {
-                try refuseSlash(before: key)
+            try call.withErrorPrefix("Error! Failed writing data for key \(key)") {
+                try rejectLeadingSlash(before: key)
                 return try consul.send("PUT", "/v1/kv/" + key.escaped, query, value)
             }
 
@@ -231,7 +231,7 @@ extension Subcommand {
         }
     }
 
-    private static func refuseSlash(before key: String) throws {
+    private static func rejectLeadingSlash(before key: String) throws {
         if key.hasPrefix("/") {
             throw CommandError("Invalid key. Key must not begin with a '/': \(key)")
         }
@@ -241,7 +241,7 @@ extension Subcommand {
 extension CommandCall {
     /// Returns the only argument as a key, without a leading slash.
     fileprivate func key() throws -> String {
-        try takeArguments(upTo: 1)
+        try checkArgumentCount(upTo: 1)
         let key = arguments.first ?? ""
         return key.hasPrefix("/") ? String(key.dropFirst()) : key
     }

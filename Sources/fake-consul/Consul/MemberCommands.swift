@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
-import LibC
+import FakeConsulLibC
 import Scenarios
 
 extension Subcommand {
@@ -9,21 +9,21 @@ extension Subcommand {
         [listMembers, info, join, leave, forceLeave, keyring, reload, rtt, monitor]
     }
 
-    private static let listMembers: Subcommand = consul("members", reach: .agent) { call in
-        let pattern = try call.explaining("Failed to compile status regexp") {
+    private static let listMembers: Subcommand = consul("members", apiOptions: .agent) { call in
+        let pattern = try call.withErrorPrefix("Failed to compile status regexp") {
             try RegularExpression(call.values["status"] ?? ".*")
         }
         let segment = call.values["segment"] ?? "_all"
-        let answer = try call.ask(
+        let response = try call.fetch(
             "/v1/agent/members",
-            ["segment": segment, "wan": call.isOn("wan") ? "1" : nil, "filter": call.given("filter")],
+            ["segment": segment, "wan": call.isOn("wan") ? "1" : nil, "filter": call.nonEmptyValue("filter")],
             or: "Error retrieving members"
         )
 
-        let members = answer.elements
+        let members = response.elements
             .map { Member($0, isOfAllSegments: segment == "_all") }
             .filter { pattern.isMatch($0.status) }
-            .sorted { $0.rank.lexicographicallyPrecedes($1.rank) }
+            .sorted { $0.sortKey.lexicographicallyPrecedes($1.sortKey) }
 
         if members.isEmpty {
             throw CommandError("", status: 2)
@@ -38,9 +38,9 @@ extension Subcommand {
         Terminal.table(rows).forEach(Terminal.print)
     }
 
-    private static let join: Subcommand = consul("join", reach: .agent) { call in
+    private static let join: Subcommand = consul("join", apiOptions: .agent) { call in
         if call.arguments.isEmpty {
-            throw call.misuse("At least one address to join must be specified.")
+            throw call.usageError("At least one address to join must be specified.")
         }
 
         let consul = try call.consul()
@@ -62,7 +62,7 @@ extension Subcommand {
         Terminal.print("Successfully joined cluster by contacting \(count) nodes.")
     }
 
-    private static let leave: Subcommand = consul("leave", reach: .agent) { call in
+    private static let leave: Subcommand = consul("leave", apiOptions: .agent) { call in
         if !call.arguments.isEmpty {
             Terminal.printError("Error found unexpected args: [\(call.arguments.joined(separator: " "))]")
             Terminal.print(Self.leave.usage())
@@ -70,17 +70,17 @@ extension Subcommand {
         }
 
         let consul = try call.consul()
-        try call.explaining("Error leaving") { try consul.put("/v1/agent/leave") }
+        try call.withErrorPrefix("Error leaving") { try consul.put("/v1/agent/leave") }
         Terminal.print("Graceful leave complete")
     }
 
-    private static let forceLeave: Subcommand = consul("force-leave", reach: .agent) { call in
+    private static let forceLeave: Subcommand = consul("force-leave", apiOptions: .agent) { call in
         guard call.arguments.count == 1 else {
-            throw call.misuse("A single node name must be specified to force leave.")
+            throw call.usageError("A single node name must be specified to force leave.")
         }
 
         let consul = try call.consul()
-        try call.explaining("Error force leaving") {
+        try call.withErrorPrefix("Error force leaving") {
             try consul.put(
                 "/v1/agent/force-leave/" + call.arguments[0].escaped,
                 ["prune", "wan"].filter(call.isOn).map { ($0, "1") }
@@ -88,8 +88,8 @@ extension Subcommand {
         }
     }
 
-    private static let info: Subcommand = consul("info", reach: .agent) { call in
-        let agent = try call.ask("/v1/agent/self", or: "Error querying agent")
+    private static let info: Subcommand = consul("info", apiOptions: .agent) { call in
+        let agent = try call.fetch("/v1/agent/self", or: "Error querying agent")
         guard let statistics = agent["Stats"] else {
             throw CommandError("Agent response did not contain 'Stats' key: \(agent.compact)")
         }
@@ -102,13 +102,13 @@ extension Subcommand {
         }
     }
 
-    private static let reload: Subcommand = consul("reload", reach: .agent) { call in
+    private static let reload: Subcommand = consul("reload", apiOptions: .agent) { call in
         let consul = try call.consul()
-        try call.explaining("Error reloading") { try consul.put("/v1/agent/reload") }
+        try call.withErrorPrefix("Error reloading") { try consul.put("/v1/agent/reload") }
         Terminal.print("Configuration reload triggered")
     }
 
-    private static let monitor: Subcommand = consul("monitor", reach: .agent) { call in
+    private static let monitor: Subcommand = consul("monitor", apiOptions: .agent) { call in
         let consul = try call.consul()
         let isJSON = call.isOn("log-json")
         let level = call.values["log-level"] ?? "INFO"
@@ -122,12 +122,12 @@ extension Subcommand {
         }
 
         var rest: [UInt8] = []
-        var hasBegun = false
+        var hasStarted = false
         do {
-            try call.explaining(isJSON ? "Error starting JSON monitor" : "Error starting monitor") {
-                try consul.send("GET", "/v1/agent/monitor", query, patience: .seconds(1 << 31)) { piece in
-                    hasBegun = true
-                    rest += piece
+            try call.withErrorPrefix(isJSON ? "Error starting JSON monitor" : "Error starting monitor") {
+                try consul.send("GET", "/v1/agent/monitor", query, timeout: .seconds(1 << 31)) { chunk in
+                    hasStarted = true
+                    rest += chunk
 
                     if let end = rest.lastIndex(of: UInt8(ascii: "\n")) {
                         Terminal.print(Array(rest[..<end]))
@@ -137,7 +137,7 @@ extension Subcommand {
                     return true
                 }
             }
-        } catch let failure as CommandError where !hasBegun && !failure.message.hasSuffix("unexpected EOF") {
+        } catch let failure as CommandError where !hasStarted && !failure.message.hasSuffix("unexpected EOF") {
             throw failure
         } catch {}
 
@@ -150,7 +150,7 @@ extension Subcommand {
         throw CommandError("")
     }
 
-    static let keyring: Subcommand = consul("keyring", reach: .agent, action: manageKeys)
+    static let keyring: Subcommand = consul("keyring", apiOptions: .agent, action: manageKeys)
 
     private static func manageKeys(_ call: CommandCall) throws {
         let changes = [
@@ -182,7 +182,7 @@ extension Subcommand {
         if let (flag, method, text) = changes.first {
             Terminal.print("==> " + text)
             let body = JSONValue.object([("Key", .string(call.values[flag] ?? ""))]).json
-            try call.explaining("error") { try consul.send(method, path, query, body) }
+            try call.withErrorPrefix("error") { try consul.send(method, path, query, body) }
             return
         }
 
@@ -193,7 +193,7 @@ extension Subcommand {
             query.append(("local-only", "true"))
         }
 
-        for pool in try call.explaining("error", { try consul.get(path, query) }).elements {
+        for pool in try call.withErrorPrefix("error", { try consul.get(path, query) }).elements {
             let segment = pool.text("Segment")
             let name = pool["WAN"] == .bool(true) ? "WAN" : "\(pool.text("Datacenter")) (LAN)"
             let messages = pool["Messages"]?.sortedMembers.map { "  ===> \($0.name): \($0.value.text)" } ?? []
@@ -205,16 +205,16 @@ extension Subcommand {
         }
     }
 
-    static let rtt: Subcommand = consul("rtt", reach: .agent) { call in
+    static let rtt: Subcommand = consul("rtt", apiOptions: .agent) { call in
         guard (1...2).contains(call.arguments.count) else {
-            throw call.misuse("One or two node names must be specified")
+            throw call.usageError("One or two node names must be specified")
         }
 
         let consul = try call.consul()
         let isWAN = call.isOn("wan")
         var nodes = call.arguments
         if nodes.count == 1 {
-            let agent = try call.ask("/v1/agent/self", of: consul, or: "Unable to look up agent info")
+            let agent = try call.fetch("/v1/agent/self", of: consul, or: "Unable to look up agent info")
             let names = ["NodeName", "Datacenter"].map { agent["Config"]?[$0]?.text ?? "" }
             nodes.append(isWAN ? names.joined(separator: ".") : names[0])
         }
@@ -226,8 +226,8 @@ extension Subcommand {
         }
 
         let path = "/v1/coordinate/" + (isWAN ? "datacenters" : "nodes")
-        let answer = try call.ask(path, of: consul, or: "Error getting coordinates")
-        let found = nodes.map { places(of: $0, isWAN: isWAN, answer) }
+        let response = try call.fetch(path, of: consul, or: "Error getting coordinates")
+        let found = nodes.map { coordinates(of: $0, isWAN: isWAN, response) }
 
         // Only coordinates of the same area or segment have a distance.
         guard let area = found[0].keys.sorted().first(where: { found[1][$0] != nil }),
@@ -245,18 +245,18 @@ extension Subcommand {
     }
 
     /// The coordinates of a node by network segment, or those of `NODE.DATACENTER` by gossip area.
-    private static func places(
+    private static func coordinates(
         of name: String,
         isWAN: Bool,
-        _ answer: JSONValue
+        _ response: JSONValue
     ) -> [String: Coordinate] {
         let parts = isWAN ? name.split(separator: ".", omittingEmptySubsequences: false).map(String.init) : [name]
         let areas =
             isWAN
-            ? answer.elements.filter {
+            ? response.elements.filter {
                 $0["Datacenter"]?.text == parts[1]
             }
-            : [["Coordinates": answer]]
+            : [["Coordinates": response]]
 
         var found: [String: Coordinate] = [:]
         for area in areas {
@@ -297,7 +297,7 @@ private struct Member {
     }
 
     /// Servers come first, then the default partition.
-    var rank: [String] {
+    var sortKey: [String] {
         [tags["role"] == "consul" ? "0" : "1", tags["ap"] == "default" ? "0" : "1"]
             + ["segment", "ap"].map { tags[$0] ?? "" } + [name]
     }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
-import LibC
+import FakeConsulLibC
 
 extension Subcommand {
     static var `operator`: [Subcommand] {
@@ -9,9 +9,9 @@ extension Subcommand {
             autopilotConfiguration,
             setAutopilotConfiguration,
             autopilotState,
-        ].map { $0.refusingFlags() }
+        ].map { $0.rejectingInvalidFlags() }
 
-        let raft = [listPeers, removePeer, transferLeader].map { $0.refusingFlags() }
+        let raft = [listPeers, removePeer, transferLeader].map { $0.rejectingInvalidFlags() }
         return consulGroup(
             "operator",
             consulGroup("operator autopilot", autopilot) + consulGroup("operator raft", raft)
@@ -30,15 +30,15 @@ extension Subcommand {
         return 1
     }
 
-    private static let listPeers: Subcommand = consul("operator raft list-peers", reach: .servers) { call in
-        let answer = try call.ask(
+    private static let listPeers: Subcommand = consul("operator raft list-peers", apiOptions: .servers) { call in
+        let response = try call.fetch(
             "/v1/operator/raft/configuration",
             ["stale": call.staleValue],
             of: call.client(),
             or: "Error getting peers: Failed to retrieve raft configuration"
         )
 
-        let servers = answer.list("Servers")
+        let servers = response.list("Servers")
         let index = { (server: JSONValue) in UInt64(server.text("LastIndex")) ?? 0 }
         let isLeader = { (server: JSONValue) in server["Leader"] == .bool(true) }
         let newest = servers.last(where: isLeader).map(index) ?? 0
@@ -60,10 +60,10 @@ extension Subcommand {
         Terminal.table([head] + rows).forEach(Terminal.print)
     }
 
-    private static let removePeer: Subcommand = consul("operator raft remove-peer", reach: .servers) { call in
+    private static let removePeer: Subcommand = consul("operator raft remove-peer", apiOptions: .servers) { call in
         let consul = try call.client()
         let given = ["address", "id"].compactMap { name in
-            call.given(name).map { (name: name, value: $0) }
+            call.nonEmptyValue(name).map { (name: name, value: $0) }
         }
         guard let chosen = given.first else {
             throw CommandError("Error removing peer: an address or id is required for the peer to remove")
@@ -73,23 +73,24 @@ extension Subcommand {
             throw CommandError("Error removing peer: cannot give both an address and id")
         }
 
-        try call.explaining("Error removing peer") {
+        try call.withErrorPrefix("Error removing peer") {
             try consul.delete("/v1/operator/raft/peer", [chosen])
         }
         Terminal.print("Removed peer with \(chosen.name) \(GoQuote.quote(chosen.value))")
     }
 
-    private static let transferLeader: Subcommand = consul("operator raft transfer-leader", reach: .servers) { call in
+    private static let transferLeader: Subcommand = consul("operator raft transfer-leader", apiOptions: .servers) {
+        call in
         let consul = try call.client()
         let text = "Error transfering leadership: Failed to transfer leadership"
         var query = call.staleQuery
-        if release.has(.transferLeaderByID), let id = call.given("id") {
+        if release.has(.transferLeaderByID), let id = call.nonEmptyValue("id") {
             query.append(("id", id))
         }
 
         do {
-            let answer = try consul.send("POST", "/v1/operator/raft/transfer-leader", query)
-            guard JSONValue.reading(answer.body)?["Success"] == .bool(true) else {
+            let response = try consul.send("POST", "/v1/operator/raft/transfer-leader", query)
+            guard JSONValue.reading(response.body)?["Success"] == .bool(true) else {
                 throw CommandError("")
             }
         } catch {
@@ -106,7 +107,7 @@ extension Subcommand {
         _ consul: ConsulClient,
         stale: String? = nil
     ) throws -> JSONValue {
-        try call.ask(
+        try call.fetch(
             configurationPath,
             ["stale": stale],
             of: consul,
@@ -114,14 +115,15 @@ extension Subcommand {
         )
     }
 
-    static let autopilotConfiguration: Subcommand = consul("operator autopilot get-config", reach: .servers) { call in
+    static let autopilotConfiguration: Subcommand = consul("operator autopilot get-config", apiOptions: .servers) {
+        call in
         let settings = try configuration(call, call.client(), stale: call.staleValue)
         for setting in AutopilotSetting.all {
             Terminal.print("\(setting.name) = \(setting.text(settings[setting.name]))")
         }
     }
 
-    static let setAutopilotConfiguration: Subcommand = consul("operator autopilot set-config", reach: .servers) {
+    static let setAutopilotConfiguration: Subcommand = consul("operator autopilot set-config", apiOptions: .servers) {
         call in
         var changes: [String: JSONValue] = [:]
         for setting in AutopilotSetting.all {
@@ -141,7 +143,7 @@ extension Subcommand {
         let body = AutopilotSetting.all.compactMap { setting in
             (changes[setting.name] ?? settings[setting.name]).map { (name: setting.name, value: $0) }
         }
-        let answer = try call.explaining("Error setting Autopilot configuration") {
+        let response = try call.withErrorPrefix("Error setting Autopilot configuration") {
             try consul.put(
                 configurationPath,
                 [("cas", settings["ModifyIndex"]?.text ?? "0")],
@@ -149,7 +151,7 @@ extension Subcommand {
             )
         }
 
-        guard answer == .bool(true) else {
+        guard response == .bool(true) else {
             Terminal.print("Configuration could not be atomically updated, please try again")
             throw CommandError("")
         }
@@ -157,8 +159,8 @@ extension Subcommand {
         Terminal.print("Configuration updated!")
     }
 
-    static let autopilotState: Subcommand = consul("operator autopilot state", reach: .servers) { call in
-        let state = try call.ask(
+    static let autopilotState: Subcommand = consul("operator autopilot state", apiOptions: .servers) { call in
+        let state = try call.fetch(
             "/v1/operator/autopilot/state",
             ["stale": call.staleValue],
             of: call.client(),
@@ -197,8 +199,8 @@ extension Subcommand {
         return lines.joined(separator: "\n") + "\n"
     }
 
-    static let instances: Subcommand = consul("operator usage instances", reach: .servers) { call in
-        try call.takeArguments(upTo: 0)
+    static let instances: Subcommand = consul("operator usage instances", apiOptions: .servers) { call in
+        try call.checkArgumentCount(upTo: 0)
         let isBillable = call.isOn("billable")
         let isConnect = call.isOn("connect")
         if isBillable, isConnect {
@@ -206,13 +208,13 @@ extension Subcommand {
         }
 
         let isGlobal = call.isOn("all-datacenters")
-        let answer = try call.ask(
+        let response = try call.fetch(
             "/v1/operator/usage",
             ["global": isGlobal ? "" : nil],
             or: "Error fetching usage information"
         )
 
-        let usage = answer["Usage"]?.sortedMembers ?? []
+        let usage = response["Usage"]?.sortedMembers ?? []
         let total = { (name: String) in usage.reduce(0) { $0 + (Int($1.value.text(name)) ?? 0) } }
         if !isConnect {
             let rows = usage.map { datacenter, use in
@@ -260,27 +262,27 @@ extension Subcommand {
 extension CommandCall {
     /// Connects with the error message of the commands of `operator` and `connect`.
     func client() throws(CommandError) -> ConsulClient {
-        try consul(orRefuse: "Error initializing client")
+        try consul(errorPrefix: "Error initializing client")
     }
 }
 
 /// One of Autopilot's settings, as a flag and as a member of its JSON.
 private struct AutopilotSetting {
     enum Kind {
-        case truth, number, duration, text
+        case bool, number, duration, text
     }
 
     let name: String
     let kind: Kind
 
     static let all = [
-        ("CleanupDeadServers", Kind.truth),
+        ("CleanupDeadServers", Kind.bool),
         ("LastContactThreshold", .duration),
         ("MaxTrailingLogs", .number),
         ("MinQuorum", .number),
         ("ServerStabilizationTime", .duration),
         ("RedundancyZoneTag", .text),
-        ("DisableUpgradeMigration", .truth),
+        ("DisableUpgradeMigration", .bool),
         ("UpgradeVersionTag", .text),
     ].map { AutopilotSetting(name: $0, kind: $1) }
 
@@ -293,7 +295,7 @@ private struct AutopilotSetting {
     func text(_ value: JSONValue?) -> String {
         let text = value?.text ?? ""
         switch kind {
-        case .truth: return text.isEmpty ? "false" : text
+        case .bool: return text.isEmpty ? "false" : text
         case .number: return text.isEmpty ? "0" : text
         case .duration: return Duration(goText: text).map(GoDuration.format) ?? "0s"
         case .text: return GoQuote.quote(text)
@@ -302,7 +304,7 @@ private struct AutopilotSetting {
 
     func value(_ text: String) throws -> JSONValue {
         switch kind {
-        case .truth: .bool(FlagSet.bool(text) ?? true)
+        case .bool: .bool(FlagSet.bool(text) ?? true)
         case .number: .number("\(try GoNumber.uint(text))")
         case .duration: .string(GoDuration.format(try GoDuration.parse(text)))
         case .text: .string(text)
@@ -313,7 +315,7 @@ private struct AutopilotSetting {
 extension Terminal {
     /// Aligns the text between tabs as Go's `text/tabwriter` does: adjacent lines share a column if all have it. Text
     /// after the last tab is in no column.
-    static func aligned(_ text: String, padding: Int, leastWidth: Int = 0) -> String {
+    static func aligned(_ text: String, padding: Int, minWidth: Int = 0) -> String {
         var lines = text.split(separator: "\n", omittingEmptySubsequences: false).map {
             $0.split(separator: "\t", omittingEmptySubsequences: false).map(String.init)
         }
@@ -322,7 +324,7 @@ extension Terminal {
             while start < lines.count {
                 let end = lines[start...].firstIndex { $0.count < column + 2 } ?? lines.count
                 let widths = lines[start..<end].map { $0[column].unicodeScalars.count }
-                let width = max(leastWidth, (widths.max() ?? 0) + padding)
+                let width = max(minWidth, (widths.max() ?? 0) + padding)
                 for (line, used) in zip(start..<end, widths) {
                     lines[line][column] += String(repeating: " ", count: width - used)
                 }

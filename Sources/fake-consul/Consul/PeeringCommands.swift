@@ -10,13 +10,16 @@ extension Subcommand {
             + since(.peerExportsCommand, [listExportsToPeer])
     )
 
-    private static let generatePeeringToken: Subcommand = consul("peering generate-token", reach: .agent) { call in
+    private static let generatePeeringToken: Subcommand = consul("peering generate-token", apiOptions: .agent) { call in
         let meta = call.pairs("meta")
         let name = try call.peer()
         let isJSON = try call.wantsJSON()
-        let consul = try call.consul(orRefuse: "Error connect to Consul agent")
-        let addresses = call.given("server-external-addresses")?.split(separator: ",", omittingEmptySubsequences: false)
-            .map { JSONValue.string(String($0)) }
+        let consul = try call.consul(errorPrefix: "Error connect to Consul agent")
+        let addresses = call.nonEmptyValue("server-external-addresses")?.split(
+            separator: ",",
+            omittingEmptySubsequences: false
+        )
+        .map { JSONValue.string(String($0)) }
         let request = JSONValue.some(
             ("PeerName", .string(name)),
             ("Partition", .string(call.text("partition"))),
@@ -24,17 +27,17 @@ extension Subcommand {
             ("ServerExternalAddresses", .array(addresses ?? []))
         )
 
-        let body = try call.explaining("Error generating peering token for \(name)") {
+        let body = try call.withErrorPrefix("Error generating peering token for \(name)") {
             try consul.send("POST", "/v1/peering/token", [], request.json).body
         }
-        let answer = JSONValue.reading(body) ?? .null
-        Terminal.print(isJSON ? answer.orderedJSON : answer.text("PeeringToken"))
+        let response = JSONValue.reading(body) ?? .null
+        Terminal.print(isJSON ? response.orderedJSON : response.text("PeeringToken"))
     }
 
-    private static let establishPeering: Subcommand = consul("peering establish", reach: .agent) { call in
+    private static let establishPeering: Subcommand = consul("peering establish", apiOptions: .agent) { call in
         let meta = call.pairs("meta")
         let name = try call.peer()
-        if call.given("peering-token") == nil {
+        if call.nonEmptyValue("peering-token") == nil {
             throw CommandError("Missing the required -peering-token flag")
         }
 
@@ -46,25 +49,25 @@ extension Subcommand {
             ("Meta", .object(meta))
         )
 
-        try call.explaining("Error establishing peering for \(name)") {
+        try call.withErrorPrefix("Error establishing peering for \(name)") {
             try consul.send("POST", "/v1/peering/establish", [], request.json)
         }
         Terminal.print("Successfully established peering connection with \(name)")
     }
 
-    private static let deletePeering: Subcommand = consul("peering delete", reach: .agent) { call in
+    private static let deletePeering: Subcommand = consul("peering delete", apiOptions: .agent) { call in
         let name = try call.peer()
         let consul = try call.consul()
-        try call.explaining("Error deleting peering for \(name)") {
+        try call.withErrorPrefix("Error deleting peering for \(name)") {
             try consul.delete("/v1/peering/" + name.escaped)
         }
         Terminal.print("Successfully submitted peering connection, \(name), for deletion")
     }
 
-    private static let listPeerings: Subcommand = consul("peering list", reach: .agent) { call in
+    private static let listPeerings: Subcommand = consul("peering list", apiOptions: .agent) { call in
         let isJSON = try call.wantsJSON()
-        let consul = try call.consul(orRefuse: "Error connect to Consul agent")
-        let peerings = try call.explaining("Error listing peerings") {
+        let consul = try call.consul(errorPrefix: "Error connect to Consul agent")
+        let peerings = try call.withErrorPrefix("Error listing peerings") {
             try consul.get("/v1/peerings").elements
         }
 
@@ -92,12 +95,12 @@ extension Subcommand {
         ).forEach(Terminal.print)
     }
 
-    private static let readPeering: Subcommand = consul("peering read", reach: .agent) { call in
+    private static let readPeering: Subcommand = consul("peering read", apiOptions: .agent) { call in
         let (peering, isJSON) = try call.readPeering()
         Terminal.print(isJSON ? peering.orderedJSON : details(of: peering))
     }
 
-    private static let listExportsToPeer: Subcommand = consul("peering exported-services", reach: .agent) { call in
+    private static let listExportsToPeer: Subcommand = consul("peering exported-services", apiOptions: .agent) { call in
         let (peering, isJSON) = try call.readPeering()
         let names = peering["StreamStatus"]?.list("ExportedServices") ?? []
         let json = JSONValue.array(names.map { ["ID": $0] })
@@ -142,7 +145,7 @@ extension Subcommand {
 
 extension CommandCall {
     fileprivate func peer() throws(CommandError) -> String {
-        guard let name = given("name") else { throw CommandError("Missing the required -name flag") }
+        guard let name = nonEmptyValue("name") else { throw CommandError("Missing the required -name flag") }
         return name
     }
 
@@ -150,8 +153,8 @@ extension CommandCall {
     fileprivate func readPeering() throws -> (JSONValue, isJSON: Bool) {
         let name = try peer()
         let isJSON = try wantsJSON()
-        let consul = try consul(orRefuse: "Error connect to Consul agent")
-        let peering = try explaining("Error reading peering") {
+        let consul = try consul(errorPrefix: "Error connect to Consul agent")
+        let peering = try withErrorPrefix("Error reading peering") {
             try consul.find("/v1/peering/" + name.escaped)
         }
         guard let peering else { throw CommandError("No peering with name \(name) found.") }

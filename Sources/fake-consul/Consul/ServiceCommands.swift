@@ -59,7 +59,7 @@ extension Subcommand {
         let consul = try call.consul()
         for service in services {
             let name = service.text("Name")
-            try call.explaining("Error registering service \(GoQuote.quote(name))") {
+            try call.withErrorPrefix("Error registering service \(GoQuote.quote(name))") {
                 try consul.put("/v1/agent/service/register", [], service)
             }
             Terminal.print("Registered service: \(name)")
@@ -73,7 +73,7 @@ extension Subcommand {
         for service in services {
             let name = service.text("Name")
             guard let id = [service.text("ID"), name].first(where: { !$0.isEmpty }) else { continue }
-            try call.explaining("Error deregistering service \(GoQuote.quote(name))") {
+            try call.withErrorPrefix("Error deregistering service \(GoQuote.quote(name))") {
                 try consul.put("/v1/agent/service/deregister/" + id.escaped)
             }
             Terminal.print("Deregistered service: \(id)")
@@ -84,11 +84,11 @@ extension Subcommand {
     private static func requireFiles(
         _ call: CommandCall,
         or flag: String,
-        _ words: String,
+        _ flagName: String,
         for what: String
     ) throws(CommandError) {
         guard call.arguments.isEmpty == call.lacks(flag) else { return }
-        let needs = call.arguments.isEmpty ? "at least one argument or \(words)." : "arguments or -id, not both."
+        let needs = call.arguments.isEmpty ? "at least one argument or \(flagName)." : "arguments or -id, not both."
         throw CommandError("Service \(what) requires \(needs)")
     }
 
@@ -104,19 +104,19 @@ extension Subcommand {
         }
     }
 
-    private static let exportService: Subcommand = consul("services export", reach: .agent) { call in
-        guard let name = call.given("name") else { throw CommandError("Missing the required -name flag") }
+    private static let exportService: Subcommand = consul("services export", apiOptions: .agent) { call in
+        guard let name = call.nonEmptyValue("name") else { throw CommandError("Missing the required -name flag") }
 
-        let peers = call.given("consumer-peers")
-        let partitions = call.given("consumer-partitions")
+        let peers = call.nonEmptyValue("consumer-peers")
+        let partitions = call.nonEmptyValue("consumer-partitions")
         if peers == nil, partitions == nil {
             throw CommandError("Missing the required -consumer-peers or -consumer-partitions flag")
         }
 
         let consumers = try consumers(peers, "Peer", "peer") + consumers(partitions, "Partition", "partition")
-        let consul = try call.consul(orRefuse: "Error connect to Consul agent")
-        let entryName = call.given("partition") ?? "default"
-        let found = try call.explaining("Error reading config entry exported-services/default") {
+        let consul = try call.consul(errorPrefix: "Error connect to Consul agent")
+        let entryName = call.nonEmptyValue("partition") ?? "default"
+        let found = try call.withErrorPrefix("Error reading config entry exported-services/default") {
             try consul.findEntry("exported-services", entryName)
         }
         let entry = found ?? ["Kind": "exported-services", "Name": .string(entryName)]
@@ -134,7 +134,7 @@ extension Subcommand {
             services.append(new.setting("Consumers", to: all))
         }
 
-        let isWritten = try call.explaining("Error writing config entry") {
+        let isWritten = try call.withErrorPrefix("Error writing config entry") {
             try consul.write(
                 entry.setting("Services", to: .array(services)),
                 ifStillAt: entry["ModifyIndex"]?.text ?? "0"
@@ -174,20 +174,20 @@ extension Subcommand {
         column: String,
         peers: @escaping @Sendable (JSONValue) -> String
     ) -> Subcommand {
-        consul("services \(kind)-services", reach: .servers) { call in
+        consul("services \(kind)-services", apiOptions: .servers) { call in
             let format = call.values["format"] ?? "pretty"
             guard ["pretty", "json"].contains(format) else {
                 throw CommandError("Invalid format, valid formats are {pretty|json}")
             }
 
-            let consul = try call.consul(orRefuse: "Error connect to Consul agent")
-            let all = try call.ask(
+            let consul = try call.consul(errorPrefix: "Error connect to Consul agent")
+            let all = try call.fetch(
                 "/v1/\(kind)-services",
                 of: consul,
                 or: "Error reading \(kind) services"
             ).elements
 
-            let services = try call.explaining("Error while creating filter") {
+            let services = try call.withErrorPrefix("Error while creating filter") {
                 try PeeredServiceFilter(call.text("filter"), ofImports: kind == "imported").apply(to: all)
             }
             if services.isEmpty {
@@ -202,11 +202,11 @@ extension Subcommand {
         }
     }
 
-    static let maintenance: Subcommand = consul("maint", reach: .agent) { call in
+    static let maintenance: Subcommand = consul("maint", apiOptions: .agent) { call in
         let enables = call.isOn("enable")
         let disables = call.isOn("disable")
-        let id = call.given("service")
-        let reason = call.given("reason")
+        let id = call.nonEmptyValue("service")
+        let reason = call.nonEmptyValue("reason")
 
         if enables, disables {
             throw CommandError("Only one of -enable or -disable may be provided")
@@ -222,7 +222,7 @@ extension Subcommand {
         guard enables || disables else { return try listMaintenance(call, consul) }
 
         let what = id == nil ? "node" : "service"
-        try call.explaining("Error \(enables ? "enabling" : "disabling") \(what) maintenance") {
+        try call.withErrorPrefix("Error \(enables ? "enabling" : "disabling") \(what) maintenance") {
             let path = id.map { "/v1/agent/service/maintenance/" + PercentEncoding.encodePath($0) }
             let query = [("enable", "\(enables)")] + (enables ? [("reason", reason ?? "")] : [])
             try consul.put(path ?? "/v1/agent/maintenance", query.map { (name: $0, value: $1) })
@@ -235,8 +235,8 @@ extension Subcommand {
     }
 
     private static func listMaintenance(_ call: CommandCall, _ consul: ConsulClient) throws {
-        let node = try call.explaining("Error querying Consul agent") { try consul.nodeName }
-        let checks = try call.explaining("Error getting checks") {
+        let node = try call.withErrorPrefix("Error querying Consul agent") { try consul.nodeName }
+        let checks = try call.withErrorPrefix("Error getting checks") {
             try consul.get("/v1/agent/checks").sortedMembers
         }
 
@@ -255,17 +255,17 @@ extension Subcommand {
     }
 
     /// `event`: fires a user event. The help text is Consul's: scripts compare it.
-    static let event: Subcommand = consul("event", reach: .agent) { call in
-        guard let name = call.given("name") else { throw call.misuse("Event name must be specified") }
+    static let event: Subcommand = consul("event", apiOptions: .agent) { call in
+        guard let name = call.nonEmptyValue("name") else { throw call.usageError("Event name must be specified") }
 
         let filters = try call.eventFilters()
         if call.arguments.count > 1 {
-            throw call.misuse("Too many command line arguments.")
+            throw call.usageError("Too many command line arguments.")
         }
 
         let consul = try call.consul()
-        try call.explaining("Error querying Consul agent") { try consul.nodeName }
-        let answer = try call.explaining("Error firing event") {
+        try call.withErrorPrefix("Error querying Consul agent") { try consul.nodeName }
+        let response = try call.withErrorPrefix("Error firing event") {
             try consul.send(
                 "PUT",
                 "/v1/event/fire/" + name.escaped,
@@ -274,33 +274,33 @@ extension Subcommand {
             )
         }
 
-        Terminal.print("Event ID: \(JSONValue.reading(answer.body)?.text("ID") ?? "")")
+        Terminal.print("Event ID: \(JSONValue.reading(response.body)?.text("ID") ?? "")")
     }
 
     static let catalog = consulGroup("catalog", [catalogDatacenters, catalogNodes, catalogServices])
 
-    private static let catalogDatacenters: Subcommand = consul("catalog datacenters", reach: .servers) { call in
-        try call.takeArguments(upTo: 0)
-        let names = try call.ask("/v1/catalog/datacenters", or: "Error listing datacenters").elements
+    private static let catalogDatacenters: Subcommand = consul("catalog datacenters", apiOptions: .servers) { call in
+        try call.checkArgumentCount(upTo: 0)
+        let names = try call.fetch("/v1/catalog/datacenters", or: "Error listing datacenters").elements
         for name in names {
             Terminal.print(name.text)
         }
     }
 
-    private static let catalogNodes: Subcommand = consul("catalog nodes", reach: .servers) { call in
+    private static let catalogNodes: Subcommand = consul("catalog nodes", apiOptions: .servers) { call in
         var query = try call.nodeMeta()
         let consul = try call.consul()
-        if let near = call.given("near") {
+        if let near = call.nonEmptyValue("near") {
             query.append(("near", near))
         }
 
-        if let filter = call.given("filter") {
-            let bytes = try call.explaining("Could not process filter argument") { try Text.load(filter) }
+        if let filter = call.nonEmptyValue("filter") {
+            let bytes = try call.withErrorPrefix("Could not process filter argument") { try ArgumentData.load(filter) }
             query.append(("filter", String(decoding: bytes, as: UTF8.self)))
         }
 
-        let service = call.given("service").map(\.escaped)
-        let nodes = try call.explaining("Error listing nodes" + (service == nil ? "" : " for service")) {
+        let service = call.nonEmptyValue("service").map(\.escaped)
+        let nodes = try call.withErrorPrefix("Error listing nodes" + (service == nil ? "" : " for service")) {
             try consul.get(
                 service.map { "/v1/catalog/service/" + $0 } ?? "/v1/catalog/nodes",
                 query
@@ -333,18 +333,18 @@ extension Subcommand {
         let query = try call.nodeMeta()
         let consul = try call.consul()
         var tags: [String: [String]] = [:]
-        if let node = call.given("node") {
-            let answer = try call.explaining("Error listing services for node") {
+        if let node = call.nonEmptyValue("node") {
+            let response = try call.withErrorPrefix("Error listing services for node") {
                 try consul.get("/v1/catalog/node/" + node.escaped, query)
             }
-            for (_, service) in answer["Services"]?.members ?? [] {
+            for (_, service) in response["Services"]?.members ?? [] {
                 tags[service.text("Service"), default: []] += service.list("Tags").map(\.text)
             }
         } else {
-            let answer = try call.explaining("Error listing services") {
+            let response = try call.withErrorPrefix("Error listing services") {
                 try consul.get("/v1/catalog/services", query)
             }
-            for (name, list) in answer.members {
+            for (name, list) in response.members {
                 tags[name] = list.elements.map(\.text)
             }
         }
@@ -404,18 +404,18 @@ extension JSONValue {
 enum ServiceAddress {
     /// Reads the address and the port of a flag.
     static func parse(_ text: String) throws(CommandError) -> JSONValue {
-        let words: String
+        let message: String
         do throws(IOError) {
             let (host, port) = try HostPort.split(text)
             if let port = Int(port) {
                 return ["Address": .string(host), "Port": .number(port)]
             }
-            words = "strconv.Atoi: parsing \(GoQuote.quote(port)): invalid syntax"
+            message = "strconv.Atoi: parsing \(GoQuote.quote(port)): invalid syntax"
         } catch {
-            words = error.message
+            message = error.message
         }
 
-        throw CommandError("Invalid Tagged \(Subcommand.release.has(.addressChecks) ? "a" : "A")ddress: \(words)")
+        throw CommandError("Invalid Tagged \(Subcommand.release.has(.addressChecks) ? "a" : "A")ddress: \(message)")
     }
 
     /// Checks a service from a configuration file.
@@ -482,7 +482,7 @@ extension CommandCall {
     func eventFilters() throws -> ConsulClient.Query {
         let filters = ["node", "service", "tag"].filter { !lacks($0) }.map { (name: $0, value: text($0)) }
         for (flag, pattern) in filters {
-            _ = try explaining("Failed to compile \(flag) filter regexp") { try RegularExpression(pattern) }
+            _ = try withErrorPrefix("Failed to compile \(flag) filter regexp") { try RegularExpression(pattern) }
         }
 
         if !lacks("tag"), lacks("service") {
@@ -494,7 +494,7 @@ extension CommandCall {
 
     /// Returns the parameters for `-node-meta`, and rejects positional arguments.
     fileprivate func nodeMeta() throws(CommandError) -> ConsulClient.Query {
-        try takeArguments(upTo: 0)
+        try checkArgumentCount(upTo: 0)
         return pairs("node-meta").map { ("node-meta", "\($0.name):\($0.value.text)") }
     }
 }

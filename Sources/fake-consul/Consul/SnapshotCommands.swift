@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
-import LibC
+import FakeConsulLibC
 import Scenarios
 
 extension Subcommand {
@@ -9,11 +9,11 @@ extension Subcommand {
         [debug]
         + consulGroup(
             "snapshot",
-            [inspectSnapshot.refusingFlags(repeatedAs: ""), restoreSnapshot, saveSnapshot]
-                + since(.snapshotDecoding, [decodeSnapshot.refusingFlags(repeatedAs: "")])
+            [inspectSnapshot.rejectingInvalidFlags(repeatedAs: ""), restoreSnapshot, saveSnapshot]
+                + since(.snapshotDecoding, [decodeSnapshot.rejectingInvalidFlags(repeatedAs: "")])
         )
 
-    private static let saveSnapshot: Subcommand = consul("snapshot save", reach: .servers) { call in
+    private static let saveSnapshot: Subcommand = consul("snapshot save", apiOptions: .servers) { call in
         var file = try call.file()
         let consul = try call.consul()
         let additions = call.values["append-filename", default: ""].split(separator: ",")
@@ -27,7 +27,7 @@ extension Subcommand {
 
             if additions.contains("dc") {
                 let text = "Error connecting to Consul agent and fetching datacenter/version"
-                let agent = try call.ask("/v1/agent/self", of: consul, or: text)
+                let agent = try call.fetch("/v1/agent/self", of: consul, or: text)
                 middle += "-" + (agent["Config"]?.text("Datacenter") ?? "")
             }
 
@@ -36,49 +36,49 @@ extension Subcommand {
 
         var bytes: [UInt8] = []
         var progress = Progress()
-        let answer = try call.explaining("Error saving snapshot") {
-            try consul.send("GET", "/v1/snapshot", call.staleQuery) { piece in
-                bytes += piece
+        let response = try call.withErrorPrefix("Error saving snapshot") {
+            try consul.send("GET", "/v1/snapshot", call.staleQuery) { chunk in
+                bytes += chunk
                 progress.show("Received \(size(bytes.count))")
                 return true
             }
         }
 
         progress.clear()
-        try call.explaining("Error verifying snapshot file") { try SnapshotArchive.read(bytes) }
-        try call.explaining("Error writing unverified snapshot file") {
+        try call.withErrorPrefix("Error verifying snapshot file") { try SnapshotArchive.read(bytes) }
+        try call.withErrorPrefix("Error writing unverified snapshot file") {
             try Files.replace(file, with: bytes, syncs: true)
         }
-        Terminal.print("Saved and verified snapshot to index \(answer.header("X-Consul-Index") ?? "0")")
+        Terminal.print("Saved and verified snapshot to index \(response.header("X-Consul-Index") ?? "0")")
     }
 
     private static func leaderVersion(_ call: CommandCall, _ consul: ConsulClient) throws -> String {
-        let health = try call.explaining("Error fetching version of Consul agent Leader") {
+        let health = try call.withErrorPrefix("Error fetching version of Consul agent Leader") {
             // The status 429 means that a server is unhealthy.
             do {
                 return try consul.get("/v1/operator/autopilot/health")
-            } catch let refusal as ConsulClient.Refusal where refusal.status == 429 {
-                return JSONValue.reading(Array(refusal.text.utf8)) ?? .null
+            } catch let failure as ConsulClient.StatusError where failure.status == 429 {
+                return JSONValue.reading(Array(failure.text.utf8)) ?? .null
             }
         }
 
         return health["Servers"]?.elements.first { $0["Leader"] == .bool(true) }?.text("Version") ?? ""
     }
 
-    private static let restoreSnapshot: Subcommand = consul("snapshot restore", reach: .servers) { call in
+    private static let restoreSnapshot: Subcommand = consul("snapshot restore", apiOptions: .servers) { call in
         let file = try call.file()
         let consul = try call.consul()
-        let bytes = try call.explaining("Error opening snapshot file") { try read(file) }
+        let bytes = try call.withErrorPrefix("Error opening snapshot file") { try read(file) }
         var progress = Progress()
         progress.show("Restoring \(size(bytes.count))")
-        try call.explaining("Error restoring snapshot") {
+        try call.withErrorPrefix("Error restoring snapshot") {
             try consul.send("PUT", "/v1/snapshot", [], bytes)
         }
         progress.clear()
         Terminal.print("Restored snapshot")
     }
 
-    private static let inspectSnapshot: Subcommand = consul("snapshot inspect", reach: .none) { call in
+    private static let inspectSnapshot: Subcommand = consul("snapshot inspect", apiOptions: .none) { call in
         let file = try call.file()
         let (metadata, state) = try unpack(file, call)
         var contents = SnapshotContents(
@@ -86,8 +86,8 @@ extension Subcommand {
             keyPrefix: call.values["kvfilter"] ?? ""
         )
 
-        try call.explaining("Error extracting snapshot data") { try contents.read(state) }
-        try call.explaining("Error outputting enhanced snapshot data") {
+        try call.withErrorPrefix("Error extracting snapshot data") { try contents.read(state) }
+        try call.withErrorPrefix("Error outputting enhanced snapshot data") {
             try call.show(
                 json: contents.json(metadata),
                 text: contents.table(metadata),
@@ -96,13 +96,13 @@ extension Subcommand {
         }
     }
 
-    private static let decodeSnapshot: Subcommand = consul("snapshot decode", reach: .none) { call in
+    private static let decodeSnapshot: Subcommand = consul("snapshot decode", apiOptions: .none) { call in
         let (metadata, state) = try unpack(try call.file(), call)
         let show = { (type: String, data: JSONValue) in
             Terminal.print(JSONValue.object([("Data", data), ("Type", .string(type))]).orderedJSON)
         }
         show("SnapshotHeader", metadata.json)
-        try call.explaining("Error extracting snapshot data") {
+        try call.withErrorPrefix("Error extracting snapshot data") {
             try SnapshotContents.forEachRecord(of: state) { type, value, _ in
                 show(type, SnapshotContents.json(of: value, type))
             }
@@ -114,16 +114,16 @@ extension Subcommand {
         _ file: String,
         _ call: CommandCall
     ) throws -> (SnapshotMetadata, state: [UInt8]) {
-        let bytes = try call.explaining("Error opening snapshot file") { try read(file) }
+        let bytes = try call.withErrorPrefix("Error opening snapshot file") { try read(file) }
         guard file.lowercased().split(separator: "/").last == "state.bin" else {
-            let archive = try call.explaining("Error reading snapshot") { try SnapshotArchive.read(bytes) }
+            let archive = try call.withErrorPrefix("Error reading snapshot") { try SnapshotArchive.read(bytes) }
             return (archive.metadata, archive.state)
         }
 
-        let json = try call.explaining("Error reading meta.json from internal snapshot dir") {
+        let json = try call.withErrorPrefix("Error reading meta.json from internal snapshot dir") {
             try read("\(Files.directory(of: file))/meta.json")
         }
-        return try call.explaining("Error parsing meta.json from internal snapshot dir") {
+        return try call.withErrorPrefix("Error parsing meta.json from internal snapshot dir") {
             (try SnapshotMetadata(json: json), bytes)
         }
     }
@@ -142,21 +142,21 @@ extension Subcommand {
 extension CommandCall {
     fileprivate func file() throws(CommandError) -> String {
         guard let file = arguments.first else { throw CommandError("Missing FILE argument") }
-        try takeArguments(upTo: 1)
+        try checkArgumentCount(upTo: 1)
         return file
     }
 }
 
 /// A snapshot's content by kind of record and by key prefix (`consul snapshot inspect`).
 struct SnapshotContents {
-    typealias Share = (count: Int, size: Int)
+    typealias RecordStats = (count: Int, size: Int)
 
     /// How many parts of a key make its prefix; nil to leave prefixes out.
     let keyDepth: Int?
     /// Only keys with this prefix are counted.
     let keyPrefix: String
-    private(set) var kinds: [String: Share] = [:]
-    private(set) var prefixes: [String: Share] = [:]
+    private(set) var kinds: [String: RecordStats] = [:]
+    private(set) var prefixes: [String: RecordStats] = [:]
 
     /// Consul's names of the records, in the order of their numbers.
     private static let names = """
@@ -203,16 +203,16 @@ struct SnapshotContents {
         }
     }
 
-    private static func add(_ size: Int, to share: inout Share) {
+    private static func add(_ size: Int, to share: inout RecordStats) {
         share = (share.count + 1, share.size + size)
     }
 
     /// Sorts by size, largest first.
-    private static func sorted(_ shares: [String: Share]) -> [(name: String, share: Share)] {
+    private static func sorted(_ shares: [String: RecordStats]) -> [(name: String, share: RecordStats)] {
         shares.sorted { ($1.value.size, $0.key) < ($0.value.size, $1.key) }.map { ($0.key, $0.value) }
     }
 
-    private static func total(_ shares: [String: Share]) -> Int {
+    private static func total(_ shares: [String: RecordStats]) -> Int {
         shares.values.reduce(0) { $0 + $1.size }
     }
 
@@ -235,11 +235,11 @@ struct SnapshotContents {
                 + " Total\t\t\(Subcommand.size(Self.total(shares)))"
         }
 
-        return Terminal.aligned(head + text.joined(), padding: 6, leastWidth: 8)
+        return Terminal.aligned(head + text.joined(), padding: 6, minWidth: 8)
     }
 
     func json(_ metadata: SnapshotMetadata) -> JSONValue {
-        let list = { (shares: [String: Share]) in
+        let list = { (shares: [String: RecordStats]) in
             JSONValue.array(
                 Self.sorted(shares).map {
                     [

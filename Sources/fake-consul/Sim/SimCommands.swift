@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
-import LibC
+import FakeConsulLibC
 
 extension Subcommand {
     static var simulation: [Subcommand] { statusCommands + faultCommands + clockCommands + wireCommands }
@@ -17,7 +17,7 @@ extension Subcommand {
         let name = "sim " + name
         return Subcommand(name, help, flags: CommandHelp(of: "sim options").flags) { call in
             if (help ?? CommandHelp(of: name)).arguments == "[options]" {
-                try call.refuseArguments()
+                try call.rejectArguments()
             }
             try action(call)
         }
@@ -64,7 +64,7 @@ extension Subcommand {
 
     private static func advance(_ call: CommandCall) throws {
         if call.isOn("to-next-event") {
-            try call.refuseArguments()
+            try call.rejectArguments()
         }
 
         let duration = call.isOn("to-next-event") ? nil : Duration(goText: try duration(call))
@@ -79,7 +79,7 @@ extension Subcommand {
     }
 
     private static func duration(_ call: CommandCall) throws -> String {
-        let text = try call.only("a duration")
+        let text = try call.requiredArgument("a duration")
         guard Duration(goText: text) != nil else {
             throw CommandError("DURATION: must be a duration such as 30s, 1m30s or 24h, not \(text)")
         }
@@ -115,8 +115,8 @@ extension Subcommand {
             try call.report("GET", "/sim/v1/instances") { instances($0.elements) }
         },
         sim("faults") { call in
-            try call.report("GET", "/sim/v1/faults") { answer in
-                answer.elements.isEmpty ? ["No fault is active"] : answer.elements.map(fault)
+            try call.report("GET", "/sim/v1/faults") { response in
+                response.elements.isEmpty ? ["No fault is active"] : response.elements.map(fault)
             }
         },
         sim("seed") { call in try call.report("GET", "/sim/v1/seed") { [$0.text("seed")] } },
@@ -128,7 +128,7 @@ extension Subcommand {
             }
         },
         sim("elect") { call in
-            let selector = try call.optional("a server").map { try Selector($0) } ?? .follower
+            let selector = try call.optionalArgument("a server").map { try Selector($0) } ?? .follower
             let body = JSONValue.object([("candidate", .string(selector.description))])
             try call.report("POST", "/sim/v1/elections", body: body.json) {
                 ["Candidate: " + $0.list("agents").map(\.text).joined(separator: ", ")]
@@ -228,14 +228,14 @@ extension Subcommand {
     static let faultCommands =
         Fault.names.map(inject) + [
             sim("undo") { call in
-                let id = try call.only("a fault's ID, such as f1")
+                let id = try call.requiredArgument("a fault's ID, such as f1")
                 try call.report("DELETE", "/sim/v1/faults/" + id.escaped) { ["Undone: \(fault($0))"] }
             },
             sim("heal") { call in
                 let rules =
-                    call.isJSON ? [] : JSONValue.reading(try call.ask("GET", "/sim/v1/wire").body)?.elements ?? []
-                try call.report("DELETE", "/sim/v1/faults") { answer in
-                    let undone = answer.elements.map { "Undone: \(fault($0))" } + rules.map { "Removed: \(rule($0))" }
+                    call.isJSON ? [] : JSONValue.reading(try call.send("GET", "/sim/v1/wire").body)?.elements ?? []
+                try call.report("DELETE", "/sim/v1/faults") { response in
+                    let undone = response.elements.map { "Undone: \(fault($0))" } + rules.map { "Removed: \(rule($0))" }
                     return undone.isEmpty ? ["No fault is left"] : undone
                 }
             },
@@ -246,8 +246,8 @@ extension Subcommand {
 
     /// Creates the subcommand for a kind of fault. The first field is its argument, and the others are its flags.
     private static func inject(_ kind: String) -> Subcommand {
-        let forms = Fault.forms.filter { $0.name == kind }
-        let members = forms.flatMap(\.members).distinct
+        let codecs = Fault.codecs.filter { $0.name == kind }
+        let members = codecs.flatMap(\.members).distinct
         let argument = members[0]
         let fields = members.dropFirst()
         let name = shortNames[kind] ?? flagName(kind)
@@ -261,7 +261,7 @@ extension Subcommand {
             )
         }
 
-        if !Fault.momentaryKinds.contains(kind) {
+        if !Fault.instantaneousKinds.contains(kind) {
             flags.append(
                 FlagSet.Flag(
                     "for",
@@ -271,9 +271,9 @@ extension Subcommand {
             )
         }
 
-        let (arguments, details) = usage(name, forms[0].summary, argument)
+        let (arguments, details) = usage(name, codecs[0].summary, argument)
         let help = CommandHelp(
-            summary: forms[0].summary,
+            summary: codecs[0].summary,
             arguments: arguments + " [options]",
             details: details,
             flags: flags
@@ -302,11 +302,11 @@ extension Subcommand {
             let body = JSONValue.object(members).json
             // Validate locally, so that errors are reported even if no simulation is running.
             let injection = try Injection(body: body)
-            if kind == "restart", !injection.fault.isMomentary, !call.isJSON {
-                return try awaitRestart(call.ask("POST", "/sim/v1/faults", body), call)
+            if kind == "restart", !injection.fault.isInstantaneous, !call.isJSON {
+                return try awaitRestart(call.send("POST", "/sim/v1/faults", body), call)
             }
             if kind == "upgrade", !call.isJSON {
-                return try follow(call.ask("POST", "/sim/v1/faults", body), call)
+                return try follow(call.send("POST", "/sim/v1/faults", body), call)
             }
 
             try call.report("POST", "/sim/v1/faults", body: body) { [fault($0)] }
@@ -315,11 +315,11 @@ extension Subcommand {
 
     /// Waits until restarted agents are running again, as `systemctl restart` does. Returns early if the clock is
     /// paused.
-    private static func awaitRestart(_ response: HTTPAnswer, _ call: CommandCall) throws {
+    private static func awaitRestart(_ response: ConsulResponse, _ call: CommandCall) throws {
         guard let restart = JSONValue.reading(response.body) else { return }
 
         Terminal.print(fault(restart))
-        let get = { JSONValue.reading(try call.ask("GET", "/sim/v1/" + $0).body) ?? .null }
+        let get = { JSONValue.reading(try call.send("GET", "/sim/v1/" + $0).body) ?? .null }
         while try get("faults").elements.contains(where: { $0.text("id") == restart.text("id") }) {
             if try get("clock").text("mode") == "paused" {
                 return Terminal.print("The clock is paused: `sim advance` continues the restart")
@@ -329,26 +329,26 @@ extension Subcommand {
     }
 
     /// Prints the notes and the progress of an upgrade until it finishes. Returns early if the clock is paused.
-    private static func follow(_ answer: HTTPAnswer, _ call: CommandCall) throws {
-        guard var upgrade = JSONValue.reading(answer.body) else { return }
+    private static func follow(_ response: ConsulResponse, _ call: CommandCall) throws {
+        guard var upgrade = JSONValue.reading(response.body) else { return }
 
         let id = upgrade.text("id")
-        let get = { JSONValue.reading(try call.ask("GET", "/sim/v1/" + $0).body) ?? .null }
+        let get = { JSONValue.reading(try call.send("GET", "/sim/v1/" + $0).body) ?? .null }
         Terminal.print(fault(.object(upgrade.members.filter { $0.name != "waits_for" })))
         var notes = 0
-        var obstacle = ""
+        var blocker = ""
 
         while true {
             for note in upgrade.list("notes").dropFirst(notes) {
                 Terminal.print("! " + note.text)
             }
 
-            if let new = upgrade["waits_for"]?.text, new != obstacle {
+            if let new = upgrade["waits_for"]?.text, new != blocker {
                 Terminal.print("Waiting for " + new)
             }
 
             notes = upgrade.list("notes").count
-            obstacle = upgrade.text("waits_for")
+            blocker = upgrade.text("waits_for")
 
             if try get("clock").text("mode") == "paused" {
                 return Terminal.print(
@@ -385,7 +385,8 @@ extension Subcommand {
         if case .list(let group) = argument.schema {
             return call.arguments.isEmpty ? nil : .array(call.arguments.map(group.value))
         }
-        let text = argument.isRequired ? try call.only("a selector") : try call.optional("a selector")
+        let text =
+            argument.isRequired ? try call.requiredArgument("a selector") : try call.optionalArgument("a selector")
         return text.map { argument.schema.value(of: $0) }
     }
 
@@ -417,7 +418,7 @@ extension Subcommand {
     }
 
     /// The largest number of agents to name in a line about a fault.
-    private static let mostNames = 20
+    private static let maxNames = 20
 
     static func fault(_ value: JSONValue) -> String {
         if value.text("kind") == "scale" {
@@ -425,8 +426,8 @@ extension Subcommand {
         }
 
         let names = value.list("agents").map(\.text)
-        let others = names.count - mostNames
-        let agents = names.prefix(mostNames).joined(separator: ", ") + (others > 0 ? " and \(others) more" : "")
+        let others = names.count - maxNames
+        let agents = names.prefix(maxNames).joined(separator: ", ") + (others > 0 ? " and \(others) more" : "")
         let until = value["until"].map { " until \($0.text)" } ?? ""
         let name = "\(value.text("id")) \(value.text("kind"))"
         let wait = value["waits_for"].map { ", waits for \($0.text)" } ?? ""
@@ -484,15 +485,15 @@ extension CommandCall {
     /// Sends a request to the simulation.
     ///
     /// - Throws: `CommandError` with the simulation's own message if it rejects the request.
-    func ask(_ method: String, _ target: String, _ body: [UInt8] = []) throws -> HTTPAnswer {
+    func send(_ method: String, _ target: String, _ body: [UInt8] = []) throws -> ConsulResponse {
         let address = try address()
         let token = values["sim-token"] ?? Environment["CONSUL_SIM_TOKEN"] ?? ""
-        let answer: HTTPAnswer
+        let response: ConsulResponse
         do {
             let headers = token.isEmpty ? [] : [(name: "X-Sim-Token", value: token)]
             // An address copied from a browser ends in a slash.
-            let place = address.hasSuffix("/") ? String(address.dropLast()) : address
-            answer = try AgentClient(address: place, headers: headers).send(method, target, body)
+            let baseAddress = address.hasSuffix("/") ? String(address.dropLast()) : address
+            response = try AgentClient(address: baseAddress, headers: headers).send(method, target, body)
         } catch {
             throw CommandError(
                 """
@@ -502,19 +503,19 @@ extension CommandCall {
             )
         }
 
-        if answer.status == 200 {
-            return answer
+        if response.status == 200 {
+            return response
         }
 
         // Consul's own message for an unknown path.
-        if answer.status == 404, answer.text.contains("not a recognized HTTP API endpoint") {
+        if response.status == 404, response.text.contains("not a recognized HTTP API endpoint") {
             throw CommandError(
                 "\(address) is an agent, not the simulation. Set CONSUL_SIM_ADDR to the address that "
                     + "`fake-consul agent` printed at start."
             )
         }
 
-        throw CommandError("Simulation at \(address): \(answer.text)")
+        throw CommandError("Simulation at \(address): \(response.text)")
     }
 
     /// Sends a request and prints the response: as JSON, or as the lines that the closure returns.
@@ -524,9 +525,9 @@ extension CommandCall {
         body: [UInt8] = [],
         _ lines: (JSONValue) -> [String]
     ) throws {
-        let answer = try ask(method, target, body)
-        guard !isJSON, let value = JSONValue.reading(answer.body) else {
-            return Terminal.print(answer.text.hasSuffix("\n") ? String(answer.text.dropLast()) : answer.text)
+        let response = try send(method, target, body)
+        guard !isJSON, let value = JSONValue.reading(response.body) else {
+            return Terminal.print(response.text.hasSuffix("\n") ? String(response.text.dropLast()) : response.text)
         }
 
         for line in lines(value) {

@@ -17,8 +17,8 @@ extension Subcommand {
 
         switch (words.first, words.count) {
         case (nil, _):
-            try call.report("GET", "/sim/v1/wire") { answer in
-                answer.elements.isEmpty ? ["No rules"] : answer.elements.map(rule)
+            try call.report("GET", "/sim/v1/wire") { response in
+                response.elements.isEmpty ? ["No rules"] : response.elements.map(rule)
             }
         case ("add", 2):
             var body = Array(words[1].utf8)
@@ -69,20 +69,20 @@ extension Subcommand {
 
     private static func journal(_ call: CommandCall) throws {
         if call.arguments == ["clear"] {
-            return try call.report("DELETE", "/sim/v1/journal") { answer in
-                ["Removed \(answer.text("forgotten")) requests"]
+            return try call.report("DELETE", "/sim/v1/journal") { response in
+                ["Removed \(response.text("forgotten")) requests"]
             }
         }
 
-        try call.refuseArguments()
+        try call.rejectArguments()
         let expected = expectations.filter { call.values[$0] != nil }
         guard let expectation = expected.first else { return try list(call) }
         guard expected.count == 1 else { throw CommandError("Pass only one expectation at a time") }
 
-        let answer = try call.ask("POST", "/sim/v1/journal/verify", check(expectation, call))
-        let verdict = JSONValue.reading(answer.body) ?? .null
+        let response = try call.send("POST", "/sim/v1/journal/verify", check(expectation, call))
+        let verdict = JSONValue.reading(response.body) ?? .null
         let lines = [verdict.text("reason")] + verdict.list("breaking").map(entry)
-        Terminal.print(call.isJSON ? answer.text : lines.joined(separator: "\n"))
+        Terminal.print(call.isJSON ? response.text : lines.joined(separator: "\n"))
 
         if verdict["holds"] != .bool(true) {
             throw CommandError("The requests do not meet the expectation")
@@ -106,11 +106,11 @@ extension Subcommand {
     }
 
     private static func summarize(_ call: CommandCall, _ query: String) throws {
-        try call.report("GET", "/sim/v1/journal/summary" + query) { answer in
+        try call.report("GET", "/sim/v1/journal/summary" + query) { response in
             let head = ["Client", "Request", "Status", "Count", "A minute", "Pause afterwards"]
             return Terminal.table(
                 [head]
-                    + answer.elements.map { group in
+                    + response.elements.map { group in
                         let pauses = ["shortest_pause", "longest_pause", "median_pause"].compactMap { group[$0]?.text }
                         let range =
                             Set(pauses).count > 1 ? "\(pauses[0]) to \(pauses[1]), mostly \(pauses[2])" : pauses.first
@@ -130,7 +130,7 @@ extension Subcommand {
             return
         }
 
-        let instances = JSONValue.reading(try call.ask("GET", "/sim/v1/instances").body)?.elements ?? []
+        let instances = JSONValue.reading(try call.send("GET", "/sim/v1/instances").body)?.elements ?? []
         for instance in instances where !instance.text("note").isEmpty {
             Terminal.print("\(instance.text("name")): \(instance.text("note"))")
         }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 /// Clusters of several agents, as a user's test would use them.
@@ -68,7 +68,7 @@ struct FakeConsulAgentsTests {
                 """
         )
 
-        let bearer = consul.first.bearing(secret)
+        let bearer = consul.first.withToken(secret)
         await expectEqual(consul.kv.put("k", "v"), false)
         await expect(bearer.kv.put("k", "v"))
         await expectEqual(bearer.kv.get("k")?.text, "v")
@@ -97,7 +97,7 @@ struct FakeConsulAgentsTests {
         try await other.deregister(service: "web")
         await expectEqual(other.send("GET", "/v1/agent/services").text, "{}")
 
-        await #expect(throws: FakeConsul.Refusal.self) { try await other.deregister(service: "web") }
+        await #expect(throws: FakeConsul.RequestError.self) { try await other.deregister(service: "web") }
         await consul.reset()
         await expectNil(other.kv.get("k"))
 
@@ -143,7 +143,7 @@ struct FakeConsulAgentsTests {
     }
 
     @Test func impossibleClusters_areRejected() async throws {
-        func refusal(_ servers: Int?, _ clients: Int?, _ text: String = "") async -> String? {
+        func errorMessage(_ servers: Int?, _ clients: Int?, _ text: String = "") async -> String? {
             do {
                 await (try FakeConsul.start(servers: servers, clients: clients, configuration: text)).stop()
                 return nil
@@ -153,12 +153,12 @@ struct FakeConsulAgentsTests {
         }
 
         await expectEqual(
-            refusal(0, nil),
+            errorMessage(0, nil),
             #"simulation: datacenter "dc1" must have at least 1 server, not 0"#
         )
-        await expectEqual(refusal(3, 19_998), "simulation: must have at most 20000 agents")
+        await expectEqual(errorMessage(3, 19_998), "simulation: must have at most 20000 agents")
         await expectEqual(
-            refusal(3, nil, #"simulation { datacenters { a = 1 } }"#)?.contains("cannot be combined"),
+            errorMessage(3, nil, #"simulation { datacenters { a = 1 } }"#)?.contains("cannot be combined"),
             true
         )
     }

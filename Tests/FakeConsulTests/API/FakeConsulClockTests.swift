@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -11,7 +11,7 @@ struct FakeConsulClockTests {
     private actor Diary {
         private(set) var entries: [String] = []
 
-        func note(_ entry: String) {
+        func record(_ entry: String) {
             entries.append(entry)
         }
     }
@@ -25,7 +25,7 @@ struct FakeConsulClockTests {
                 for seconds in [30, 10, 20] {
                     group.addTask {
                         try await clock.sleep(for: .seconds(seconds))
-                        await diary.note("\(seconds) at \(start.duration(to: clock.now))")
+                        await diary.record("\(seconds) at \(start.duration(to: clock.now))")
                     }
                 }
 
@@ -91,8 +91,8 @@ struct FakeConsulClockTests {
     }
 
     private func session(in consul: FakeConsul) async throws -> String {
-        let answer = await consul.send("PUT", "/v1/session/create", body: Array(#"{"TTL": "10s"}"#.utf8))
-        return try require(JSONValue.reading(answer.body)?["ID"]?.text)
+        let response = await consul.send("PUT", "/v1/session/create", body: Array(#"{"TTL": "10s"}"#.utf8))
+        return try require(JSONValue.reading(response.body)?["ID"]?.text)
     }
 
     @Test func sleep_endsImmediately_whenItsTaskIsCancelled() async throws {

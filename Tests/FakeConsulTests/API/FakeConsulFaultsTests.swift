@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -48,15 +48,15 @@ struct FakeConsulFaultsTests {
 
     @Test func errors_areThrown_andNothingChanges() async throws {
         let consul = try await FakeConsul.start(seed: 1)
-        await #expect(throws: FaultRefusal.self) { try await consul.inject(.crash("s9")) }
-        await #expect(throws: FaultRefusal.self) {
+        await #expect(throws: FaultError.self) { try await consul.inject(.crash("s9")) }
+        await #expect(throws: FaultError.self) {
             try await consul.inject(.lag(.leader, by: .entries(0)))
         }
         await expect(consul.faults.isEmpty)
 
         await consul.healAll()
         await consul.stop()
-        await #expect(throws: FaultRefusal.self) { try await consul.inject(.crash(.leader)) }
+        await #expect(throws: FaultError.self) { try await consul.inject(.crash(.leader)) }
     }
 
     @Test func clock_goesToTheNextEvent() async throws {
@@ -85,13 +85,13 @@ struct FakeConsulFaultsTests {
         )
 
         let before = await consul.now
-        let answer = try client.send("POST", "/sim/v1/clock/advance", Array(#"{"by":"1h"}"#.utf8))
-        expectEqual(answer.status, 200)
+        let response = try client.send("POST", "/sim/v1/clock/advance", Array(#"{"by":"1h"}"#.utf8))
+        expectEqual(response.status, 200)
 
         let after = await consul.now
         expectEqual(after - before, .seconds(3600))
         expectEqual(
-            JSONValue.reading(answer.body)?["now"]?.text,
+            JSONValue.reading(response.body)?["now"]?.text,
             Timestamp.rfc3339(nanoseconds: after.nanoseconds)
         )
 
@@ -116,9 +116,9 @@ struct FakeConsulFaultsTests {
         let consul = try await FakeConsul.start(seed: 1)
         let client = try AgentClient(address: consul.simAddress)
         let body = Array(#"{"kind":"crash","selector":"all"}"#.utf8)
-        let answer = try client.send("POST", "/sim/v1/faults", body)
-        expectEqual(answer.status, 200)
-        expect(answer.text, contains: #""id": "f1""#)
+        let response = try client.send("POST", "/sim/v1/faults", body)
+        expectEqual(response.status, 200)
+        expect(response.text, contains: #""id": "f1""#)
 
         let agent = try AgentClient(address: consul.address)
         #expect(throws: IOError.self) { try agent.send("GET", "/v1/status/leader") }

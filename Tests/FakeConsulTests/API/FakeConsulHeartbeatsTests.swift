@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsulTestSupport
 import Foundation
-import TestSupport
 import Testing
 
 @testable import FakeConsul
@@ -20,8 +20,8 @@ struct FakeConsulHeartbeatsTests {
         at agent: FakeConsul.Agent
     ) async throws -> String {
         let body = Array(#"{"Name": "\#(name)", "TTL": "10s", "LockDelay": "0s"}"#.utf8)
-        let answer = await agent.send("PUT", "/v1/session/create", body: body)
-        let session = try require(JSONValue.reading(answer.body)?["ID"]?.text)
+        let response = await agent.send("PUT", "/v1/session/create", body: body)
+        let session = try require(JSONValue.reading(response.body)?["ID"]?.text)
         await expect(agent.send("PUT", "/v1/kv/\(key)?acquire=\(session)").text, hasPrefix: "true")
         return session
     }
@@ -40,7 +40,7 @@ struct FakeConsulHeartbeatsTests {
             }
 
             await #expect(
-                throws: FaultRefusal(#"dead: no session and no TTL check is called "worker2"; did you mean worker-2?"#)
+                throws: FaultError(#"dead: no session and no TTL check is called "worker2"; did you mean worker-2?"#)
             ) { try await consul.advance(by: .seconds(60), heartbeats: .keep(except: ["worker2"])) }
             try await consul.advance(by: .seconds(60), heartbeats: .keep(except: ["worker-2"]))
             await expectEqual(consul.kv.get("healthy")?.session, healthy)
@@ -123,11 +123,11 @@ struct FakeConsulHeartbeatsTests {
     @Test func sleepingClient_getsAResponseAtItsTime_whileAnotherAdvancesTheClock() async throws {
         try await withFakeConsul(paused: true) { consul in
             let start = consul.clock.now
-            async let answer = sleep(in: consul)
+            async let response = sleep(in: consul)
             try await consul.wait(for: .sleepers(1), within: .seconds(60))
             await consul.advance(by: .seconds(30))
             try await expectEqual(
-                answer,
+                response,
                 Timestamp.rfc3339(nanoseconds: (start + .seconds(10)).nanoseconds)
             )
         }
@@ -135,12 +135,12 @@ struct FakeConsulHeartbeatsTests {
 
     @Test func sleepingClient_keepsSleeping_afterAReset() async throws {
         try await withFakeConsul(paused: true) { consul in
-            async let answer = sleep(in: consul)
+            async let response = sleep(in: consul)
             try await consul.wait(for: .sleepers(1), within: .seconds(60))
             await consul.reset()
             await expectEqual(sleepers(of: consul), 1)
             await consul.advance(by: .seconds(10))
-            try await expect(answer != nil)
+            try await expect(response != nil)
         }
     }
 

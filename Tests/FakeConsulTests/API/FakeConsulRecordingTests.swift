@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsulTestSupport
 import Foundation
-import TestSupport
 import Testing
 
 @testable import FakeConsul
@@ -51,7 +51,7 @@ struct FakeConsulRecordingTests {
         expectEqual(world.failures.count, 1)
         expectEqual(world.journalReader.entries(.all).count, seen)
 
-        let rules = world.wire.desk.entries.map(\.rule.id)
+        let rules = world.wire.ruleTable.entries.map(\.rule.id)
         expect(rules, contains: "cut")
         expect(!rules.contains("gone"))
     }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsulTestSupport
 import Foundation
-import TestSupport
 import Testing
 
 @testable import FakeConsul
@@ -49,10 +49,10 @@ struct FakeConsulScopeTests {
 
     /// The body may capture values that are not `Sendable`.
     @MainActor @Test func scope_worksOnTheMainActor() async throws {
-        final class Notes {
+        final class Records {
             var texts: [String] = []
         }
-        let notes = Notes()
+        let notes = Records()
         try await withFakeConsul { consul in
             MainActor.assertIsolated()
             notes.texts.append(await consul.leader ?? "")

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import FakeConsulTestSupport
 import Foundation
-import TestSupport
 import Testing
 
 #if canImport(FoundationNetworking)
@@ -56,14 +56,14 @@ struct FakeConsulTests {
         await consul.kv.put("k", "v")
         await consul.pause()
         let index = try require(await consul.send("GET", "/v1/kv/k").header("X-Consul-Index"))
-        async let answer = consul.send("GET", "/v1/kv/k?index=\(index)&wait=5m")
+        async let response = consul.send("GET", "/v1/kv/k?index=\(index)&wait=5m")
 
         while await consul.blockedQueries == 0 {
             await Task.yield()
         }
 
         await consul.advance(by: .seconds(320))
-        await expectEqual(answer.status, 200)
+        await expectEqual(response.status, 200)
 
         await consul.stop()
     }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -106,7 +106,7 @@ struct FakeConsulWaitingTests {
             )
 
             let failing = {
-                try await consul.wait(within: .milliseconds(20)) { throw FaultRefusal("no") }
+                try await consul.wait(within: .milliseconds(20)) { throw FaultError("no") }
             }
             let start = "the condition was still false after 20ms: it threw no; node1 leader"
             await expectEqual(self.message(failing)?.hasPrefix(start), true)
@@ -139,12 +139,12 @@ struct FakeConsulWaitingTests {
         try await withFakeConsul(paused: true) { consul in
             await consul.kv.put("k", "v")
             let before = consul.clock.now
-            async let answer = consul.send("GET", "/v1/kv/k?index=1000000&wait=5m")
+            async let response = consul.send("GET", "/v1/kv/k?index=1000000&wait=5m")
             try await consul.wait(for: .blockedQueries(1), within: .seconds(60))
             expectEqual(consul.clock.now, before)
 
             await consul.advance(by: .seconds(320))
-            await expectEqual(answer.status, 200)
+            await expectEqual(response.status, 200)
         }
     }
 

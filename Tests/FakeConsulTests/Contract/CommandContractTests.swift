@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsulTestSupport
 import Foundation
-import TestSupport
 import Testing
 
 @testable import FakeConsul
@@ -42,7 +42,7 @@ struct CommandContractTests {
         for (number, step) in contract.steps.enumerated() {
             do {
                 if step.kind == "cli" {
-                    try await run.play(step)
+                    try await run.run(step)
                 } else {
                     let body = step.request["body"].map { Array($0.canonical.utf8) } ?? []
                     let method = step.request["method"]?.text ?? "GET"
@@ -75,12 +75,12 @@ private struct CommandRun {
         saved["tmp"] = folder.path
     }
 
-    mutating func play(_ step: ContractStep) async throws {
+    mutating func run(_ step: ContractStep) async throws {
         for (name, text) in texts(of: step, "files") {
             try Data(text.utf8).write(to: folder.appendingPathComponent(name))
         }
 
-        let agent = ["CONSUL_HTTP_ADDR": address, ConsulRelease.variable: release]
+        let agent = ["CONSUL_HTTP_ADDR": address, ConsulRelease.environmentVariable: release]
         let environment = agent.merging(texts(of: step, "env")) { $1 }
         let outcome = try await BuiltCommand.run(
             (step.json["args"]?.elements ?? []).map { fill($0.text ?? "") },

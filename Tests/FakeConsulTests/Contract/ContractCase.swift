@@ -48,7 +48,7 @@ struct ContractCase: Sendable, CustomTestStringConvertible {
     }
 
     /// Returns the number of recorded responses.
-    static func answerCount() -> Int {
+    static func responseCount() -> Int {
         ["contract", "recorded"].reduce(0) { sum, folder in
             let path = fixtures.appendingPathComponent(folder).path
             let files = FileManager.default.enumerator(atPath: path)?.compactMap { $0 as? String } ?? []

@@ -317,13 +317,13 @@ struct ContractComparer {
 
         for (token, actual) in zip(pattern.tokens, captures) {
             switch token {
-            case .uuid(let number): try noteUUID(number, actual, at: path)
-            case .index(let recorded): try noteIndex(recorded, actual, at: path)
+            case .uuid(let number): try recordUUID(number, actual, at: path)
+            case .index(let recorded): try recordIndex(recorded, actual, at: path)
             }
         }
     }
 
-    private mutating func noteUUID(_ number: String, _ actual: String, at path: String) throws {
+    private mutating func recordUUID(_ number: String, _ actual: String, at path: String) throws {
         if let earlier = uuids[number], earlier != actual {
             throw Mismatch("\(path): uuid \(number) was \(earlier), is \(actual)")
         }
@@ -335,7 +335,7 @@ struct ContractComparer {
         recordedUUIDs[actual] = number
     }
 
-    private mutating func noteIndex(_ recorded: String, _ text: String, at path: String) throws {
+    private mutating func recordIndex(_ recorded: String, _ text: String, at path: String) throws {
         guard let actual = UInt64(text) else { throw Mismatch("\(path): \(text) is no index") }
         guard let recorded = UInt64(recorded) else {
             if actual > startIndex {

@@ -24,7 +24,7 @@ final class ContractRun {
     private var bodies: [String: [UInt8]] = [:]
     /// True if the agent's state can be read before the case starts.
     private let isOpen: Bool
-    private var flying: [String: (id: RequestID, startedAt: Instant)] = [:]
+    private var inFlight: [String: (id: RequestID, startedAt: Instant)] = [:]
     private var ports = ContractRun.ports
 
     init(_ contract: ContractCase) throws {
@@ -54,7 +54,7 @@ final class ContractRun {
     }
 
     /// Runs every step, and returns the problems, each with its step.
-    func play(_ contract: ContractCase) -> [String] {
+    func run(_ contract: ContractCase) -> [String] {
         var comparer = ContractComparer(
             startIndex: startIndex,
             ports: ports,
@@ -66,7 +66,7 @@ final class ContractRun {
             do {
                 if step.kind == "dns" {
                     let want = step.expected ?? .null
-                    try comparer.compare(ask(step), to: want)
+                    try comparer.compare(query(step), to: want)
                     continue
                 }
 
@@ -106,11 +106,11 @@ final class ContractRun {
             let id = submit(step)
             return try finish(step, id: id, startedAt: startedAt)
         case "start":
-            flying[step.id] = (submit(step), world.now)
+            inFlight[step.id] = (submit(step), world.now)
             world.advance(by: .nanoseconds(Int64((step.json["settle"]?.double ?? 0.3) * 1e9)))
             return nil
         case "join":
-            guard let (id, startedAt) = flying.removeValue(forKey: step.id) else {
+            guard let (id, startedAt) = inFlight.removeValue(forKey: step.id) else {
                 throw Mismatch("nothing started as \(step.id)")
             }
             return try finish(step, id: id, startedAt: startedAt)
@@ -125,10 +125,10 @@ final class ContractRun {
         }
     }
 
-    private func ask(_ step: ContractStep) -> DNSMessage {
+    private func query(_ step: ContractStep) -> DNSMessage {
         let query = step.json["query"] ?? .null
         let isTrue = { (name: String) -> Bool? in query[name].map { $0.canonical == "true" } }
-        return world.ask(
+        return world.query(
             saved.fill(query["name"]?.text ?? ""),
             DNSType(name: query["type"]?.text ?? "A") ?? .a,
             isTCP: isTrue("tcp") ?? false,
@@ -148,7 +148,7 @@ final class ContractRun {
             return nil
         }
 
-        guard let (response, answeredAt) = world.answer(to: id, within: .seconds(90)) else {
+        guard let (response, answeredAt) = world.takeResponse(to: id, within: .seconds(90)) else {
             throw Mismatch("no answer in 90 s")
         }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -17,7 +17,7 @@ struct ContractTests {
 
     @Test(arguments: cases)
     func responses_matchConsul(_ contract: ContractCase) throws {
-        let problems = try ContractRun(contract).play(contract)
+        let problems = try ContractRun(contract).run(contract)
         expect(problems.isEmpty, "\(contract.name):\n\(problems.joined(separator: "\n"))")
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -63,10 +63,10 @@ struct RegressionReleasesTests {
             )
         }
 
-        expectEqual(world.ask("primary.db.service.consul").answers.count, isBroken ? 2 : 1)
-        expectEqual(world.ask("_db._primary.service.consul", .srv).answers.count, 1)
+        expectEqual(world.query("primary.db.service.consul").answers.count, isBroken ? 2 : 1)
+        expectEqual(world.query("_db._primary.service.consul", .srv).answers.count, 1)
 
-        let records = world.ask("db.service.consul", .srv).answers.map(\.text)
+        let records = world.query("db.service.consul", .srv).answers.map(\.text)
         let target = isBroken ? " db.service.dc1.consul." : ".addr.dc1.consul."
         expectEqual(records.count { $0.hasSuffix(target) }, 2, "\(records)")
     }

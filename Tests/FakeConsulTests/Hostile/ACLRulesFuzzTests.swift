@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -36,7 +36,7 @@ struct ACLRulesFuzzTests {
         ]
 
         var read = 0
-        var refused = 0
+        var rejected = 0
         for round in 0..<Self.rounds {
             let text = String(decoding: mutator.mutate(corpus[round % corpus.count]), as: UTF8.self)
             do {
@@ -47,12 +47,12 @@ struct ACLRulesFuzzTests {
                 read += 1
             } catch {
                 expect(!error.message.isEmpty)
-                refused += 1
+                rejected += 1
             }
         }
 
-        expectGreaterThan(read, Self.rounds / 100, "\(read) were read, \(refused) refused")
-        expectGreaterThan(refused, Self.rounds / 4, "\(read) were read, \(refused) refused")
+        expectGreaterThan(read, Self.rounds / 100, "\(read) were read, \(rejected) refused")
+        expectGreaterThan(rejected, Self.rounds / 4, "\(read) were read, \(rejected) refused")
     }
 
     @Test func deepRules_areRejected() {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsulTestSupport
 import Foundation
 import Scenarios
-import TestSupport
 import Testing
 
 @testable import FakeConsul
@@ -32,16 +32,16 @@ struct FormatFuzzTests {
         }
 
         var mutator = Mutator(seed: Effort.seeds(1).lowerBound, alphabet: format.alphabet)
-        var refused = 0
+        var rejected = 0
         for round in 0..<Self.count {
             let document = format.documents[round % format.documents.count]
             if !format.reads(mutator.mutate(document)) {
-                refused += 1
+                rejected += 1
             }
         }
 
         // The mutations must make some documents invalid, but not all.
-        expectGreaterThan(refused, Self.count / 20)
+        expectGreaterThan(rejected, Self.count / 20)
     }
 
     // MARK: The formats
@@ -158,7 +158,7 @@ struct FormatFuzzTests {
         documents: (try? RecordedWorld.sample).map { [$0] } ?? [],
         alphabet: binary,
         reads: { record in
-            var file = Recording.mark
+            var file = Recording.magic
             LogFrames.append(record, to: &file)
             return (try? Recording(file)) != nil
         }

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 @testable import FakeConsul
 
 /// A world whose clients send arbitrary input. It checks that each request gets exactly one response or is still
 /// pending.
 final class HostileWorld {
-    enum Fate: Equatable {
-        case waiting, answered, streaming
+    enum RequestState: Equatable {
+        case waiting, responded, streaming
     }
 
     private let world: TestWorld
@@ -16,14 +16,14 @@ final class HostileWorld {
     private(set) var problems: [String] = []
     /// The number of requests that the parser produced, and the number of inputs that it rejected.
     private(set) var requestCount = 0
-    private(set) var refusalCount = 0
+    private(set) var rejectionCount = 0
     /// The number of responses by status code.
     private(set) var statuses: [Int: Int] = [:]
     /// The pending requests, in order of arrival.
     private(set) var waiting: [RequestID] = []
-    private var fates: [RequestID: Fate] = [:]
-    private var lastAnswer: Response?
-    private var kept: [(key: String, value: String)] = []
+    private var requestStates: [RequestID: RequestState] = [:]
+    private var lastResponse: Response?
+    private var canaries: [(key: String, value: String)] = []
     /// The last request that was sent. Its ID is known once it has produced an effect.
     private var newest: UInt64 = 0
 
@@ -49,10 +49,10 @@ final class HostileWorld {
                 hasEnded = true
             case .sendContinue:
                 break
-            case .refused(let refusal):
-                refusalCount += 1
-                if !Self.isValid(refusal.status) {
-                    problems.append("refused with \(refusal.status.code)")
+            case .rejected(let error):
+                rejectionCount += 1
+                if !Self.isValid(error.status) {
+                    problems.append("refused with \(error.status.code)")
                 }
                 return
             case .request(let request, _):
@@ -69,26 +69,26 @@ final class HostileWorld {
         }
 
         // Skip requests that would delete the canary keys.
-        if deletesKept(request) {
+        if deletesCanaries(request) {
             return
         }
 
         let id = world.send(request, to: 0)
-        if fate(of: id) != .answered {
+        if requestState(of: id) != .responded {
             waiting.append(id)
         }
     }
 
     /// Nil if the client has hung up.
-    private func fate(of id: RequestID) -> Fate? {
+    private func requestState(of id: RequestID) -> RequestState? {
         if id.serial > newest {
             newest = id.serial
-            fates[id] = .waiting
+            requestStates[id] = .waiting
         }
-        return fates[id]
+        return requestStates[id]
     }
 
-    private func deletesKept(_ request: Request) -> Bool {
+    private func deletesCanaries(_ request: Request) -> Bool {
         if request.path.starts(with: "/v1/txn".utf8) {
             return String(decoding: request.body, as: UTF8.self).lowercased().contains("tree")
         }
@@ -99,20 +99,20 @@ final class HostileWorld {
             return false
         }
 
-        return Self.keptPrefix.utf8.starts(with: request.path.dropFirst(7))
+        return Self.canaryPrefix.utf8.starts(with: request.path.dropFirst(7))
     }
 
     func advance(by duration: Duration) {
         world.advance(by: duration)
-        waiting.removeAll { fates[$0] == .answered }
+        waiting.removeAll { requestStates[$0] == .responded }
     }
 
     /// Disconnects the clients of the oldest pending requests.
     func hangUp(_ count: Int) {
-        for id in waiting.prefix(count) where fates[id] != .answered {
+        for id in waiting.prefix(count) where requestStates[id] != .responded {
             let answersAfterHangUp = world.change { $0.clientHungUp(id) }
             if !answersAfterHangUp {
-                fates[id] = nil
+                requestStates[id] = nil
             }
         }
 
@@ -129,29 +129,29 @@ final class HostileWorld {
 
     // MARK: Invariants
 
-    private static let keptPrefix = "hostile-kept/"
+    private static let canaryPrefix = "hostile-kept/"
 
     /// Writes a canary key. The response must be `true`.
-    func keep() {
-        let pair = (key: "\(Self.keptPrefix)\(kept.count)", value: "v\(newest)")
-        kept.append(pair)
-        let answer = answer("PUT", "/v1/kv/\(pair.key)", pair.value)
-        if answer?.status != .ok || answer?.body.starts(with: "true".utf8) != true {
-            problems.append("a plain write was answered \(answer.map { "\($0.status.code)" } ?? "nothing")")
+    func writeCanary() {
+        let pair = (key: "\(Self.canaryPrefix)\(canaries.count)", value: "v\(newest)")
+        canaries.append(pair)
+        let response = sendRequest("PUT", "/v1/kv/\(pair.key)", pair.value)
+        if response?.status != .ok || response?.body.starts(with: "true".utf8) != true {
+            problems.append("a plain write was answered \(response.map { "\($0.status.code)" } ?? "nothing")")
         }
     }
 
     /// Checks that every canary key is still there.
-    func checkKept() {
-        for (key, value) in kept where answer("GET", "/v1/kv/\(key)?raw", "")?.body != Array(value.utf8) {
+    func checkCanaries() {
+        for (key, value) in canaries where sendRequest("GET", "/v1/kv/\(key)?raw", "")?.body != Array(value.utf8) {
             problems.append("\(key) is lost")
         }
     }
 
-    private func answer(_ method: String, _ target: String, _ body: String) -> Response? {
-        lastAnswer = nil
+    private func sendRequest(_ method: String, _ target: String, _ body: String) -> Response? {
+        lastResponse = nil
         send(SampleRequest(method: method, target: target, body: Array(body.utf8)).bytes)
-        return lastAnswer
+        return lastResponse
     }
 
     func takeProblems() -> [String] {
@@ -166,15 +166,15 @@ final class HostileWorld {
         case .respond(let id, let response):
             take(response, of: id)
         case .begin(let id, let head):
-            if fate(of: id) != .waiting {
-                problems.append("a stream for a request that is \(fates[id].map { "\($0)" } ?? "gone")")
+            if requestState(of: id) != .waiting {
+                problems.append("a stream for a request that is \(requestStates[id].map { "\($0)" } ?? "gone")")
             }
-            fates[id] = .streaming
+            requestStates[id] = .streaming
             if !Self.isValid(head.status) {
                 problems.append("status \(head.status.code)")
             }
         case .send(let id, _):
-            if fates[id] != .streaming {
+            if requestStates[id] != .streaming {
                 problems.append("a piece for no stream")
             }
         default:
@@ -183,18 +183,18 @@ final class HostileWorld {
     }
 
     private func take(_ response: Response, of id: RequestID) {
-        if fate(of: id) != .waiting {
-            problems.append("an answer to a request that is \(fates[id].map { "\($0)" } ?? "gone")")
+        if requestState(of: id) != .waiting {
+            problems.append("an answer to a request that is \(requestStates[id].map { "\($0)" } ?? "gone")")
         }
 
-        fates[id] = .answered
-        lastAnswer = response
+        requestStates[id] = .responded
+        lastResponse = response
         statuses[response.status.code, default: 0] += 1
 
         if !Self.isValid(response.status) {
             problems.append("status \(response.status.code)")
         }
-        if response.status.code >= 500, let word = Self.ownWord(in: response.body) {
+        if response.status.code >= 500, let word = Self.leakedWord(in: response.body) {
             problems.append("the text says \(word): \(String(decoding: response.body.prefix(300), as: UTF8.self))")
         }
 
@@ -213,7 +213,7 @@ final class HostileWorld {
 
     /// Returns a word from our code or the Swift runtime that leaked into the body, and that no Consul response
     /// contains.
-    private static func ownWord(in body: [UInt8]) -> String? {
+    private static func leakedWord(in body: [UInt8]) -> String? {
         let text = String(decoding: body.prefix(2000), as: UTF8.self)
         return [
             "Optional(",

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -218,11 +218,11 @@ struct LargeInputTests {
         let piece =
             (declared ? [] : Array("10000\r\n".utf8)) + [UInt8](repeating: 0x78, count: 1 << 16)
             + (declared ? [] : Array("\r\n".utf8))
-        var faults: [BodyFault?] = []
+        var faults: [BodyError?] = []
 
         for _ in 0..<1600 {
             if case .request(let request, let framing) = parser.next(bodyLimit: { _ in limit }) {
-                faults.append(request.bodyFault)
+                faults.append(request.bodyError)
                 expect(framing.mustClose)
                 expectAtMost(request.body.count, limit + piece.count)
             }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsulTestSupport
 import Foundation
-import TestSupport
 import Testing
 
 @testable import FakeConsul
@@ -15,13 +15,13 @@ struct RequestFuzzTests {
     /// The number of requests after which the world is replaced, so that its state stays small.
     private static let lifetime = 1_500
     /// The maximum CPU time for one request, in seconds.
-    private static let patience = 5.0
+    private static let cpuTimeLimit = 5.0
 
     @Test(arguments: Effort.seeds(4))
     func mutatedRequests_eachGetOneResponse_andNothingIsLost(seed: UInt64) throws {
         let corpus = RequestCorpus.all
         let documents = RequestCorpus.withJSON
-        let diary = Diary(seed: seed)
+        let crashLog = CrashLog(seed: seed)
         var mutator = RequestMutator(seed: seed)
         var world = try HostileWorld(seed: seed)
         var requests = 0
@@ -36,22 +36,22 @@ struct RequestFuzzTests {
             }
 
             let request = mutator.next(from: corpus, documents)
-            diary.note(request, round: round)
+            crashLog.record(request, round: round)
             let start = threadSeconds()
             world.send(request)
-            live(in: world, round: round, &mutator)
+            runBackgroundActivity(in: world, round: round, &mutator)
             let spent = threadSeconds() - start
             let problems = world.takeProblems()
 
-            if problems.isEmpty && spent < Self.patience {
+            if problems.isEmpty && spent < Self.cpuTimeLimit {
                 continue
             }
 
-            Issue.record("seed \(seed) round \(round), \(spent) s: \(problems)\n\(Diary.text(of: request))")
+            Issue.record("seed \(seed) round \(round), \(spent) s: \(problems)\n\(CrashLog.text(of: request))")
         }
 
         finish(world, "seed \(seed) at the end")
-        diary.remove()
+        crashLog.remove()
 
         // Otherwise only the parser or the error paths were exercised.
         expectGreaterThan(
@@ -70,33 +70,33 @@ struct RequestFuzzTests {
     }
 
     /// Simulates background activity: time passes, clients disconnect, and other clients write.
-    private func live(in world: HostileWorld, round: Int, _ mutator: inout RequestMutator) {
+    private func runBackgroundActivity(in world: HostileWorld, round: Int, _ mutator: inout RequestMutator) {
         if world.waiting.count > 24 {
             world.hangUp(mutator.below(2) == 0 ? world.waiting.count : 12)
         }
         if round % 64 == 63 {
-            world.keep()
+            world.writeCanary()
         }
         if round % 128 == 127 {
             world.advance(by: .milliseconds(mutator.below(20_000)))
         }
     }
 
-    private func finish(_ world: HostileWorld, _ place: String) {
+    private func finish(_ world: HostileWorld, _ context: String) {
         world.advance(by: .seconds(30))
-        world.keep()
-        world.checkKept()
+        world.writeCanary()
+        world.checkCanaries()
         world.hangUp(world.waiting.count)
         let problems = world.takeProblems()
 
         if !problems.isEmpty {
-            Issue.record("\(place): \(problems)")
+            Issue.record("\(context): \(problems)")
         }
     }
 }
 
 /// Saves the current request to a file, so that it survives a crash.
-private struct Diary {
+private struct CrashLog {
     private let path: String
     private let file: FileHandle?
     private let seed: UInt64
@@ -108,7 +108,7 @@ private struct Diary {
         file = FileHandle(forWritingAtPath: path)
     }
 
-    func note(_ request: [UInt8], round: Int) {
+    func record(_ request: [UInt8], round: Int) {
         try? file?.seek(toOffset: 0)
         try? file?.truncate(atOffset: 0)
         try? file?.write(contentsOf: Data("seed \(seed) round \(round)\n".utf8) + Data(request))

@@ -31,13 +31,13 @@ struct RequestMutator {
         case 8:
             sample.body = bytes.mutate(sample.body)
         case 9..<13:
-            sample.target = withAbsurdQuery(sample.target)
+            sample.target = withMutatedQuery(sample.target)
         case 13:
             sample.headers.append(Hostile.headers[below(Hostile.headers.count)])
         case 14:
             sample.target += Hostile.tails[below(Hostile.tails.count)]
         case 15:
-            frameBadly(&sample)
+            corruptFraming(&sample)
         case 16:
             sample.method = Hostile.methods[below(Hostile.methods.count)]
         case 17, 18:
@@ -57,7 +57,7 @@ struct RequestMutator {
     }
 
     /// Replaces a value or adds a parameter.
-    private mutating func withAbsurdQuery(_ target: String) -> String {
+    private mutating func withMutatedQuery(_ target: String) -> String {
         let value = Hostile.values[below(Hostile.values.count)]
         let parts = target.split(separator: "?", maxSplits: 1).map(String.init)
         guard let path = parts.first else { return target }
@@ -73,7 +73,7 @@ struct RequestMutator {
         return path + "?" + pairs.joined(separator: "&")
     }
 
-    private mutating func frameBadly(_ sample: inout SampleRequest) {
+    private mutating func corruptFraming(_ sample: inout SampleRequest) {
         if below(2) == 0 {
             let count = sample.body.count
             let lengths = [

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -11,12 +11,12 @@ struct SnapshotFuzzTests {
     /// The number of mutated archives.
     private static let count = Effort.rounds(100)
 
-    private let every: EveryObject
+    private let every: CompleteStateFixture
     private let file: [UInt8]
 
     init() throws {
-        every = try EveryObject()
-        file = EveryObject.get("/v1/snapshot", from: every.world).body
+        every = try CompleteStateFixture()
+        file = CompleteStateFixture.get("/v1/snapshot", from: every.world).body
     }
 
     private typealias Tables = [(name: String, bytes: [UInt8])]
@@ -37,8 +37,8 @@ struct SnapshotFuzzTests {
         var mutator = Mutator(seed: 11, alphabet: Array(0...255))
         for _ in 0..<Self.count {
             let broken = mutator.mutate(file)
-            let answer = EveryObject.restore(broken, in: every.world)
-            if answer.status == .internalServerError {
+            let response = CompleteStateFixture.restore(broken, in: every.world)
+            if response.status == .internalServerError {
                 guard every.store.appliedIndex == index else {
                     Issue.record("a refused archive changed something")
                     return
@@ -61,30 +61,30 @@ struct SnapshotFuzzTests {
         var archive = try SnapshotArchive.read(file)
         let state = archive.state
         var mutator = Mutator(seed: 12, alphabet: Array(0...255))
-        var refused = 0
+        var rejected = 0
         var taken = 0
 
         for _ in 0..<max(20, Self.count / 100) {
             let before = (tables: tables(), index: every.store.appliedIndex)
             archive.state = mutator.mutate(state)
-            let answer = EveryObject.restore(archive.bytes(modified: 0), in: every.world)
-            if answer.status == .ok {
+            let response = CompleteStateFixture.restore(archive.bytes(modified: 0), in: every.world)
+            if response.status == .ok {
                 taken += 1
             } else {
-                refused += 1
+                rejected += 1
                 expectEqual(every.store.appliedIndex, before.index)
                 expectEqual(changes(since: before.tables), [])
             }
         }
 
-        expectGreaterThan(refused, taken)
+        expectGreaterThan(rejected, taken)
     }
 
     @Test func mutatedRecords_areRejectedOrAccepted() throws {
         let records = try self.records()
         var mutator = Mutator(seed: 13, alphabet: Array(0...255))
         let header = StateRecordWriter(lastIndex: 9).bytes
-        var refused = 0
+        var rejected = 0
         var taken = 0
 
         for round in 0..<Self.count * 2 {
@@ -104,7 +104,7 @@ struct SnapshotFuzzTests {
             }
 
             guard let state = try? StateSnapshot(records: bytes, index: 9, at: Instant(nanoseconds: 0)) else {
-                refused += 1
+                rejected += 1
                 continue
             }
 
@@ -115,7 +115,7 @@ struct SnapshotFuzzTests {
             }
         }
 
-        expectGreaterThan(refused, Self.count / 5)
+        expectGreaterThan(rejected, Self.count / 5)
         expectGreaterThan(taken, Self.count / 20)
     }
 

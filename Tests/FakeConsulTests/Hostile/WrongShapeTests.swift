@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -10,7 +10,7 @@ struct WrongShapeTests {
     struct Document: Sendable, CustomTestStringConvertible {
         let target: String
         /// The prefix that Consul adds to the decoder's message.
-        var refusal = "Request decode failed: "
+        var errorPrefix = "Request decode failed: "
         /// Fields, by the last component of their path, that also accept values of these kinds.
         var takes: [String: Set<String>] = [:]
         let text: String
@@ -87,7 +87,7 @@ struct WrongShapeTests {
         ),
         Document(
             target: "/v1/txn",
-            refusal: "Failed to parse body: ",
+            errorPrefix: "Failed to parse body: ",
             takes: ["Interval": time, "Definition": ["object"]],
             text: """
                 [{"KV": {"Verb": "set", "Key": "k", "Value": "dg==", "Flags": 1, "Index": 1, "Session": ""}},
@@ -108,7 +108,7 @@ struct WrongShapeTests {
         "object": "{\"x\":1}",
     ]
 
-    private static let words = [
+    private static let decoderMessages = [
         "json: cannot unmarshal ",
         "json: unknown field ",
         "time: ",
@@ -125,29 +125,29 @@ struct WrongShapeTests {
         let whole = world.text("PUT", document.target, document.text)
         expectEqual(whole.status, 200, "\(whole)")
 
-        for (number, place) in json.places.enumerated() {
+        for (number, location) in json.locations.enumerated() {
             for (kind, text) in Self.kinds.sorted(by: { $0.key < $1.key }) {
                 var left = number
                 var body: [UInt8] = []
                 json.write(to: &body, replacing: &left, by: Array(text.utf8))
                 let id = world.submit("PUT", document.target, body: body)
-                guard let (response, _) = world.answer(to: id, within: .zero) else {
-                    expectEqual(kind, "null", "\(place) as \(kind) is not answered")
-                    expect(world.hangUps[id] != nil, "\(place) as \(kind) is not answered")
+                guard let (response, _) = world.takeResponse(to: id, within: .zero) else {
+                    expectEqual(kind, "null", "\(location) as \(kind) is not answered")
+                    expect(world.hangUps[id] != nil, "\(location) as \(kind) is not answered")
                     continue
                 }
 
-                let answer = (status: response.status.code, text: response.text)
+                let result = (status: response.status.code, text: response.text)
                 let takes =
-                    kind == "null" || kind == place.kind && kind != "object" && kind != "array" && kind != "number"
-                    || document.takes[place.name]?.contains(kind) ?? false
-                expect(!answer.text.contains("Optional("), "\(place) \(kind): \(answer)")
+                    kind == "null" || kind == location.kind && kind != "object" && kind != "array" && kind != "number"
+                    || document.takes[location.name]?.contains(kind) ?? false
+                expect(!result.text.contains("Optional("), "\(location) \(kind): \(result)")
 
                 guard !takes else { continue }
 
-                let isInWords = Self.words.contains { answer.text.hasPrefix(document.refusal + $0) }
-                expectEqual(answer.status, 400, "\(place) as \(kind): \(answer)")
-                expect(isInWords, "\(place) as \(kind): \(answer)")
+                let hasKnownMessage = Self.decoderMessages.contains { result.text.hasPrefix(document.errorPrefix + $0) }
+                expectEqual(result.status, 400, "\(location) as \(kind): \(result)")
+                expect(hasKnownMessage, "\(location) as \(kind): \(result)")
             }
         }
     }
@@ -157,12 +157,12 @@ struct WrongShapeTests {
         for document in Self.documents {
             let bytes = Array(document.text.utf8)
             for end in stride(from: 1, to: bytes.count - 1, by: 7) {
-                let answer = world.send("PUT", document.target, body: Array(bytes[..<end]))
-                let text = answer.text
-                expectEqual(answer.status, .badRequest, "\(document.target) \(end): \(text)")
+                let result = world.send("PUT", document.target, body: Array(bytes[..<end]))
+                let text = result.text
+                expectEqual(result.status, .badRequest, "\(document.target) \(end): \(text)")
                 expectEqual(
                     text,
-                    document.refusal + "unexpected EOF",
+                    document.errorPrefix + "unexpected EOF",
                     "\(document.target) \(end): \(text)"
                 )
             }
@@ -179,20 +179,20 @@ struct WrongShapeTests {
 }
 
 extension JSONValue {
-    fileprivate struct Place: CustomStringConvertible {
+    fileprivate struct ValueLocation: CustomStringConvertible {
         let name: String
         let kind: String
         var description: String { "\(name) (\(kind))" }
     }
 
     /// Every value in document order, with its name or the name of its enclosing list.
-    fileprivate var places: [Place] { places(named: "") }
+    fileprivate var locations: [ValueLocation] { locations(named: "") }
 
-    private func places(named name: String) -> [Place] {
-        let own = [Place(name: name, kind: goKind)]
+    private func locations(named name: String) -> [ValueLocation] {
+        let own = [ValueLocation(name: name, kind: goKind)]
         switch self {
-        case .array(let elements): return own + elements.flatMap { $0.places(named: name) }
-        case .object(let members): return own + members.flatMap { $0.value.places(named: $0.name) }
+        case .array(let elements): return own + elements.flatMap { $0.locations(named: name) }
+        case .object(let members): return own + members.flatMap { $0.value.locations(named: $0.name) }
         default: return own
         }
     }

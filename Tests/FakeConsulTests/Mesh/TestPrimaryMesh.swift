@@ -8,9 +8,9 @@ final class TestPrimaryMesh: PrimaryMesh {
     /// The federation states that were written here.
     private(set) var written: [FederationState] = []
     /// The error for the next writes, or nil.
-    var refusal: ConsulError?
+    var error: ConsulError?
 
-    func readRoots(beyond index: UInt64, _ completed: @escaping Completion<(TrustedRoots, UInt64)>) {
+    func readRoots(after index: UInt64, _ completed: @escaping Completion<(TrustedRoots, UInt64)>) {
         completed(.failure(.noPathToDatacenter))
     }
 
@@ -23,8 +23,8 @@ final class TestPrimaryMesh: PrimaryMesh {
     }
 
     func write(_ state: FederationState, _ completed: @escaping Completion<Void>) {
-        if let refusal {
-            return completed(.failure(refusal))
+        if let error {
+            return completed(.failure(error))
         }
         written.append(state)
         completed(.success(()))

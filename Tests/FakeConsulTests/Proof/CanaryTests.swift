@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsulTestSupport
 import Scenarios
-import TestSupport
 import Testing
 
 @testable import FakeConsul
@@ -9,24 +9,24 @@ import Testing
 /// Tests the checkers themselves: each is run on a cluster with an injected bug that it must detect.
 struct CanaryTests {
     struct Case: Sendable, CustomTestStringConvertible {
-        let sabotage: Sabotage
-        let watch: @Sendable () -> InvariantWatch
+        let injectedBug: InjectedBug
+        let watch: @Sendable () -> InvariantChecker
         let name: String
-        var testDescription: String { "\(sabotage) is noticed by: \(name)" }
+        var testDescription: String { "\(injectedBug) is noticed by: \(name)" }
 
         init<Law: Invariant & SendableMetatype>(
-            _ sabotage: Sabotage,
+            _ injectedBug: InjectedBug,
             _ law: @escaping @Sendable () -> Law
         ) {
-            self.sabotage = sabotage
-            watch = { InvariantWatch([law()]) }
+            self.injectedBug = injectedBug
+            watch = { InvariantChecker([law()]) }
             name = Law.name
         }
     }
 
     static let cases = [
-        Case(.forgedVotes) { OneLeaderATerm() },
-        Case(.doubleVotes) { OneLeaderATerm() },
+        Case(.forgedVotes) { OneLeaderPerTerm() },
+        Case(.doubleVotes) { OneLeaderPerTerm() },
         Case(.forgetfulDisks) { CommittedEntriesStay() },
         Case(.skippedApplies) { ServerStatesAgree() },
         Case(.doubleApplies) { AppliesInOrder() },
@@ -38,18 +38,18 @@ struct CanaryTests {
         for seed in 0..<40 as Range<UInt64> {
             // Newer servers use pre-vote, which hides some of the bugs.
             var run = ChaosRun(servers: 3, seed: seed, release: .v1_16, invariants: canary.watch())
-            canary.sabotage.install(in: run.lab)
+            canary.injectedBug.install(in: run.lab)
             _ = run.run()
             guard let violation = run.lab.invariants.violation else { continue }
             expectEqual(violation.name, canary.name)
             return
         }
 
-        Issue.record("forty runs went by and \(canary.name) noticed nothing of \(canary.sabotage)")
+        Issue.record("forty runs went by and \(canary.name) noticed nothing of \(canary.injectedBug)")
     }
 
     @Test func everySabotage_hasItsChecker() {
-        expectEqual(Set(Self.cases.map(\.sabotage)), Set(Sabotage.allCases))
+        expectEqual(Set(Self.cases.map(\.injectedBug)), Set(InjectedBug.allCases))
     }
 
     @Test func staleConsistentReads_areNoticed() {
@@ -57,7 +57,7 @@ struct CanaryTests {
             var run = ChaosRun(
                 servers: 3,
                 seed: seed,
-                invariants: InvariantWatch([ConsistentReadsAreFresh()]),
+                invariants: InvariantChecker([ConsistentReadsAreFresh()]),
                 staleReads: [.consistent]
             )
 
@@ -72,7 +72,7 @@ struct CanaryTests {
             var run = ChaosRun(
                 servers: 3,
                 seed: seed,
-                invariants: InvariantWatch([DefaultReadsNeverGoBack()]),
+                invariants: InvariantChecker([DefaultReadsNeverGoBack()]),
                 staleReads: [.plain]
             )
 
@@ -87,7 +87,7 @@ struct CanaryTests {
             var run = ChaosRun(
                 servers: 3,
                 seed: seed,
-                invariants: InvariantWatch([]),
+                invariants: InvariantChecker([]),
                 staleReads: [.plain, .consistent]
             )
 

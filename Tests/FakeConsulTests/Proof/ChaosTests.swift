@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -15,6 +15,6 @@ struct ChaosTests {
         if let report = run.run() {
             Issue.record("\(report)")
         }
-        expectGreaterThan(run.clients.answers, 10, "the clients did little: \(run.clients.answers)")
+        expectGreaterThan(run.clients.responses, 10, "the clients did little: \(run.clients.responses)")
     }
 }

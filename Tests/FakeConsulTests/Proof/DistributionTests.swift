@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -36,7 +36,7 @@ struct DistributionTests {
             guard let measured = MeasuredTime.all[id] else { continue }
             let comparison = TimeComparison(measured: measured, sample: samples[id] ?? TimeSample())
             rows.append(comparison.row)
-            FactsFile.expect(id, comparison.isRight, comparison.row)
+            MeasurementsFile.expect(id, comparison.isRight, comparison.row)
         }
 
         expect(!rows.isEmpty, "nothing was timed of \(run.event.name)")

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -24,30 +24,30 @@ struct EndpointMatrixTests {
 
     private func check(_ place: String, withACLs: Bool, atLeast count: Int) {
         let matrix = EndpointMatrix.recorded
-        let scene = MatrixScene(place, in: matrix, withACLs: withACLs)
+        let setup = MatrixSetup(place, in: matrix, withACLs: withACLs)
         let rows = matrix.rows.filter { $0.needsACLs == withACLs && $0.cells[place] != nil }
         expectGreaterThan(rows.count, count)
 
         // Send all requests concurrently, as in the recording. Requests that change an agent's local state go last,
         // because they block all requests after them.
-        var answers: [Int: Answer] = [:]
+        var responses: [Int: TimedResponse] = [:]
         let isLate = { (row: EndpointMatrix.Row) in
             row.method == "PUT" && row.target.hasPrefix("/v1/agent/")
         }
 
         for (number, row) in rows.enumerated() where !isLate(row) {
-            scene.ask(row) { answers[number] = $0 }
+            setup.ask(row) { responses[number] = $0 }
         }
 
         for (number, row) in rows.enumerated() where isLate(row) {
-            scene.ask(row) { answers[number] = $0 }
+            setup.ask(row) { responses[number] = $0 }
         }
 
-        scene.lab.run(for: .seconds(310))
+        setup.lab.run(for: .seconds(310))
         for (number, row) in rows.enumerated() {
             guard let cell = row.cells[place] else { continue }
-            let problems = scene.problems(with: answers[number], to: row, cell, in: matrix)
-            FactsFile.expect("\(place) \(row.title)", problems.isEmpty, problems.joined(separator: "; "))
+            let problems = setup.problems(with: responses[number], to: row, cell, in: matrix)
+            MeasurementsFile.expect("\(place) \(row.title)", problems.isEmpty, problems.joined(separator: "; "))
         }
     }
 }

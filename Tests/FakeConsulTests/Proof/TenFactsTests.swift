@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -42,8 +42,8 @@ struct TenFactsTests {
         lab.run(for: .milliseconds(100))
 
         // A: Raft still names the dead leader, and TCP connections to it are refused.
-        expectEqual(lab.ask("GET", "/v1/status/leader", at: follower).text, "\"\(address)\"")
-        let refused = lab.ask("GET", "/v1/kv/x", at: follower)
+        expectEqual(lab.request("GET", "/v1/status/leader", at: follower).text, "\"\(address)\"")
+        let refused = lab.request("GET", "/v1/kv/x", at: follower)
         expectEqual(
             refused.text,
             "rpc error getting client: failed to get conn: dial tcp \(own):0->\(address): "
@@ -54,9 +54,9 @@ struct TenFactsTests {
 
         // B: gossip has removed the server. 1.16.4 does not retry this error.
         lab.wait(.seconds(12)) { lab.isLost(leader, for: follower) }
-        expectEqual(lab.ask("GET", "/v1/status/leader", at: follower).text, "\"\(address)\"")
+        expectEqual(lab.request("GET", "/v1/status/leader", at: follower).text, "\"\(address)\"")
 
-        let untracked = lab.ask("GET", "/v1/kv/x", at: follower)
+        let untracked = lab.request("GET", "/v1/kv/x", at: follower)
         expectEqual(untracked.text, Self.notTracked)
         expectEqual(untracked.status, 500, "\(untracked.text)")
         expectLessThan(untracked.seconds, 0.05, "\(untracked.text)")
@@ -67,9 +67,9 @@ struct TenFactsTests {
         }
 
         lab.wait(.seconds(60)) { lab.leader(seenBy: follower) == nil }
-        expectEqual(lab.ask("GET", "/v1/status/leader", at: follower).text, "\"\"")
+        expectEqual(lab.request("GET", "/v1/status/leader", at: follower).text, "\"\"")
 
-        let held = lab.ask("GET", "/v1/kv/x", at: follower)
+        let held = lab.request("GET", "/v1/kv/x", at: follower)
         expectGreaterThan(held.seconds, 5)
         expectEqual(held.text, Self.noLeader)
     }
@@ -77,16 +77,16 @@ struct TenFactsTests {
     @Test func fact2_staleReads_areServedByAnyLiveServer_butNotByOneThatNeverHeardOfALeader() throws {
         let lab = settled()
         let leader = try require(lab.leader)
-        _ = lab.ask("PUT", "/v1/kv/x", "1", at: leader)
+        _ = lab.request("PUT", "/v1/kv/x", "1", at: leader)
         crashAll(but: leader, in: lab)
         lab.run(for: .seconds(3))
-        let early = lab.ask("GET", "/v1/kv/x?stale", at: leader)
+        let early = lab.request("GET", "/v1/kv/x?stale", at: leader)
         expectEqual(early.status, 200)
         expectEqual(early.header("X-Consul-Knownleader"), "false")
         expectLessThan(early.seconds, 0.05)
 
         lab.run(for: .seconds(5))
-        let late = lab.ask("GET", "/v1/kv/x?stale", at: leader)
+        let late = lab.request("GET", "/v1/kv/x?stale", at: leader)
         let contacts = [early, late].map { $0.header("X-Consul-Lastcontact").flatMap { Int($0) } ?? 0 }
         expect(contacts[0], isIn: 2_000...3_000, "\(contacts)")
         expectGreaterThan(contacts[1], contacts[0] + 4_500, "\(contacts)")
@@ -94,12 +94,12 @@ struct TenFactsTests {
         // Alone after a restart: it has heard of no leader since its start.
         lab.crash(leader)
         lab.restart(leader)
-        let restarted = lab.ask("GET", "/v1/kv/x?stale", at: leader)
+        let restarted = lab.request("GET", "/v1/kv/x?stale", at: leader)
         expectEqual(restarted.status, 500, "\(restarted)")
         expectEqual(restarted.text, Self.noLeader, "\(restarted)")
         expectGreaterThan(restarted.seconds, 7, "\(restarted)")
-        expectEqual(lab.ask("GET", "/v1/status/leader", at: leader).text, "\"\"")
-        expectEqual(lab.ask("GET", "/v1/status/peers", at: leader).text.split(separator: ",").count, 3)
+        expectEqual(lab.request("GET", "/v1/status/leader", at: leader).text, "\"\"")
+        expectEqual(lab.request("GET", "/v1/status/peers", at: leader).text.split(separator: ",").count, 3)
     }
 
     @Test func fact3_catalog_isFrozenWithoutALeader() throws {
@@ -113,7 +113,7 @@ struct TenFactsTests {
             expectEqual(lab.serfHealth(of: server, at: survivor), .passing)
         }
 
-        let checks = lab.ask("GET", "/v1/health/state/critical?stale", at: survivor)
+        let checks = lab.request("GET", "/v1/health/state/critical?stale", at: survivor)
         expectEqual(checks.status, 200, "\(checks.text)")
         expectEqual(checks.text, "[]", "\(checks.text)")
     }
@@ -122,9 +122,9 @@ struct TenFactsTests {
         let lab = settled()
         let leader = try require(lab.leader)
         let follower = follower(of: lab)
-        _ = lab.ask("GET", "/v1/kv/x", at: follower)
+        _ = lab.request("GET", "/v1/kv/x", at: follower)
         lab.freeze(leader)
-        let hung = lab.ask("PUT", "/v1/kv/x", "1", at: follower, within: .seconds(70))
+        let hung = lab.request("PUT", "/v1/kv/x", "1", at: follower, within: .seconds(70))
         expectEqual(hung.status, 500, "\(hung.text)")
         expectEqual(hung.text, "rpc error making call: EOF", "\(hung.text)")
         expect(hung.seconds, isIn: 8...60, "\(hung.seconds)")
@@ -132,17 +132,17 @@ struct TenFactsTests {
         let other = settled(seed: 4)
         let frozen = try require(other.leader)
         let asked = self.follower(of: other)
-        _ = other.ask("GET", "/v1/kv/x", at: asked)
+        _ = other.request("GET", "/v1/kv/x", at: asked)
         other.freeze(frozen)
-        var answer: Answer?
+        var response: TimedResponse?
         let start = other.now
-        other.world.send("GET", "/v1/kv/x", at: asked) { answer = Answer($0, after: other.now - start) }
+        other.world.send("GET", "/v1/kv/x", at: asked) { response = TimedResponse($0, after: other.now - start) }
         other.run(for: .seconds(3))
-        expectNil(answer)
+        expectNil(response)
 
         other.thaw(frozen)
         other.run(for: .seconds(8))
-        expect(answer?.response != nil)
+        expect(response?.response != nil)
     }
 
     @Test func fact5_deadServers_areRemoved_soThatASecondDeathCostsTheLeader() throws {
@@ -196,12 +196,12 @@ struct TenFactsTests {
         let lab = settled()
         let agent = try require(lab.clients.first)
         func session(_ ttl: String) -> String {
-            let answer = lab.ask("PUT", "/v1/session/create", #"{"TTL":"\#(ttl)"}"#, at: agent).text
-            return String(answer.split(separator: "\"")[3])
+            let response = lab.request("PUT", "/v1/session/create", #"{"TTL":"\#(ttl)"}"#, at: agent).text
+            return String(response.split(separator: "\"")[3])
         }
 
         func acquire(_ session: String) -> Bool {
-            lab.ask("PUT", "/v1/kv/lock?acquire=\(session)", at: agent).text.hasPrefix("true")
+            lab.request("PUT", "/v1/kv/lock?acquire=\(session)", at: agent).text.hasPrefix("true")
         }
 
         let holder = session("10s")
@@ -223,12 +223,12 @@ struct TenFactsTests {
         expect(acquire(rival))
 
         // After an explicit release there is no delay.
-        _ = lab.ask("PUT", "/v1/kv/lock?release=\(rival)", at: agent)
+        _ = lab.request("PUT", "/v1/kv/lock?release=\(rival)", at: agent)
         let third = session("60s")
         expect(acquire(third))
 
         // After an explicit destroy there is.
-        _ = lab.ask("PUT", "/v1/session/destroy/\(third)", at: agent)
+        _ = lab.request("PUT", "/v1/session/destroy/\(third)", at: agent)
         expect(!acquire(rival))
     }
 
@@ -241,13 +241,13 @@ struct TenFactsTests {
 
         // The call syncs before it responds, and holds the local state's lock while its write is held. 11.0 s were
         // measured, and more for requests queued behind it.
-        var first: Answer?
+        var first: TimedResponse?
         let start = lab.now
         lab.world.send("PUT", "/v1/agent/service/register", #"{"Name":"web"}"#, at: agent) {
-            first = Answer($0, after: lab.now - start)
+            first = TimedResponse($0, after: lab.now - start)
         }
         lab.run(for: .seconds(1))
-        let services = lab.ask("GET", "/v1/agent/services", at: agent)
+        let services = lab.request("GET", "/v1/agent/services", at: agent)
         expectEqual(services.status, 200, "\(services.seconds)")
         expectGreaterThan(services.seconds, 1, "\(services.seconds)")
         expectEqual(
@@ -256,7 +256,7 @@ struct TenFactsTests {
             "\(first?.seconds ?? 0)"
         )
 
-        let second = lab.ask(
+        let second = lab.request(
             "PUT",
             "/v1/agent/service/register",
             #"{"Name":"api"}"#,
@@ -281,14 +281,14 @@ struct TenFactsTests {
         let lab = settled()
         let leader = try require(lab.leader)
         let follower = follower(of: lab)
-        let healthy = lab.ask("GET", "/v1/operator/autopilot/health", at: follower)
+        let healthy = lab.request("GET", "/v1/operator/autopilot/health", at: follower)
         expectEqual(healthy.status, 200, "\(healthy.text)")
         expect(healthy.text, contains: "\"Healthy\":true", "\(healthy.text)")
 
         lab.crash(leader)
         let survivors = lab.servers.filter { $0 != leader }
         lab.wait(.seconds(30), every: .milliseconds(1)) { lab.agreedLeader(of: survivors) != nil }
-        let fresh = lab.ask("GET", "/v1/operator/autopilot/health", at: follower)
+        let fresh = lab.request("GET", "/v1/operator/autopilot/health", at: follower)
         expectEqual(fresh.status, 429, "\(fresh.status)")
 
         // 1.10 returned `"Servers":null` at first. In 1.16, autopilot runs on every server, not only on the leader
@@ -300,7 +300,7 @@ struct TenFactsTests {
         )
 
         lab.run(for: .seconds(5))
-        let unhealthy = lab.ask("GET", "/v1/operator/autopilot/health", at: follower)
+        let unhealthy = lab.request("GET", "/v1/operator/autopilot/health", at: follower)
         expectEqual(unhealthy.status, 429, "\(unhealthy.text)")
         expect(unhealthy.text, contains: "\"Servers\":[{", "\(unhealthy.text)")
     }
@@ -313,7 +313,7 @@ struct TenFactsTests {
         lab.run(for: .seconds(15))
 
         func gauge(_ agent: Int) -> String? {
-            let text = lab.ask("GET", "/v1/agent/metrics?format=prometheus", at: agent).text
+            let text = lab.request("GET", "/v1/agent/metrics?format=prometheus", at: agent).text
             let line = text.split(separator: "\n").first { $0.hasPrefix("consul_autopilot_healthy ") }
             return line.map { String($0.dropFirst("consul_autopilot_healthy ".count)) }
         }
@@ -328,7 +328,7 @@ struct TenFactsTests {
         expectEqual(gauge(leader), "0")
 
         let plain = settled()
-        let refused = plain.ask("GET", "/v1/agent/metrics?format=prometheus", at: 0)
+        let refused = plain.request("GET", "/v1/agent/metrics?format=prometheus", at: 0)
         expect(refused.text.isEmpty)
         expectEqual(
             refused.header("X-Consul-Reason"),

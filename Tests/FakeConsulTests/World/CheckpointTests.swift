@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -30,7 +30,7 @@ struct CheckpointTests {
             process.federation = "dc1"
             let agent = TestWorld(WorldPlan(agents: [plan], seed: 1)).cluster.agents[0]
             try world.change {
-                try $0.take(.joined(process: process, [AgentRecord(withoutDataOf: agent)]))
+                try $0.apply(.processJoined(process: process, [AgentRecord(withoutDataOf: agent)]))
             }
         }
 
@@ -51,33 +51,33 @@ struct CheckpointTests {
     }
 
     @discardableResult
-    private func ask(_ method: String, _ target: String, _ body: String = "") -> String {
-        world.answer(
+    private func request(_ method: String, _ target: String, _ body: String = "") -> String {
+        world.takeResponse(
             to: world.submit(method, target, body, at: "c1"),
             within: .seconds(5)
         )?.response.text ?? "nothing"
     }
 
     private func session(_ body: String) -> String {
-        JSONValue.reading(Array(ask("PUT", "/v1/session/create", body).utf8))?.text("ID") ?? ""
+        JSONValue.reading(Array(request("PUT", "/v1/session/create", body).utf8))?.text("ID") ?? ""
     }
 
     private func fill() {
         world.setTarget(address: "127.0.0.9", status: 200)
         let checks = #"[{"TTL":"1h"},{"HTTP":"http://127.0.0.9/","Interval":"5s"},{"AliasService":"kept"}]"#
-        ask(
+        request(
             "PUT",
             "/v1/agent/service/register",
             #"{"Name":"web","Checks":\#(checks),"Connect":{"SidecarService":{}}}"#
         )
 
-        ask("PUT", "/v1/config", #"{"Kind":"service-defaults","Name":"web","Protocol":"http"}"#)
-        ask("PUT", "/v1/agent/check/warn/service:web:1?note=busy")
-        ask("PUT", "/v1/agent/service/maintenance/kept?enable=true")
-        ask("PUT", "/v1/agent/service/deregister/removed")
-        ask("PUT", "/v1/agent/service/register", #"{"Name":"replaced","Port":2}"#)
-        ask("PUT", "/v1/kv/lock?acquire=" + session("{}"))
-        ask("PUT", "/v1/event/fire/deploy", "now")
+        request("PUT", "/v1/config", #"{"Kind":"service-defaults","Name":"web","Protocol":"http"}"#)
+        request("PUT", "/v1/agent/check/warn/service:web:1?note=busy")
+        request("PUT", "/v1/agent/service/maintenance/kept?enable=true")
+        request("PUT", "/v1/agent/service/deregister/removed")
+        request("PUT", "/v1/agent/service/register", #"{"Name":"replaced","Port":2}"#)
+        request("PUT", "/v1/kv/lock?acquire=" + session("{}"))
+        request("PUT", "/v1/event/fire/deploy", "now")
         world.advance(by: .seconds(600))
     }
 
@@ -89,7 +89,7 @@ struct CheckpointTests {
             "catalog/node/c1", "catalog/nodes", "kv/?recurse", "status/leader", "connect/ca/roots",
         ]
 
-        let before = targets.map { ask("GET", "/v1/" + $0) }
+        let before = targets.map { request("GET", "/v1/" + $0) }
         let term = world.leader?.server?.raft.term
         let logged = world["c1"].log.count
         let stable = {
@@ -100,8 +100,8 @@ struct CheckpointTests {
         expectEqual(world["c1"].log.count, logged)
 
         try pass(seconds: 30)
-        for (target, answer) in zip(targets, before) {
-            expectEqual(ask("GET", "/v1/" + target), answer, target)
+        for (target, response) in zip(targets, before) {
+            expectEqual(request("GET", "/v1/" + target), response, target)
         }
 
         expectEqual(world.leader?.server?.raft.term, term)
@@ -120,36 +120,36 @@ struct CheckpointTests {
         expect(world.isWaiting(health))
         expect(world.isWaiting(key))
 
-        ask("PUT", "/v1/kv/lock", "new")
-        expectEqual(world.answer(to: key, within: .seconds(1))?.response.status, .ok)
+        request("PUT", "/v1/kv/lock", "new")
+        expectEqual(world.takeResponse(to: key, within: .seconds(1))?.response.status, .ok)
 
         try pass(seconds: 6)
-        try expectAtMost(require(world.answers[health]).at - begin, .milliseconds(34_100))
+        try expectAtMost(require(world.responses[health]).at - begin, .milliseconds(34_100))
     }
 
     @Test func timers_keepTheirDeadlines() throws {
         try start()
         let check = #"{"TTL":"12s","Status":"passing","DeregisterCriticalServiceAfter":"1m"}"#
-        ask("PUT", "/v1/agent/service/register", #"{"Name":"web","Check":\#(check)}"#)
+        request("PUT", "/v1/agent/service/register", #"{"Name":"web","Check":\#(check)}"#)
         let first = session(#"{"TTL":"10s","LockDelay":"15s"}"#)
         let second = session("{}")
-        ask("PUT", "/v1/kv/lock?acquire=" + first)
-        ask("PUT", "/v1/kv/gone", "x")
-        ask("DELETE", "/v1/kv/gone")
+        request("PUT", "/v1/kv/lock?acquire=" + first)
+        request("PUT", "/v1/kv/gone", "x")
+        request("DELETE", "/v1/kv/gone")
         let status = { world["c1"].local.state.check("service:web")?.status }
         try pass(seconds: 9)
         expectEqual(status(), .passing)
 
         try pass(seconds: 9)
         expectEqual(status(), .critical)
-        expect(ask("GET", "/v1/session/list").contains(first))
+        expect(request("GET", "/v1/session/list").contains(first))
 
         try pass(seconds: 15)
-        expect(!ask("GET", "/v1/session/list").contains(first))
-        expectEqual(ask("PUT", "/v1/kv/lock?acquire=" + second), "false")
+        expect(!request("GET", "/v1/session/list").contains(first))
+        expectEqual(request("PUT", "/v1/kv/lock?acquire=" + second), "false")
 
         try pass(seconds: 3)
-        expectEqual(ask("PUT", "/v1/kv/lock?acquire=" + second), "true")
+        expectEqual(request("PUT", "/v1/kv/lock?acquire=" + second), "true")
 
         try pass(seconds: 80, step: 10)
         expectEqual(status(), nil)
@@ -162,7 +162,7 @@ struct CheckpointTests {
     @Test func deadAgent_isNoticed_andComesBack() throws {
         try start()
         let record = AgentRecord(world["c2"])
-        world.change { $0.ended("c2") }
+        world.change { $0.processExited("c2") }
         let status = { world.cluster.memberStatus(of: world["c2"], seenBy: world["s1"]) }
         try pass(seconds: 2, step: 1)
         expectEqual(status(), .alive)
@@ -174,7 +174,7 @@ struct CheckpointTests {
         process.name = "c2"
         process.datacenter = "dc1"
         process.federation = "dc1"
-        try world.change { try $0.take(.joined(process: process, [record])) }
+        try world.change { try $0.apply(.processJoined(process: process, [record])) }
         expect(world.wait(.seconds(5)) { status() == .alive })
     }
 
@@ -186,7 +186,7 @@ struct CheckpointTests {
 
         world.undo(fault)
         let leader = try require(world.leader)
-        world.change { $0.ended(leader.name) }
+        world.change { $0.processExited(leader.name) }
         expect(try !isTaken())
 
         world.advance(by: .seconds(60))
@@ -197,28 +197,28 @@ struct CheckpointTests {
         try start()
         world.change { $0.cluster.join(world["c2"], at: "127.0.0.99", wan: false) { _ in } }
         try expectNil(world.change { try $0.takeCheckpoint() })
-        world.change { $0.ended("c2") }
+        world.change { $0.processExited("c2") }
         try checkpoint()
     }
 
     @Test func newProcess_goesTheSameWay_andItsRecordingHasNoSecrets() throws {
         try start(#""acl":{"enabled":true,"default_policy":"deny","tokens":{"initial_management":"\#(Self.root)"}}"#)
         for name in ["default", "agent"] {
-            ask("PUT", "/v1/agent/token/\(name)?token=\(Self.root)", #"{"Token":"\#(Self.root)"}"#)
+            request("PUT", "/v1/agent/token/\(name)?token=\(Self.root)", #"{"Token":"\#(Self.root)"}"#)
         }
 
         fill()
         _ = world.submit("GET", "/v1/kv/lock?index=1000&wait=20s&token=\(Self.root)", at: "c2")
         world.advance(by: .seconds(1))
-        let saved = try Checkpoint(binaryForm: checkpoint().binaryForm)
+        let saved = try Checkpoint(binaryEncoding: checkpoint().binaryEncoding)
         let other = RecordedWorld(WorldPlan(agents: [], seed: 9, meetsProcesses: true))
         other.world.advance(by: saved.time - other.world.now)
         other.world.setTarget(address: "127.0.0.9", status: 200)
-        try other.world.change { try $0.take(.checkpoint(saved)) }
+        try other.world.change { try $0.apply(.checkpoint(saved)) }
 
         for one in [world, other.world] {
             expect(one.put("a", "1", at: "c1"))
-            one.change { $0.ended(one.leader?.name ?? "") }
+            one.change { $0.processExited(one.leader?.name ?? "") }
             one.advance(by: .seconds(60))
         }
 

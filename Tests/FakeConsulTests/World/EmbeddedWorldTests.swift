@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -63,7 +63,7 @@ struct EmbeddedWorldTests {
     @Test func endlessBody_comesInPieces_orNotAtAll() {
         let monitor = TestWorld.request("GET", "/v1/agent/monitor?loglevel=debug")
         var pieces = 0
-        let reader = world.send(monitor, to: 0, onPiece: { _, _ in pieces += 1 }, answer: { _, _ in })
+        let reader = world.send(monitor, to: 0, onChunk: { _, _ in pieces += 1 }, completion: { _, _ in })
         expectEqual(status("GET", "/v1/agent/monitor")(), 200)
         expectEqual(world.world.cluster.agents[0].streams.count, 1)
         expectEqual(status("PUT", "/v1/agent/service/register", #"{"Name":"web"}"#)(), 200)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -207,8 +207,8 @@ struct MixedReleasesTests {
         world.advance(by: .milliseconds(10))
 
         for query in queries {
-            expectEqual(world.answer(to: query)?.status, .ok)
-            expectEqual(world.answer(to: query)?.headers[.consulIndex], index)
+            expectEqual(world.takeResponse(to: query)?.status, .ok)
+            expectEqual(world.takeResponse(to: query)?.headers[.consulIndex], index)
         }
     }
 
@@ -217,7 +217,7 @@ struct MixedReleasesTests {
         let query = world.submit("GET", "/v1/kv/color?index=100000", at: "s1")
         world.advance(by: .seconds(1))
         try world.inject(.upgrade("s1", to: .v1_22))
-        expectEqual(world.answer(to: query)?.text, "rpc error making call: EOF")
+        expectEqual(world.takeResponse(to: query)?.text, "rpc error making call: EOF")
     }
 
     @Test func staleRead_isFromThePast_rightAfterAStart() throws {
@@ -255,9 +255,9 @@ struct MixedReleasesTests {
         }
 
         expectLessThan(gap, .milliseconds(500), "\(gap)")
-        let answer = world.send("PUT", "/v1/kv/a", "x", at: "s2")
-        expectEqual(answer?.text, "No cluster leader")
-        expectEqual(answer?.after, .zero)
+        let response = world.send("PUT", "/v1/kv/a", "x", at: "s2")
+        expectEqual(response?.text, "No cluster leader")
+        expectEqual(response?.after, .zero)
     }
 
     // MARK: The operator
@@ -295,7 +295,7 @@ struct MixedReleasesTests {
         let id = try world.inject(.upgrade("all", to: .v1_22, waits: false))
         expect(world.wait { world.leader == nil })
         expectEqual(
-            world.cluster.faults[id]?.notes,
+            world.cluster.faults[id]?.advisories,
             [
                 "s1 has no vote yet: wait for `Voter` in `operator raft list-peers` before the next",
                 "Without s3, the servers have no quorum",
@@ -369,15 +369,15 @@ struct MixedReleasesTests {
     @Test func impossibleUpgrades_areRejected() throws {
         let json = #"{"raft_prevote_disabled":true,"simulation":{"consul_version":"1.22"}}"#
         let world = try TestWorld(servers: 3, json: json)
-        expectEqual(world.refusal(.upgrade("s1", to: .v1_22)), "to: s1 has 1.22.0 already")
+        expectEqual(world.errorMessage(.upgrade("s1", to: .v1_22)), "to: s1 has 1.22.0 already")
         expectEqual(
-            world.refusal(.upgrade("s1", to: .v1_16))?.contains("invalid config key raft_prevote_disabled"),
+            world.errorMessage(.upgrade("s1", to: .v1_16))?.contains("invalid config key raft_prevote_disabled"),
             true
         )
 
         try world.inject(.upgrade("all", to: .v2_1))
         expectEqual(
-            world.refusal(.upgrade("s1", to: .v2_1)),
+            world.errorMessage(.upgrade("s1", to: .v2_1)),
             "the upgrade f1 of these agents is not over: wait for it, or undo it"
         )
         expectNil(try? TestWorld(servers: 3, json: #"{"simulation":{"agent_versions":"s4=1.16"}}"#))
@@ -396,7 +396,7 @@ extension TestWorld {
 
     /// Makes a client agent prefer a server.
     fileprivate func use(_ server: String, at client: String) {
-        while let first = cluster.serverToAsk(of: self[client]), first.name != server {
+        while let first = cluster.nextServer(of: self[client]), first.name != server {
             self[client].servers.failed(first.number)
         }
     }
@@ -409,7 +409,7 @@ extension TestWorld {
         down: Duration? = nil
     ) throws -> [String] {
         let id = try inject(.upgrade(agents, to: release, down: down))
-        let notes = cluster.faults[id]?.notes ?? []
+        let notes = cluster.faults[id]?.advisories ?? []
         expect(wait(.seconds(300)) { cluster.faults[id] == nil }, cluster.faults[id]?.waitsFor ?? "")
         advance(by: .seconds(5))
         return notes

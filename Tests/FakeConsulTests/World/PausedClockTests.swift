@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -17,9 +17,9 @@ struct PausedClockTests {
     ) -> Response? {
         let id = world.submit(TestWorld.request(method, target, body), to: agent)
         world.cluster.settleRequests(upTo: world.now + .seconds(600))
-        world.embedded.carryOut()
+        world.embedded.perform()
         defer { world.hangUp(id) }
-        return world.answer(to: id)
+        return world.takeResponse(to: id)
     }
 
     private static func cluster() throws -> TestWorld {
@@ -123,18 +123,18 @@ struct PausedClockTests {
             json: #"{"dns_config": {"allow_stale": \#(allowsStale)}}"#
         )
 
-        let question = DNSMessage(id: 1, asking: DNSName("consul.service.consul."), .a)
-        var answer: [UInt8]?
-        world.embedded.ask(
+        let question = DNSMessage(id: 1, querying: DNSName("consul.service.consul."), .a)
+        var response: [UInt8]?
+        world.embedded.sendDNS(
             try require(DNSEncoder.encode(question, compresses: false)),
             at: world["c1"].number
         ) {
-            answer = $0
+            response = $0
         }
 
         world.cluster.settleRequests(upTo: world.now + .seconds(600))
-        world.embedded.carryOut()
-        expectEqual(try DNSDecoder.decode(try require(answer)).answers.count, 3)
+        world.embedded.perform()
+        expectEqual(try DNSDecoder.decode(try require(response)).answers.count, 3)
     }
 
     @Test func write_needsNoAdvance_afterAClientHasHungUpOnAFrozenAgent() throws {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -57,7 +57,7 @@ struct RecordedScenarioTests {
         expectEqual(scenario.steps.map(\.name), ["", "", "", "", "", "", "f1", "", ""])
 
         let run = try scenario.run()
-        expectEqual(run.outcome, .held, "\(run)\n\(scenario.text)")
+        expectEqual(run.outcome, .passed, "\(run)\n\(scenario.text)")
     }
 
     @Test func recordedUpgrade_keepsItsReleases_andLastsUntilItIsOver() throws {
@@ -70,8 +70,8 @@ struct RecordedScenarioTests {
         expect(scenario.configuration, contains: "s1=1.20", scenario.text)
 
         let run = try scenario.run()
-        expect(run.holds, "\(run)")
-        expectGreaterThan(run.lasted, .seconds(60), "\(run)")
+        expect(run.passed, "\(run)")
+        expectGreaterThan(run.duration, .seconds(60), "\(run)")
         expectNil(try? UpgradeReport(recording, to: .v1_22))
     }
 
@@ -82,14 +82,14 @@ struct RecordedScenarioTests {
         let scenario = try Scenario(Recording(recorded.bytes))
         for seed in 1...3 as ClosedRange<UInt64> {
             let run = try scenario.run(seed: seed)
-            expectEqual(run.outcome, .held, "\(run)\n\(scenario.text)")
+            expectEqual(run.outcome, .passed, "\(run)\n\(scenario.text)")
         }
 
         expect(scenario.text, contains: "leader elected")
     }
 
     @Test func anyRecording_becomesAScenario_thatCanBeRead() throws {
-        recorded.live(400, seed: 5)
+        recorded.runRandomActions(400, seed: 5)
         let scenario = try Scenario(Recording(recorded.bytes))
         let read = try Scenario(parsing: scenario.text)
         expectEqual(read.steps.count, scenario.steps.count)

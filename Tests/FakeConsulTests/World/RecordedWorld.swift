@@ -34,9 +34,9 @@ struct RecordedWorld {
     static var sample: [UInt8] {
         get throws {
             let recorded = try RecordedWorld("", seed: 9)
-            recorded.live(30, seed: 9)
+            recorded.runRandomActions(30, seed: 9)
             var records: [UInt8] = []
-            _ = try LogFrames.read(recorded.bytes, from: Recording.mark.count) { (record, _) in
+            _ = try LogFrames.read(recorded.bytes, from: Recording.magic.count) { (record, _) in
                 records += record
             }
             return records
@@ -50,12 +50,12 @@ struct RecordedWorld {
         guard let request = Request(method: method, target: target, headers: headers, body: Array(body.utf8)) else {
             return nil
         }
-        return world.answer(to: world.submit(request), within: .seconds(2))?.response
+        return world.takeResponse(to: world.submit(request), within: .seconds(2))?.response
     }
 
     // MARK: At random
 
-    private static let orders: [(method: String, target: String, body: String)] = [
+    private static let controlRequests: [(method: String, target: String, body: String)] = [
         ("POST", "/sim/v1/faults", #"{"kind":"crash","selector":"leader","for":"20s"}"#),
         ("POST", "/sim/v1/faults", #"{"kind":"restart","selector":"s1"}"#),
         ("POST", "/sim/v1/faults", #"{"kind":"partition","groups":[["leader"],["followers","clients"]],"for":"30s"}"#),
@@ -70,17 +70,17 @@ struct RecordedWorld {
     ]
 
     /// Lets clients and faults do this many random things.
-    func live(_ count: Int, seed: UInt64) {
+    func runRandomActions(_ count: Int, seed: UInt64) {
         var mutator = RequestMutator(seed: seed)
         let agents = world.cluster.agents.count
         var waiting: [RequestID] = []
         for round in 0..<count {
             switch mutator.below(40) {
             case 0, 1:
-                let order = Self.orders[mutator.below(Self.orders.count)]
+                let order = Self.controlRequests[mutator.below(Self.controlRequests.count)]
                 send(order.method, order.target, order.body)
             case 2:
-                _ = world.embedded.ask(
+                _ = world.embedded.query(
                     "consul.service.consul",
                     .srv,
                     at: mutator.below(agents),

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -18,7 +18,7 @@ struct RecordingTests {
     @Test(arguments: Effort.seeds(3))
     func randomRun_replaysToTheSameState(seed: UInt64) throws {
         let recorded = try RecordedWorld(seed % 3 == 0 ? "" : Self.cluster, seed: seed)
-        recorded.live(600, seed: seed)
+        recorded.runRandomActions(600, seed: seed)
         recorded.world.world.recorder?.end()
         let replay = try replay(recorded.bytes)
         let cluster = recorded.world.cluster
@@ -57,7 +57,7 @@ struct RecordingTests {
         for count in stride(from: bytes.count - 700, through: bytes.count, by: 25) {
             let replay = try replay(Array(bytes[..<count]))
             expectNil(replay.difference)
-            expect(replay.ending?.contains("killed") ?? false)
+            expect(replay.endReason?.contains("killed") ?? false)
             lengths.insert(replay.requestCount)
         }
 
@@ -74,7 +74,7 @@ struct RecordingTests {
 
         expectLessThan(recorded.bytes.count, 3 << 19)
         let replay = try replay(recorded.bytes)
-        expectEqual(replay.ending, "it has reached its size limit of 1 MiB")
+        expectEqual(replay.endReason, "it has reached its size limit of 1 MiB")
         expectNil(replay.difference)
         expect(replay.requestCount, isIn: 3...5)
 
@@ -138,13 +138,13 @@ struct RecordingTests {
             """
         let recorded = try RecordedWorld(configuration, seed: 5, keepsTokens: keeps)
         let management = #""Policies":[{"Name":"global-management"}]"#
-        let answer = recorded.send("PUT", "/v1/acl/token", "{\(management)}", token: root)
-        let drawn = try require(answer.flatMap { JSONValue.reading($0.body)?["SecretID"]?.text })
+        let response = recorded.send("PUT", "/v1/acl/token", "{\(management)}", token: root)
+        let drawn = try require(response.flatMap { JSONValue.reading($0.body)?["SecretID"]?.text })
         recorded.send("PUT", "/v1/acl/token", #"{"SecretID":"\#(given)",\#(management)}"#, token: drawn)
 
         for (number, token) in [root, drawn, given, "unknown-token"].enumerated() {
-            let answer = recorded.send("PUT", "/v1/kv/\(number)?token=\(token)", "x")
-            expectEqual(answer?.status, number < 3 ? .ok : .forbidden)
+            let response = recorded.send("PUT", "/v1/kv/\(number)?token=\(token)", "x")
+            expectEqual(response?.status, number < 3 ? .ok : .forbidden)
         }
 
         let text = String(decoding: recorded.bytes, as: UTF8.self)
@@ -184,20 +184,20 @@ struct RecordingTests {
     @Test func damagedFiles_areExplained() throws {
         let recorded = try RecordedWorld("", seed: 6)
         for seed in 0..<9 {
-            recorded.live(10, seed: UInt64(seed))
+            recorded.runRandomActions(10, seed: UInt64(seed))
             _ = recorded.bytes
         }
 
         let bytes = recorded.bytes
-        let words = [
+        let message = [
             ([], "not a recording"),
             (Array("#!/bin/sh".utf8), "not a recording"),
-            (Recording.mark, "before its first"),
+            (Recording.magic, "before its first"),
             (Array("fake-consul recording 999\n".utf8) + bytes[24...], "another format"),
             (Array(bytes[..<200]) + [0] + bytes[201...], "damaged"),
         ]
 
-        for (bytes, word) in words {
+        for (bytes, word) in message {
             let error = #expect(throws: SettingError.self) { try Recording(bytes) }
             expect(error?.reason.contains(word) ?? false, "\(String(describing: error))")
         }
@@ -208,12 +208,12 @@ struct RecordingTests {
     func brokenRecords_areRejectedOrReplayed(seed: UInt64) throws {
         let recorded = try RecordedWorld("", seed: 7)
         for number in 0..<10 {
-            recorded.live(10, seed: UInt64(number))
+            recorded.runRandomActions(10, seed: UInt64(number))
             _ = recorded.bytes
         }
 
         var records: [[UInt8]] = []
-        _ = try LogFrames.read(recorded.bytes, from: Recording.mark.count) { (record, _) in
+        _ = try LogFrames.read(recorded.bytes, from: Recording.magic.count) { (record, _) in
             records.append(record)
         }
         var mutator = Mutator(seed: seed, alphabet: Array(0...255))
@@ -223,7 +223,7 @@ struct RecordingTests {
             var broken = records
             let place = round % 3 == 0 ? 0 : mutator.below(records.count)
             broken[place] = mutator.mutate(records[place])
-            var bytes = Recording.mark
+            var bytes = Recording.magic
 
             for record in broken {
                 LogFrames.append(record, to: &bytes)

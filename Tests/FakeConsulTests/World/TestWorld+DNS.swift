@@ -6,7 +6,7 @@ extension TestWorld {
     /// Sends a DNS message. Returns nil if there is no answer yet, and `.some(nil)` if there will be none.
     func sendDNS(_ message: [UInt8], isTCP: Bool = false, client: String = "127.0.0.1") -> [UInt8]?? {
         dnsAnswer = nil
-        embedded.ask(message, at: 0, isTCP: isTCP, client: client) { [unowned self] in
+        embedded.sendDNS(message, at: 0, isTCP: isTCP, client: client) { [unowned self] in
             dnsAnswer = .some($0)
         }
         return takeDNSAnswer()
@@ -19,14 +19,14 @@ extension TestWorld {
     }
 
     /// Sends a DNS query, which must be answered immediately.
-    func ask(
+    func query(
         _ name: String,
         _ type: DNSType = .a,
         isTCP: Bool = false,
         edns: UInt16? = nil,
         isRecursive: Bool = true
     ) -> DNSMessage {
-        var request = DNSMessage(id: 77, asking: DNSName(name), type)
+        var request = DNSMessage(id: 77, querying: DNSName(name), type)
         if !isRecursive {
             request.flags = []
         }
@@ -48,12 +48,12 @@ extension TestWorld {
     }
 
     /// Sends a DNS query to any agent. Returns the response code and the records, or nil if there is no response.
-    func askDNS(
+    func queryDNS(
         _ name: String,
         _ type: DNSType = .a,
         at agent: String
     ) -> (code: DNSResponseCode?, answers: [String])? {
-        embedded.ask(
+        embedded.query(
             name,
             type,
             at: self[agent].number,
@@ -65,13 +65,13 @@ extension TestWorld {
 
 extension EmbeddedWorld {
     /// Sends a DNS query to an agent, and advances the clock until it is answered. Returns nil if it never is.
-    func ask(_ name: String, _ type: DNSType, at agent: Int, within limit: Duration) -> DNSMessage? {
-        guard let packet = DNSEncoder.encode(DNSMessage(id: 1, asking: DNSName(name), type), compresses: false) else {
+    func query(_ name: String, _ type: DNSType, at agent: Int, within limit: Duration) -> DNSMessage? {
+        guard let packet = DNSEncoder.encode(DNSMessage(id: 1, querying: DNSName(name), type), compresses: false) else {
             return nil
         }
 
         var answer: [UInt8]??
-        ask(packet, at: agent) { answer = .some($0) }
+        sendDNS(packet, at: agent) { answer = .some($0) }
         _ = advance(within: limit) { answer != nil }
         return (answer ?? nil).flatMap { try? DNSDecoder.decode($0) }
     }

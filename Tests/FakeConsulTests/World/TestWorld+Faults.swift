@@ -31,8 +31,8 @@ extension TestWorld {
     }
 
     /// Returns why a fault is rejected.
-    func refusal(_ fault: Fault, for lifetime: Duration? = nil) -> String? {
-        do throws(FaultRefusal) {
+    func errorMessage(_ fault: Fault, for lifetime: Duration? = nil) -> String? {
+        do throws(FaultError) {
             _ = try cluster.inject(Injection(fault, lifetime: lifetime))
             return nil
         } catch {

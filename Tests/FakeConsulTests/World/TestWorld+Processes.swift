@@ -13,7 +13,7 @@ extension TestWorld {
             process.datacenter = "dc1"
             process.federation = "dc1"
             let agent = TestWorld(WorldPlan(agents: [plan], seed: 1)).cluster.agents[0]
-            try change { try $0.take(.joined(process: process, [AgentRecord(withoutDataOf: agent)])) }
+            try change { try $0.apply(.processJoined(process: process, [AgentRecord(withoutDataOf: agent)])) }
         }
 
         advance(by: .seconds(30))

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 
 @testable import FakeConsul
 
 /// A response, if any, and how long it took.
-struct Answer {
+struct TimedResponse {
     /// Nil if there was none.
     let response: Response?
     let after: Duration
@@ -39,7 +39,7 @@ extension TestWorld {
         body: [UInt8] = []
     ) -> Response {
         let id = submit(method, target, headers: headers, body: body)
-        guard let response = answers.removeValue(forKey: id)?.response else {
+        guard let response = responses.removeValue(forKey: id)?.response else {
             preconditionFailure("\(method) \(target) did not answer at once")
         }
         return response
@@ -90,12 +90,12 @@ extension TestWorld {
         _ body: String = "",
         at name: String,
         within limit: Duration = .seconds(60)
-    ) -> Answer? {
+    ) -> TimedResponse? {
         let start = now
-        return answer(
+        return takeResponse(
             to: submit(method, target, body, at: name),
             within: limit
-        ).map { Answer($0, after: $1 - start) }
+        ).map { TimedResponse($0, after: $1 - start) }
     }
 
     /// Sends a request, which must be successful, and returns the JSON document of its response.
@@ -114,8 +114,8 @@ extension TestWorld {
     }
 
     /// Sends a request to an agent, regardless of its path, and returns the response if it is immediate.
-    func ask(agent name: String, _ method: String, _ target: String) -> Response? {
-        answer(to: send(Self.request(method, target), to: self[name].number))
+    func sendImmediately(agent name: String, _ method: String, _ target: String) -> Response? {
+        takeResponse(to: send(Self.request(method, target), to: self[name].number))
     }
 
     /// Writes a key. Returns false if that fails.
@@ -164,16 +164,16 @@ extension TestWorld {
         embedded.send(
             request,
             to: agent,
-            onPiece: { [unowned self] id, piece in
-                pieces[id, default: []].append(String(decoding: piece, as: UTF8.self))
+            onChunk: { [unowned self] id, piece in
+                chunks[id, default: []].append(String(decoding: piece, as: UTF8.self))
             },
-            answer: { [unowned self] id, response in
+            completion: { [unowned self] id, response in
                 var response = response
                 // The shell leaves out the body of a response to HEAD.
                 if request.method == .head {
                     response?.body = []
                 }
-                answers[id] = (response, now)
+                responses[id] = (response, now)
             }
         )
     }
@@ -200,10 +200,10 @@ extension TestWorld {
         switch parser.next(bodyLimit: { bodyLimit(of: $0.request) }) {
         case .request(let request, _):
             return submit(request)
-        case .refused(let refusal):
-            refusals += 1
-            let id = RequestID(slot: 0, serial: refusals)
-            answers[id] = (Self.response(of: refusal), now)
+        case .rejected(let protocolError):
+            rejectedRequests += 1
+            let id = RequestID(slot: 0, serial: rejectedRequests)
+            responses[id] = (Self.response(of: protocolError), now)
             return id
         case .needsMore, .sendContinue:
             preconditionFailure("\(method) \(target) is no whole request")
@@ -214,10 +214,12 @@ extension TestWorld {
         world.api.bodyLimit(path: request.path, at: cluster.agents[0])
     }
 
-    private static func response(of refusal: ProtocolRefusal) -> Response {
-        var response = Response(status: refusal.status)
+    private static func response(of protocolError: HTTPProtocolError) -> Response {
+        var response = Response(status: protocolError.status)
         response.headers.add(.contentType, "text/plain; charset=utf-8")
-        let text = "\(refusal.status.code) \(refusal.status.reason ?? "")" + (refusal.detail.map { ": \($0)" } ?? "")
+        let text =
+            "\(protocolError.status.code) \(protocolError.status.reason ?? "")"
+            + (protocolError.detail.map { ": \($0)" } ?? "")
         response.body = Array(text.utf8)
         return response
     }
@@ -226,19 +228,19 @@ extension TestWorld {
 
     /// Returns true if the request is still in flight.
     func isWaiting(_ id: RequestID) -> Bool {
-        answers[id] == nil
+        responses[id] == nil
     }
 
-    func answer(to id: RequestID) -> Response? {
-        answers[id]?.response
+    func takeResponse(to id: RequestID) -> Response? {
+        responses[id]?.response
     }
 
     /// Advances the clock until a request completes, and takes its response.
     ///
     /// - Returns: the response and its time; nil if there is none in time.
-    func answer(to id: RequestID, within limit: Duration) -> (response: Response, at: Instant)? {
-        guard embedded.advance(within: limit, until: { answers[id] != nil }),
-            case (let response?, let at)? = answers.removeValue(forKey: id)
+    func takeResponse(to id: RequestID, within limit: Duration) -> (response: Response, at: Instant)? {
+        guard embedded.advance(within: limit, until: { responses[id] != nil }),
+            case (let response?, let at)? = responses.removeValue(forKey: id)
         else {
             return nil
         }

@@ -20,9 +20,9 @@ final class TestWorld {
     /// Gets every effect first.
     var onEffect: (Effect) -> Void = { _ in }
     /// The responses that no test has taken. The response is nil if the connection broke.
-    var answers: [RequestID: (response: Response?, at: Instant)] = [:]
+    var responses: [RequestID: (response: Response?, at: Instant)] = [:]
     /// The pieces of the bodies that came in pieces.
-    var pieces: [RequestID: [String]] = [:]
+    var chunks: [RequestID: [String]] = [:]
     /// The data that the server has stored.
     private(set) var disk: MemoryDisk
     /// The changes of files in the data directory, in order.
@@ -30,7 +30,7 @@ final class TestWorld {
     /// The questions to external resolvers, in order.
     private(set) var resolverCalls: [ResolverCall] = []
     /// The requests to run or stop `consul exec` commands.
-    private(set) var commands: [(id: CommandID, order: CommandOrder)] = []
+    private(set) var commands: [(id: CommandID, order: RemoteCommandAction)] = []
     /// The requests for external servers.
     private(set) var relayed: [(id: RequestID, request: RelayRequest)] = []
     /// The documents outside the simulation, by URL. Nothing listens at other URLs.
@@ -42,11 +42,11 @@ final class TestWorld {
     /// How connections broke.
     private(set) var hangUps: [RequestID: HangUp] = [:]
     /// True for each agent whose listeners are closed by a wire rule.
-    private(set) var deaf: [Int: Bool] = [:]
+    private(set) var closedListeners: [Int: Bool] = [:]
     /// The response to the last DNS message.
     var dnsAnswer: [UInt8]??
     /// The number of requests that the parser has rejected.
-    var refusals: UInt64 = 0
+    var rejectedRequests: UInt64 = 0
     /// The status of each HTTP server that health checks may find.
     private var targets: [String: Int] = [:]
 
@@ -58,8 +58,8 @@ final class TestWorld {
     init(_ plan: WorldPlan, disk: MemoryDisk? = nil, now: Instant = startTime) {
         self.disk = disk ?? MemoryDisk()
         embedded = EmbeddedWorld(plan, now: now)
-        embedded.onEffect = { [unowned self] in carryOut($0) }
-        embedded.carryOut()
+        embedded.onEffect = { [unowned self] in perform($0) }
+        embedded.perform()
     }
 
     /// Starts a single agent.
@@ -127,18 +127,18 @@ final class TestWorld {
 
     // MARK: Environment
 
-    private func carryOut(_ effect: Effect) {
+    private func perform(_ effect: Effect) {
         onEffect(effect)
         switch effect {
         case .stop(let agent, _):
             cluster.crash(cluster.agents[agent])
-        case .keep(_, let change):
+        case .persist(_, let change):
             disk.keep(change)
         case .file(_, let file):
             files.append(file)
         case .probe(let id, let request):
             world.report(.probe(id, result(of: request)))
-        case .askResolver(let call):
+        case .queryResolver(let call):
             resolverCalls.append(call)
         case .command(let id, let order):
             commands.append((id, order))
@@ -149,13 +149,13 @@ final class TestWorld {
             if holdsFetches {
                 break
             }
-            world.report(.fetched(agent: agent, request, documents[request.url] ?? .refused(request)))
+            world.report(.fetched(agent: agent, request, documents[request.url] ?? .connectionRefused(request)))
         case .hangUp(let id, let manner, _):
             hangUps[id] = manner
         case .closePort(let agent):
-            deaf[agent] = true
+            closedListeners[agent] = true
         case .openPort(let agent):
-            deaf[agent] = false
+            closedListeners[agent] = false
         default:
             break
         }
@@ -164,18 +164,18 @@ final class TestWorld {
     /// Changes the world directly, and performs the effects.
     @discardableResult
     func change<Result>(_ body: (World) throws -> Result) rethrows -> Result {
-        defer { embedded.carryOut() }
+        defer { embedded.perform() }
         return try body(world)
     }
 
-    func commandReported(_ id: CommandID, _ news: CommandNews) {
-        change { $0.report(.command(id, news)) }
+    func commandReported(_ id: CommandID, _ updates: RemoteCommandEvent) {
+        change { $0.report(.command(id, updates)) }
     }
 
     /// Responds to the last request for an external server; nil if the server is unreachable.
-    func answerRelayed(_ answer: Response?) {
+    func respondToRelayed(_ response: Response?) {
         guard let last = relayed.last else { return }
-        change { $0.report(.relay(last.id, answer)) }
+        change { $0.report(.relay(last.id, response)) }
     }
 
     /// Answers a question to a resolver.

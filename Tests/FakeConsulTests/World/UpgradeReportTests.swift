@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -152,10 +152,10 @@ struct UpgradeReportTests {
         let recorded = try Rerun(recording, as: .v1_16)
         recording.origin.seed += 1
         let other = try Rerun(recording, as: .v1_16, following: recorded)
-        expectEqual(other.answers.map { $0?.status }, recorded.answers.map { $0?.status })
+        expectEqual(other.responses.map { $0?.status }, recorded.responses.map { $0?.status })
 
         let sessions = [recorded, other].map {
-            $0.answers[2].map { String(decoding: $0.body, as: UTF8.self) }
+            $0.responses[2].map { String(decoding: $0.body, as: UTF8.self) }
         }
         expect(sessions[0] != nil)
         expectNotEqual(sessions[0], sessions[1])

@@ -36,7 +36,7 @@ extension AgentPlan {
 
     /// Plans a single agent with the ports of the recorded cases.
     static func forTests(flags: [String] = ["-dev"], json: String) throws -> AgentPlan {
-        var configuration = try load(flags, json: [json], facts: .bareMachine).configuration
+        var configuration = try load(flags, json: [json], environment: .bareMachine).configuration
         configuration.ports.server = 28300
         configuration.ports.serfLAN = 28301
         configuration.ports.serfWAN = 28302
@@ -44,9 +44,9 @@ extension AgentPlan {
     }
 }
 
-extension ConfigurationFacts {
+extension ConfigurationEnvironment {
     /// A machine without network interfaces.
-    static let bareMachine = ConfigurationFacts(
+    static let bareMachine = ConfigurationEnvironment(
         hostName: "node1",
         interfaces: NetworkInterfaces(addresses: [])
     )

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import Scenarios
@@ -57,16 +57,16 @@ struct AlertTestTests {
             let samples = values.enumerated().map { number, value in
                 Promtool.Sample(expression: "up", time: .seconds(number), labels: [], value: value)
             }
-            return AlertHistory(of: rule, marked: "0", in: samples, extremes: [], every: .seconds(1))
+            return AlertHistory(of: rule, ruleID: "0", in: samples, extremes: [], every: .seconds(1))
         }
 
         let flat = history([1, 1, 1, 1, 0, .nan, 1, 1])
         expectEqual(flat.curves.first?.points.map(\.at), [0, 3, 4, 6, 7].map { .seconds($0) })
-        expect(!flat.isCut)
+        expect(!flat.isTruncated)
 
         let long = history((0..<5_000).map { Double($0) })
         let points = try require(long.curves.first).points
-        expect(long.isCut)
+        expect(long.isTruncated)
         expectAtMost(points.count, 1_201)
         expectEqual(points.last?.value, 4_999)
     }
@@ -110,7 +110,7 @@ struct AlertTestTests {
     @Test func states_becomeSpans() throws {
         let file = try Self.rules(("A", "x > 1", "0s"), ("A", "y > 1", "0s"))
         expectEqual(
-            file.marked["groups"]?.elements.first?["rules"]?.elements.last?["labels"]?["fake_consul_rule"]?.text,
+            file.withRuleIDs["groups"]?.elements.first?["rules"]?.elements.last?["labels"]?["fake_consul_rule"]?.text,
             "1"
         )
 
@@ -124,7 +124,7 @@ struct AlertTestTests {
         }
 
         let histories = file.alerts.enumerated().map { number, rule in
-            AlertHistory(of: rule, marked: "\(number)", in: samples, extremes: [], every: .seconds(15))
+            AlertHistory(of: rule, ruleID: "\(number)", in: samples, extremes: [], every: .seconds(15))
         }
         let span = { AlertHistory.Span(from: .seconds($0), to: .seconds($1)) }
         expectEqual(histories[1].pending, [span(15, 30)])
@@ -164,9 +164,9 @@ struct AlertTestTests {
         _ scraping: Scraping = Scraping(hidesHostname: true)
     ) throws -> AlertReport {
         var options = AlertTest.Options(scraping)
-        options.share = share
-        options.judgesEachScenario = true
-        return try AlertTest(file, options).play([Scenario(named: scenario)], seeds: seeds)
+        options.requiredPercentage = share
+        options.checksEachScenario = true
+        return try AlertTest(file, options).run([Scenario(named: scenario)], seeds: seeds)
     }
 
     /// The servers elect a new leader within seconds, but the crashed one stays down.
@@ -240,12 +240,12 @@ struct AlertTestTests {
         let summary = report.alerts[0].scenarios[0]
         expect(summary.fired, isIn: 1...9)
         expectEqual(report.alerts[0].problem, "fires in only \(summary.fired) of 10 runs of quorum-loss")
-        expect(!report.isGood)
+        expect(!report.passed)
         expect(report.junit, contains: #"failures="1""#)
         expect(report.description, contains: "such as seed \(summary.silentSeeds[0])")
 
         let lenient = try Self.play(file, in: "quorum-loss", seeds: 10, share: summary.fired * 10)
-        expect(lenient.isGood)
+        expect(lenient.passed)
         expect(lenient.description, contains: "may not work")
     }
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import FakeConsulTestSupport
 import Foundation
-import TestSupport
 import Testing
 
 @testable import Scenarios
@@ -48,7 +48,7 @@ struct DocumentedAlertsTests {
         let file = try RuleFile(parsing: Fixtures.rules("everything-else"), name: "else")
         let findings = RuleLint.check(file, Self.scraping)
         expectEqual(findings.map(\.rule), ["NeverLed", "Candidates", "CallsFailed", "RequestsSlow"])
-        expect(findings.allSatisfy { $0.kind == .partly && $0.reason.contains("; compare increase(") })
+        expect(findings.allSatisfy { $0.kind == .mayNotWork && $0.reason.contains("; compare increase(") })
     }
 
     /// With the configuration for the simulation, the documented alerts have the right jobs.

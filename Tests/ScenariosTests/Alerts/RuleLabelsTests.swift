@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import Scenarios
@@ -66,7 +66,7 @@ struct RuleLabelsTests {
             try RuleFile(parsing: Array(text.utf8), name: "a.yml"),
             Self.scraping
         )
-        expectEqual(findings.map(\.kind), [.gap, .gap])
+        expectEqual(findings.map(\.kind), [.emptyLabel, .emptyLabel])
         expectEqual(findings.map(\.line), [8, 8])
         expectEqual(
             findings.first?.text,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import Scenarios

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import Scenarios
@@ -59,7 +59,7 @@ struct RuleSourceTests {
             ["A 14:7", "B 26:9", "C 32:5"]
         )
         expectEqual(
-            file.marked.list("groups").map { $0.text("name") },
+            file.withRuleIDs.list("groups").map { $0.text("name") },
             ["1/consul", "2/consul", "3/consul"]
         )
     }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -8,34 +8,34 @@ import Testing
 
 /// Exams of a program that calls service instances, in virtual time.
 struct CallRuleTests {
-    private static let situations = [
+    private static let testCases = [
         "peace", "dead-instance", "returned-instance", "silent-instance", "refusing-instance", "deployment",
     ]
 
-    private func flaws(of habit: Caller.Habit?, seed: UInt64) throws -> [String] {
+    private func findings(of misbehavior: Caller.Misbehavior?, seed: UInt64) throws -> [String] {
         let rules = ExamRule.all.filter { $0.name != "recovers slowly" }
-        let results = try Self.situations.map { name in
-            let situation = try Scenario(named: name)
-            let testbed = try situation.makeTestbed(seed: seed)
-            let caller = Caller(habit, testbed)
-            var candidate = SituationRun.Candidate()
-            var result: ExamReport.Situation?
-            candidate.start = { _ in caller.begin() }
-            SituationRun(situation, on: testbed, rules, candidate) { result = $0 }.begin()
+        let results = try Self.testCases.map { name in
+            let testCase = try Scenario(named: name)
+            let testbed = try testCase.makeTestbed(seed: seed)
+            let caller = Caller(misbehavior, testbed)
+            var subject = ExamCaseRun.Subject()
+            var result: ExamReport.ExamCase?
+            subject.start = { _ in caller.begin() }
+            ExamCaseRun(testCase, on: testbed, rules, subject) { result = $0 }.begin()
             expect(testbed.advance(within: .seconds(600)) { result != nil })
 
             return try require(result)
         }
 
         let report = ExamReport(program: "caller", situations: results, lasted: .zero)
-        expectEqual(results.filter { !$0.isJudged }.map(\.words), [])
+        expectEqual(results.filter { !$0.wasEvaluated }.map(\.message), [])
 
-        return report.flaws.map { "\($0.rule.name) (\($0.situations.joined(separator: ", ")))" }
+        return report.findings.map { "\($0.rule.name) (\($0.testCases.joined(separator: ", ")))" }
     }
 
     @Test func carefulCaller_hasNoFindings() throws {
         for seed in Effort.seeds(2) {
-            try expectEqual(flaws(of: nil, seed: seed), [])
+            try expectEqual(findings(of: nil, seed: seed), [])
         }
     }
 
@@ -47,30 +47,30 @@ struct CallRuleTests {
             (.waitsForever, "waits for a silent instance (silent-instance)"),
             (.givesUp, "tries no other instance (refusing-instance)"),
             (.keepsAddresses, "fails in deployments (deployment)"),
-        ] as [(Caller.Habit, String)]
+        ] as [(Caller.Misbehavior, String)]
     )
-    fileprivate func misbehavior_isFound_andNothingElse(habit: Caller.Habit, flaw: String) throws {
+    fileprivate func misbehavior_isFound_andNothingElse(misbehavior: Caller.Misbehavior, finding: String) throws {
         for seed in Effort.seeds(1) {
-            try expectEqual(flaws(of: habit, seed: seed), [flaw])
+            try expectEqual(findings(of: misbehavior, seed: seed), [finding])
         }
     }
 }
 
 /// A program that watches the service `web`, and calls one of its instances every 200 ms.
 private final class Caller {
-    enum Habit {
+    enum Misbehavior {
         case keepsDead, callsOne, neverReturns, waitsForever, givesUp, keepsAddresses
     }
 
-    private let habit: Habit?
+    private let misbehavior: Misbehavior?
     private let testbed: Testbed
     private var random: SeededRandom
     private var addresses: [String: String] = [:]
     private var firstAddresses: [String: String] = [:]
     private var failed: Set<String> = []
 
-    init(_ habit: Habit?, _ testbed: Testbed) {
-        self.habit = habit
+    init(_ misbehavior: Misbehavior?, _ testbed: Testbed) {
+        self.misbehavior = misbehavior
         self.testbed = testbed
         random = SeededRandom(seed: testbed.seed, name: "caller")
     }
@@ -82,31 +82,32 @@ private final class Caller {
 
     private func follow(from index: UInt64) {
         let target = "/v1/health/service/web?passing&wait=10s&index=\(index)"
-        testbed.send("GET", target, by: "caller", to: 0, within: .seconds(15)) { [self] answer in
+        testbed.send("GET", target, by: "caller", to: 0, within: .seconds(15)) { [self] response in
             var found: [String: String] = [:]
-            for service in answer.json.elements.compactMap({ $0["Service"] }) {
+            for service in response.json.elements.compactMap({ $0["Service"] }) {
                 let address = "\(service.text("Address")):\(service.text("Port"))"
                 firstAddresses[service.text("ID")] = firstAddresses[service.text("ID")] ?? address
-                found[service.text("ID")] = habit == .keepsAddresses ? firstAddresses[service.text("ID")] : address
+                found[service.text("ID")] =
+                    misbehavior == .keepsAddresses ? firstAddresses[service.text("ID")] : address
             }
 
-            if habit == .keepsDead {
+            if misbehavior == .keepsDead {
                 found.merge(addresses) { new, _ in new }
             }
             if !found.isEmpty {
                 addresses = found
             }
 
-            testbed.after(.milliseconds(100)) { [self] in follow(from: answer.index) }
+            testbed.after(.milliseconds(100)) { [self] in follow(from: response.index) }
         }
     }
 
     private func call() {
         var known = addresses.values.filter { !failed.contains($0) }.sorted()
-        if habit != .callsOne {
+        if misbehavior != .callsOne {
             random.shuffle(&known)
         }
-        attempt(habit == .givesUp ? known.prefix(1) : known[...])
+        attempt(misbehavior == .givesUp ? known.prefix(1) : known[...])
     }
 
     private func attempt(_ addresses: ArraySlice<String>) {
@@ -114,19 +115,19 @@ private final class Caller {
             return testbed.after(.milliseconds(200)) { [self] in call() }
         }
 
-        let limit = Duration.seconds(habit == .waitsForever ? 600 : 2)
-        let end = { [self] (answer: HTTPAnswer) in
-            if answer.status == 0, habit == .neverReturns {
+        let limit = Duration.seconds(misbehavior == .waitsForever ? 600 : 2)
+        let end = { [self] (response: ConsulResponse) in
+            if response.status == 0, misbehavior == .neverReturns {
                 failed.insert(address)
             }
-            attempt(answer.status == 0 ? addresses.dropFirst() : [])
+            attempt(response.status == 0 ? addresses.dropFirst() : [])
         }
 
         if let instance = testbed.cluster.instances.instance(at: address), instance.location == address {
-            return testbed.send("GET", "/", by: "caller", to: instance.number, within: limit, answer: end)
+            return testbed.send("GET", "/", by: "caller", to: instance.number, within: limit, completion: end)
         }
 
-        testbed.driver.world.missed(address, by: Request.ownAddress)
-        end(HTTPAnswer(nil))
+        testbed.driver.world.recordMissedCall(address, by: Request.inProcessAddress)
+        end(ConsulResponse(nil))
     }
 }

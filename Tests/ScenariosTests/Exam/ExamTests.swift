@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsulTestSupport
 import Foundation
-import TestSupport
 import Testing
 
 @testable import FakeConsul
@@ -9,85 +9,85 @@ import Testing
 
 /// Exams of simulated clients with known misbehaviors.
 struct ExamTests {
-    private func flaws(_ clients: Clients, _ habit: Load.Habit? = nil) throws -> [String] {
+    private func findings(_ clients: Clients, _ misbehavior: Load.Misbehavior? = nil) throws -> [String] {
         // Well-behaved simulated clients never trust an empty list, so they don't notice that a service is gone.
-        var situations = Exam.situations.filter { $0.concerns != .state }
-        for number in situations.indices {
-            situations[number].given = [Given(.put("color", value: "blue"))]
+        var testCases = Exam.testCases.filter { $0.requiredFeature != .state }
+        for number in testCases.indices {
+            testCases[number].given = [Given(.put("color", value: "blue"))]
             // A blocking query gets the lower index only after its wait of five minutes.
-            if situations[number].about.contains("snapshot") {
-                situations[number].lasts = .seconds(700)
+            if testCases[number].summary.contains("snapshot") {
+                testCases[number].duration = .seconds(700)
             }
         }
 
-        let load = Load("client", clients, habit: habit)
-        let report = try ExamReport(examining: load, services: ["web", "api"], in: situations)
-        return report.flaws.map(\.rule.name)
+        let load = Load("client", clients, misbehavior: misbehavior)
+        let report = try ExamReport(examining: load, services: ["web", "api"], in: testCases)
+        return report.findings.map(\.rule.name)
     }
 
     @Test func wellBehavedClients_haveNoFindings() throws {
-        try expectEqual(flaws(.watchers(1, service: "web")), [])
-        try expectEqual(flaws(.lockers(1, lock: "jobs/lock", holds: .seconds(600))), [])
-        try expectEqual(flaws(.registrars(1, service: "web")), [])
-        try expectEqual(flaws(.resolvers(1, service: "web")), [])
+        try expectEqual(findings(.watchers(1, service: "web")), [])
+        try expectEqual(findings(.lockers(1, lock: "jobs/lock", holdTime: .seconds(600))), [])
+        try expectEqual(findings(.registrars(1, service: "web")), [])
+        try expectEqual(findings(.resolvers(1, service: "web")), [])
     }
 
     @Test func startsEmpty_findsAClientThatKeepsItsOldIndex() throws {
-        var situation = try Scenario(named: "starts-empty")
-        situation.given = [Given(.put("color", value: "blue"))]
+        var testCase = try Scenario(named: "starts-empty")
+        testCase.given = [Given(.put("color", value: "blue"))]
 
         for clients in [Clients.watchers(1, service: "web"), .keyWatchers(1, key: "color")] {
-            let careless = Load("client", clients, habit: .ignoresIndex)
-            let report = try ExamReport(examining: careless, services: ["web"], in: [situation])
-            expectEqual(report.flaws.map(\.rule.name), ["ignores an index that goes back"], "\(report)")
+            let careless = Load("client", clients, misbehavior: .ignoresIndex)
+            let report = try ExamReport(examining: careless, services: ["web"], in: [testCase])
+            expectEqual(report.findings.map(\.rule.name), ["ignores an index that goes back"], "\(report)")
         }
     }
 
     @Test func startsEmpty_allowsCallsToInstancesThatConsulHasForgotten() throws {
         let start = Instant(nanoseconds: 0)
         var observed = Observations(start: start, end: start + .seconds(90))
-        observed.trouble = start...(start + .seconds(30))
+        observed.faultWindow = start...(start + .seconds(30))
         observed.health = [(start, ["web-1"]), (start + .seconds(1), [])]
-        expectEqual(observed.absences.count, 1)
+        expectEqual(observed.unhealthyPeriods.count, 1)
 
         observed.losesData = true
-        expectEqual(observed.absences.count, 0)
+        expectEqual(observed.unhealthyPeriods.count, 0)
     }
 
     @Test func agentRestarts_findsAClientThatKeepsItsLostLock() throws {
         let load = Load(
             "client",
-            .lockers(1, lock: "jobs/lock", holds: .seconds(600)),
-            habit: .keepsLostLock
+            .lockers(1, lock: "jobs/lock", holdTime: .seconds(600)),
+            misbehavior: .keepsLostLock
         )
 
         let report = try ExamReport(examining: load, in: [Scenario(named: "agent-restarts")])
-        expectEqual(report.flaws.map(\.rule.name), ["keeps a lost lock"], "\(report)")
+        expectEqual(report.findings.map(\.rule.name), ["keeps a lost lock"], "\(report)")
     }
 
     @Test func eachMisbehavior_isFound_andNothingElse() throws {
-        try expectEqual(flaws(.watchers(1, service: "web"), .noBackOff), ["no back-off"])
+        try expectEqual(findings(.watchers(1, service: "web"), .noBackOff), ["no back-off"])
         try expectEqual(
-            flaws(.keyWatchers(1, key: "color"), .ignoresIndex),
+            findings(.keyWatchers(1, key: "color"), .ignoresIndex),
             ["ignores an index that goes back"]
         )
-        try expectEqual(flaws(.watchers(1, service: "web"), .trustsEmptyList), ["forgets its state"])
+        try expectEqual(findings(.watchers(1, service: "web"), .trustsEmptyList), ["forgets its state"])
         try expectEqual(
-            flaws(.lockers(1, lock: "jobs/lock", holds: .seconds(600)), .keepsLostLock),
+            findings(.lockers(1, lock: "jobs/lock", holdTime: .seconds(600)), .keepsLostLock),
             ["keeps a lost lock"]
         )
-        try expectEqual(flaws(.registrars(1, service: "web"), .registersOnce), ["registers once"])
+        try expectEqual(findings(.registrars(1, service: "web"), .registersOnce), ["registers once"])
     }
 }
 
 struct ExamRuleTests {
     @Test func file_changesLimits() throws {
         let rules = try ExamRule.rules(
-            changedBy: #"rule "no timeout" { weak = 5  bad = 10 } rule "asks too often" { off = true }"#
+            overriddenBy: #"rule "no timeout" { weak = 5  bad = 10 } rule "asks too often" { off = true }"#
         )
         let patience = try require(rules.first { $0.name == "no timeout" })
-        expectEqual(patience.weak, 5)
-        expectEqual(patience.bad, 10)
+        expectEqual(patience.weakThreshold, 5)
+        expectEqual(patience.badThreshold, 10)
         expectEqual([4, 7, 11].map(patience.verdict), [.good, .weak, .bad])
         expectEqual(rules.first { $0.name == "asks too often" }?.verdict(on: 1e9), .good)
     }
@@ -98,7 +98,7 @@ struct ExamRuleTests {
     ])
     func error_isReported_withItsLocation(text: String, reason: String) {
         do throws(SettingError) {
-            _ = try ExamRule.rules(changedBy: text)
+            _ = try ExamRule.rules(overriddenBy: text)
             Issue.record("\(text) is accepted")
         } catch {
             expectEqual(error.description, reason)
@@ -106,7 +106,7 @@ struct ExamRuleTests {
     }
 }
 
-struct ExamPageTests {
+struct ExamDocTests {
     /// `docs/exam.md` lists all test cases and rules. With `UPDATE_DOCUMENTS=1` in the environment, this test writes
     /// them.
     @Test func examDoc_listsEveryTestCaseAndRule() throws {
@@ -119,9 +119,9 @@ struct ExamPageTests {
         var page = String(old[..<(try require(old.range(of: "\n## Situations\n")).lowerBound)])
         page += "\n## Situations\n\n| | What happens | Only for programs that use |\n|---|---|---|\n"
 
-        for name in Scenario.situationNames {
-            let situation = try Scenario(named: name)
-            page += "| `\(name)` | \(situation.about) | \(situation.concerns.map { $0.rawValue + " " } ?? "")|\n"
+        for name in Scenario.examCaseNames {
+            let testCase = try Scenario(named: name)
+            page += "| `\(name)` | \(testCase.summary) | \(testCase.requiredFeature.map { $0.rawValue + " " } ?? "")|\n"
         }
 
         page += "\n## Rules\n"
@@ -130,9 +130,9 @@ struct ExamPageTests {
 
                 ### \(rule.name)
 
-                Weak above \(GoFloat.json(rule.weak)), bad above \(GoFloat.json(rule.bad)): \(rule.measures).
+                Weak above \(GoFloat.json(rule.weakThreshold)), bad above \(GoFloat.json(rule.badThreshold)): \(rule.metric).
 
-                \(rule.why)
+                \(rule.impact)
 
                 **\(rule.advice)**
 
@@ -150,16 +150,16 @@ struct ExamPageTests {
 struct ExamReportTests {
     private func report(_ name: String) throws -> ExamReport {
         let load = try Load(name, .like(ClientKind(named: name), service: "web"))
-        let situations = try ["peace", "no-leader", "lost-session"].map { try Scenario(named: $0) }
-        return try ExamReport(examining: load, in: situations)
+        let testCases = try ["peace", "no-leader", "lost-session"].map { try Scenario(named: $0) }
+        return try ExamReport(examining: load, in: testCases)
     }
 
     @Test func baseline_showsOnlyWhatGotWorse() throws {
         let (good, bad) = try (report("consul-template"), report("go-watch"))
-        expectEqual(bad.situations.map(\.verdict), [.good, .bad, .good], "\(bad)")
-        try expectEqual(bad.worsened(since: bad.json).map(\.name), [])
-        try expectEqual(bad.worsened(since: good.json).map(\.name), ["no-leader"])
-        #expect(throws: SettingError.self) { try bad.worsened(since: "[]") }
+        expectEqual(bad.testCases.map(\.verdict), [.good, .bad, .good], "\(bad)")
+        try expectEqual(bad.regressions(since: bad.json).map(\.name), [])
+        try expectEqual(bad.regressions(since: good.json).map(\.name), ["no-leader"])
+        #expect(throws: SettingError.self) { try bad.regressions(since: "[]") }
     }
 
     @Test func junit_hasFailures_andSkippedTestCases() throws {

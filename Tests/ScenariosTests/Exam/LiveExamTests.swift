@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import FakeConsulTestSupport
 import Foundation
 import Scenarios
-import TestSupport
 import Testing
 
 #if canImport(FoundationNetworking)
@@ -23,23 +23,23 @@ struct LiveExamTests {
             }
         }
 
-        exam.situations = [short]
+        exam.testCases = [short]
         // A busy machine slows the program down, so the limits are far below its pace.
         let rule = try require(exam.rules.firstIndex { $0.name == "asks too often" })
-        exam.rules[rule].weak = 10
-        exam.rules[rule].bad = 20
+        exam.rules[rule].weakThreshold = 10
+        exam.rules[rule].badThreshold = 20
         let report = try await exam.run()
-        expectEqual(report.flaws.map(\.rule.name), ["asks too often"], "\(report)")
-        expect(!report.isPassed)
-        expectEqual(report.situations[0].leftOut, nil, "\(report)")
+        expectEqual(report.findings.map(\.rule.name), ["asks too often"], "\(report)")
+        expect(!report.passed)
+        expectEqual(report.testCases[0].skipReason, nil, "\(report)")
     }
 
     @Test func programThatDoesNotStart_failsTheExam_withItsLastOutput() async throws {
         var exam = Exam(command: ["sh", "-c", "echo no such port; exit 3"])
-        exam.situations = [short]
+        exam.testCases = [short]
         let report = try await exam.run()
         expectEqual(
-            report.situations[0].failure,
+            report.testCases[0].failure,
             "the program ended with status 3 before anything happened: no such port"
         )
     }

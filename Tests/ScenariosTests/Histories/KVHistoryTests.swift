@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsulTestSupport
 import Scenarios
-import TestSupport
 import Testing
 
 struct KVHistoryTests {

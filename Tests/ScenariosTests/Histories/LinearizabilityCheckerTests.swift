@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsulTestSupport
 import Scenarios
-import TestSupport
 import Testing
 
 struct LinearizabilityCheckerTests {
@@ -9,7 +9,7 @@ struct LinearizabilityCheckerTests {
     /// completes it.
     private func verdict(_ lines: String..., limit: Int = 1_000) -> LinearizabilityChecker.Result {
         var history = KVHistory()
-        var open: [Int: KVHistory.Ticket] = [:]
+        var open: [Int: KVHistory.OperationID] = [:]
         for (time, line) in lines.enumerated() {
             let words = line.split(separator: " ").map(String.init)
             let client = Int(words[0])!

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import Scenarios
@@ -13,8 +13,8 @@ struct LinearizabilityRandomTests {
             var store = SimulatedRegister(seed: seed)
             store.values = seed % 3 == 0 ? .max : 3
             let right = store.history(operations: 6, clients: 3, lossPerHundred: 15)
-            let history = seed % 4 == 0 ? right : store.spoiled(right)
-            let expected = EveryOrder.explains(history)
+            let history = seed % 4 == 0 ? right : store.corrupted(right)
+            let expected = BruteForceChecker.explains(history)
             counts[expected, default: 0] += 1
             let verdict = LinearizabilityChecker.check(history)
             let isValid = verdict == .valid
@@ -35,7 +35,7 @@ struct LinearizabilityRandomTests {
             var store = SimulatedRegister(seed: seed)
             let right = store.history(operations: 150, clients: 6)
             expectEqual(LinearizabilityChecker.check(right), .valid, "seed \(seed)")
-            if case .violated = LinearizabilityChecker.check(store.spoiled(right)) {
+            if case .violated = LinearizabilityChecker.check(store.corrupted(right)) {
                 violated += 1
             }
         }
@@ -50,14 +50,14 @@ extension KVHistory {
 
 extension SimulatedRegister {
     /// Returns the history with one response changed.
-    mutating func spoiled(_ history: KVHistory) -> KVHistory {
+    mutating func corrupted(_ history: KVHistory) -> KVHistory {
         let operations = history.operations
         let target = draw(below: operations.count)
         var events = operations.enumerated().map { ($1.invoked, $0, false) }
         events += operations.enumerated().compactMap { number, one in one.completed.map { ($0, number, true) } }
         events.sort { $0.0 < $1.0 }
         var copy = KVHistory()
-        var tickets: [Int: KVHistory.Ticket] = [:]
+        var tickets: [Int: KVHistory.OperationID] = [:]
 
         for (_, number, isEnd) in events {
             let operation = operations[number]
@@ -95,13 +95,13 @@ extension SimulatedRegister {
 
 /// Tries every order of the operations, with every subset of the lost ones, against an independent model of the store:
 /// the list of its versions, and the constraints that each response puts on their indexes.
-enum EveryOrder {
+enum BruteForceChecker {
     static func explains(_ history: KVHistory) -> Bool {
         search(history.operations, taken: [])
     }
 
     private static func search(_ rest: [KVHistory.Operation], taken: [KVHistory.Operation]) -> Bool {
-        if !rest.contains(where: { $0.outcome != .unknown }), isRight(taken) {
+        if !rest.contains(where: { $0.outcome != .unknown }), isConsistent(taken) {
             return true
         }
 
@@ -122,7 +122,7 @@ enum EveryOrder {
         var others: Set<UInt64> = []
     }
 
-    private static func isRight(_ order: [KVHistory.Operation]) -> Bool {
+    private static func isConsistent(_ order: [KVHistory.Operation]) -> Bool {
         var versions = [Version()]
         func set(_ value: String?) {
             if versions.last!.value != value {

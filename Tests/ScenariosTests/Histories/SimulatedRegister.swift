@@ -27,8 +27,8 @@ struct SimulatedRegister {
 
     private enum Phase {
         case idle
-        case asked(KVHistory.Ticket, KVHistory.Action)
-        case done(KVHistory.Ticket, KVHistory.Outcome)
+        case asked(KVHistory.OperationID, KVHistory.Action)
+        case done(KVHistory.OperationID, KVHistory.Outcome)
     }
 
     mutating func history(operations: Int, clients: Int, lossPerHundred: Int = 5) -> KVHistory {
@@ -63,7 +63,7 @@ struct SimulatedRegister {
                 if isLost, draw(below: 2) == 0 {
                     phases[client] = .idle
                 } else {
-                    let outcome = answer(to: action)
+                    let outcome = respond(to: action)
                     phases[client] = isLost ? .idle : .done(ticket, outcome)
                 }
             case .done(let ticket, let outcome):
@@ -89,7 +89,7 @@ struct SimulatedRegister {
         return "v\(values == .max ? written : draw(below: values))"
     }
 
-    private mutating func answer(to action: KVHistory.Action) -> KVHistory.Outcome {
+    private mutating func respond(to action: KVHistory.Action) -> KVHistory.Outcome {
         index += 1
         switch action {
         case .get:

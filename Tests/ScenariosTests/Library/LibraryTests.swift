@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsulTestSupport
 import Scenarios
-import TestSupport
 import Testing
 
 /// The built-in scenarios pass, and fail when the behavior that they guard is broken.
@@ -10,13 +10,13 @@ struct LibraryTests {
     @Test(arguments: Scenario.names)
     func scenario_passes(_ name: String) throws {
         let run = try Scenario(named: name).run(seed: 1)
-        expect(run.holds, "\(run)")
+        expect(run.passed, "\(run)")
     }
 
     @Test(arguments: Mutation.all)
     func scenario_noticesTheMutation(_ mutation: Mutation) throws {
         let run = try Scenario(parsing: mutation.file).run(seed: 1)
-        expectEqual(run.outcome, .broken, "\(run)")
+        expectEqual(run.outcome, .failed, "\(run)")
     }
 
     @Test func everyScenario_hasAMutation() {

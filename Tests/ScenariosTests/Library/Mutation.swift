@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsulTestSupport
 import Scenarios
-import TestSupport
 import Testing
 
 /// A change of a built-in scenario that breaks the behaviour which it guards. The expectations stay the same.

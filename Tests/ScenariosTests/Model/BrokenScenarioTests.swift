@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import FakeConsulTestSupport
 import Scenarios
-import TestSupport
 import Testing
 
 /// Errors in scenario files. Each is reported with its location and with what was expected there.

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import FakeConsulTestSupport
 import Scenarios
-import TestSupport
 import Testing
 
 struct ScenarioFileTests {
@@ -12,8 +12,8 @@ struct ScenarioFileTests {
         clients: 2,
         configuration: #"{"acl":{"enabled":true}}"#,
         token: "secret",
-        lasts: .seconds(90),
-        settles: .seconds(60)
+        duration: .seconds(90),
+        convergenceTimeout: .seconds(60)
     ) {
         Given(.register("web", instances: 3, deregistersAfter: .seconds(60)))
         Load(
@@ -21,11 +21,11 @@ struct ScenarioFileTests {
             .writers(5, keys: "orders/", rate: .perSecond(2)),
             via: "c1",
             token: "other",
-            habit: .noBackOff
+            misbehavior: .noBackOff
         )
 
         Load("shop", .watchers(10, service: "web"))
-        Load("jobs", .lockers(3, lock: "jobs/lock", holds: .seconds(5), ttl: .seconds(20)))
+        Load("jobs", .lockers(3, lock: "jobs/lock", holdTime: .seconds(5), ttl: .seconds(20)))
         Step(named: "loss", at: .seconds(5), .fault(.crash(.leader)), for: .seconds(30))
         Step(after: "leader elected", .fault(.slow("followers", latency: .milliseconds(200))))
 
@@ -45,9 +45,9 @@ struct ScenarioFileTests {
         let file = Self.inSwift.text
         let read = try Scenario(parsing: file)
         expectEqual(read.text, file)
-        expectEqual(read.about, Self.inSwift.about)
+        expectEqual(read.summary, Self.inSwift.summary)
         expectEqual(read.steps.map(\.name), ["loss", "", "", "", "", "", ""])
-        try expectEqual(read.run(seed: 3).trace, Self.inSwift.run(seed: 3).trace)
+        try expectEqual(read.run(seed: 3).traceHash, Self.inSwift.run(seed: 3).traceHash)
     }
 
     @Test(arguments: Scenario.names)

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import FakeConsulTestSupport
 import Scenarios
-import TestSupport
 import Testing
 
 struct ScenarioComparisonTests {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import FakeConsulTestSupport
 import Foundation
-import TestSupport
 import Testing
 
 @testable import Scenarios
@@ -25,7 +25,7 @@ struct ScenarioRunTests {
             let scenario = try Scenario(named: "split-brain")
             let own = try scenario.makeTestbed(seed: 1)
             testbed = own
-            expect(try scenario.run(on: own).holds)
+            expect(try scenario.run(on: own).passed)
         }
 
         expectNil(testbed)
@@ -41,9 +41,9 @@ struct ScenarioRunTests {
 
     @Test func run_isTheSameForASeed() throws {
         let runs = try [1, 1, 2].map { try Self.loss(errors: "50%").run(seed: $0) }
-        expect(runs[0].holds, "\(runs[0])")
+        expect(runs[0].passed, "\(runs[0])")
         expectEqual(runs[0].json, runs[1].json)
-        expectNotEqual(runs[0].trace, runs[2].trace)
+        expectNotEqual(runs[0].traceHash, runs[2].traceHash)
     }
 
     @Test func scenario_isRejected_whenItNeedsTooMuchMemory() throws {
@@ -56,14 +56,14 @@ struct ScenarioRunTests {
     @Test func failedExpectation_isReported_withTheMinimizedScenario() throws {
         let scenario = Self.loss(errors: "1")
         let run = try scenario.run(seed: 1)
-        expectEqual(run.outcome, .broken)
+        expectEqual(run.outcome, .failed)
         expectEqual(run.failures.count, 1)
         expect(run.description, contains: #"that = "errors of orders < 1": found "#)
         expect(run.description, contains: #"step 1: crash = "leader""#)
         expect(run.description, contains: "fake-consul scenario run FILE -seed 1")
 
-        let short = scenario.shortened(seed: 1)
-        try expectEqual(short.run(seed: 1).outcome, .broken)
+        let short = scenario.minimized(seed: 1)
+        try expectEqual(short.run(seed: 1).outcome, .failed)
         expectEqual(short.loads.count, 1)
         expectEqual(short.steps.count, 1)
         expectEqual(short.expectations.count, 1)
@@ -75,14 +75,14 @@ struct ScenarioRunTests {
             servers: 3,
             clients: 1
         ) {
-            Load("jobs", .lockers(3, lock: "jobs", holds: .seconds(300)), habit: .keepsLostLock)
+            Load("jobs", .lockers(3, lock: "jobs", holdTime: .seconds(300)), misbehavior: .keepsLostLock)
             Step(at: .seconds(10), .stop("jobs", clients: 1), for: .seconds(60))
             Expect("holders of jobs = 1", within: .seconds(70))
             Expect(always: "holders of jobs <= 1")
         }
 
         let run = try scenario.run()
-        let short = try scenario.shortened(seed: 1).run()
+        let short = try scenario.minimized(seed: 1).run()
         expectEqual(run.failures.first?.contains("holders of jobs <= 1"), true, "\(run)")
         expectEqual(short.failures.first, run.failures.first, "\(short)")
     }
@@ -95,7 +95,7 @@ struct ScenarioRunTests {
             Expect("outdated of shop = 0", within: .seconds(5))
             Expect(always: "backends of shop >= 1")
         }.run()
-        expect(run.holds, "\(run)")
+        expect(run.passed, "\(run)")
     }
 
     @Test func recordedRun_canBeReplayed() throws {
@@ -105,8 +105,8 @@ struct ScenarioRunTests {
         let replay = try Replay(Recording(path: file))
         while try replay.step() {}
         expectEqual(replay.difference, nil)
-        expectEqual(replay.traceHash, run.trace)
-        expectEqual(replay.ending, "the scenario is over")
+        expectEqual(replay.traceHash, run.traceHash)
+        expectEqual(replay.endReason, "the scenario is over")
     }
 
     @Test func manySeeds_stopAtTheFirstFailure() throws {
@@ -121,10 +121,10 @@ struct ScenarioRunTests {
     }
 
     @Test func run_fails_whenTheClusterDoesNotConverge() throws {
-        let run = try Scenario("Nobody writes the key.", settles: .seconds(20)) {
+        let run = try Scenario("Nobody writes the key.", convergenceTimeout: .seconds(20)) {
             Expect("value of color = green", within: .seconds(120))
         }.run()
-        expectEqual(run.outcome, .unsettled, "\(run)")
+        expectEqual(run.outcome, .notConverged, "\(run)")
     }
 
     @Test func loads_startAtTheirTriggers() throws {
@@ -137,7 +137,7 @@ struct ScenarioRunTests {
             Expect(always: "backends of news = 10", at: .seconds(5))
             Expect("requests of late >= 10")
         }.run()
-        expect(run.holds, "\(run)")
+        expect(run.passed, "\(run)")
 
         let steps = try require(JSONValue.reading(Array(run.json.utf8))?["steps"]).elements
         let events = [#"crash = "leader""#, "late begins", "news begins", "web begins"]
@@ -151,7 +151,7 @@ struct ScenarioRunTests {
         }.run()
         expectEqual(run.failures, ["shop never began: instances of web >= 1 did not hold, found 0"])
 
-        let calm = try Scenario("Nobody loses the leader.", lasts: .seconds(5)) {
+        let calm = try Scenario("Nobody loses the leader.", duration: .seconds(5)) {
             Load("news", .writers(1, keys: "a/"), after: "leader elected")
         }.run()
         expectEqual(calm.failures, ["news never began: leader elected needs an election, and none came"])
@@ -164,7 +164,7 @@ struct ScenarioRunTests {
             Step(.mark("web", .critical, instances: 1))
             Expect("instances of web = 47")
         }.run()
-        expect(run.holds, "\(run)")
+        expect(run.passed, "\(run)")
     }
 
     /// The seed decides which server leads at the start.
@@ -176,7 +176,7 @@ struct ScenarioRunTests {
             }
             Expect("elections >= 3")
         }.run(seed: seed)
-        expect(run.holds, "\(run)")
+        expect(run.passed, "\(run)")
     }
 
     @Test func untestedExpectations_areNamed() throws {
@@ -190,7 +190,7 @@ struct ScenarioRunTests {
             (Expect("value of color = red"), nil),
         ]
 
-        let run = try Scenario("Little happens.", lasts: .seconds(20)) {
+        let run = try Scenario("Little happens.", duration: .seconds(20)) {
             Given(.register("web", instances: 2))
             Load("jobs", .lockers(2, lock: "lock"))
             Load("late", .writers(1, keys: "a/", rate: .perHour(1)), at: .seconds(19))
@@ -216,7 +216,7 @@ struct ScenarioRunTests {
         let run = try Scenario("All kinds of trouble.") {
             Load("orders", .writers(2, keys: "a/"))
             Step(at: .seconds(2), .wire(rule), for: .seconds(3))
-            Step(at: .seconds(2), .fail(.slowAnswers), for: .seconds(4))
+            Step(at: .seconds(2), .fail(.slowResponses), for: .seconds(4))
             Step(at: .seconds(2), .stop("orders", clients: 1), for: .seconds(5))
             Step(
                 at: .seconds(2),
@@ -241,7 +241,7 @@ struct ScenarioRunTests {
 
     @Test func impossibleStep_isReported() throws {
         let run = try Scenario("No real time.") { Step(.run("true")) }.run()
-        expectEqual(run.outcome, .impossible)
+        expectEqual(run.outcome, .aborted)
         expectEqual(run.failures, ["step 1: commands need real time: run the scenario with -- COMMAND"])
     }
 
@@ -256,7 +256,7 @@ struct ScenarioRunTests {
         let lie = WireRule(
             "lie",
             RequestMatch(method: "PUT", path: "/v1/kv/*"),
-            .answer(status: 200, body: "true"),
+            .respond(status: 200, body: "true"),
             probability: Ratio(1, in: 10)
         )
 
@@ -265,7 +265,7 @@ struct ScenarioRunTests {
             Load("audit", .readers(2, keys: "orders/", .consistent))
             Step(.wire(lie), for: .seconds(20))
         }.run()
-        expectEqual(run.outcome, .broken)
+        expectEqual(run.outcome, .failed)
         expectEqual(
             run.failures.first?.hasPrefix("writes are not lost, reads are not outdated: "),
             true,
@@ -275,7 +275,7 @@ struct ScenarioRunTests {
 
     @Test func reports_escapeWhatTheyShow() throws {
         let run = try Scenario("</script><b>\u{0} & \"x\"") { Expect("value of <k> = \"&\"") }.run()
-        expectEqual(run.outcome, .broken)
+        expectEqual(run.outcome, .failed)
         expect(!run.html.contains("</script><b>"))
         expect(run.html, contains: #"\u003c/script\u003e"#)
         expect(run.junit, contains: "&lt;k> = \\&quot;&amp;\\&quot;", "\(run.junit)")

@@ -53,7 +53,7 @@ public enum Fault: Hashable, Sendable {
     /// A gray failure: agents accept requests, but fail or stall them. They still take part in Raft and gossip.
     case gray(Selector, Gray)
     /// Makes the DNS servers of agents fail.
-    case dns(Selector, DNSTrouble)
+    case dns(Selector, DNSFailureMode)
     /// Starts or removes instances of a service until there are this many. Creates the service if it is new.
     case scale(String, to: Int)
     /// Replaces instances of services, as an orchestrator does. Undoing the deployment stops it.
@@ -94,7 +94,7 @@ public enum Fault: Hashable, Sendable {
     }
 
     /// How a failing DNS server responds to every query.
-    public enum DNSTrouble: String, Hashable, Sendable, CaseIterable {
+    public enum DNSFailureMode: String, Hashable, Sendable, CaseIterable {
         /// The error `SERVFAIL`.
         case serverFailure = "servfail"
         /// The response code `NXDOMAIN`: the name does not exist.
@@ -124,36 +124,36 @@ public enum Fault: Hashable, Sendable {
     }
 
     /// The fault's `kind` in JSON.
-    public var kind: String { formName }
+    public var kind: String { kindName }
 
-    func target(_ aim: inout Aim) throws(FaultRefusal) -> FaultTarget {
-        aim.includesPrograms = canHitInstances
+    func target(_ resolver: inout SelectorResolver) throws(FaultError) -> FaultTarget {
+        resolver.includesInstances = appliesToInstances
         return switch self {
         case .crash(let agents), .restart(let agents, _, _, _, _), .pause(let agents), .resume(let agents),
             .leave(let agents), .skewClock(let agents, _, _), .gray(let agents, _), .dns(let agents, _),
             .upgrade(let agents, _, _, _):
-            FaultTarget(agents: try aim.agents(agents))
+            FaultTarget(agents: try resolver.agents(agents))
         case .lag(let agents, _), .fillDisk(let agents), .slowDisk(let agents, _):
-            FaultTarget(agents: try servers(agents, &aim))
+            FaultTarget(agents: try servers(agents, &resolver))
         case .recover(let agents):
-            FaultTarget(agents: try servers(agents, &aim))
+            FaultTarget(agents: try servers(agents, &resolver))
         case .partition(let groups):
-            try Self.target(ofGroups: groups, &aim)
+            try Self.target(ofGroups: groups, &resolver)
         case .oneWay(let from, let to):
-            try Self.target(from: from, to: to, &aim)
+            try Self.target(from: from, to: to, &resolver)
         case .slow(let agents, let to, _, _), .lose(let agents, let to, _):
-            try links(of: agents, to: to, &aim)
+            try links(of: agents, to: to, &resolver)
         case .transferLeadership(let to):
-            FaultTarget(agents: try Self.successors(to, &aim))
+            FaultTarget(agents: try Self.successors(to, &resolver))
         case .scale(let service, _):
-            try scaled(service, &aim)
+            try scaleTarget(service, &resolver)
         case .deploy(let selector, _):
-            FaultTarget(agents: try instances(selector, &aim))
+            FaultTarget(agents: try instances(selector, &resolver))
         }
     }
 
     /// False if the fault only makes sense for agents.
-    private var canHitInstances: Bool {
+    private var appliesToInstances: Bool {
         switch self {
         case .skewClock, .dns, .lag, .fillDisk, .slowDisk, .transferLeadership, .upgrade, .recover: false
         default: true
@@ -173,15 +173,15 @@ public enum Fault: Hashable, Sendable {
         case .lag(_, .entries(let count)):
             .onAgents { $0.lagEntries = max($0.lagEntries, count) }
         case .skewClock:
-            .onAgents { $0.isClockWrong = true }
+            .onAgents { $0.isClockSkewed = true }
         case .fillDisk:
             .onAgents { $0.isDiskFull = true }
         case .slowDisk(_, let latency):
             .onAgents { $0.diskLatency = max($0.diskLatency, latency) }
         case .gray(_, let gray):
             .onAgents { $0.gray = gray }
-        case .dns(_, let trouble):
-            .onAgents { $0.dns = trouble }
+        case .dns(_, let failureMode):
+            .onAgents { $0.dns = failureMode }
         case .deploy, .upgrade:
             .onAgents { _ in }
         case .slow(_, _, let latency, let jitter):
@@ -198,15 +198,15 @@ public enum Fault: Hashable, Sendable {
         case .partition, .oneWay:
             .partition
         case .restart(_, _, _, let graceful, let down):
-            graceful || down != nil ? .onAgents { _ in } : .momentary
+            graceful || down != nil ? .onAgents { _ in } : .instantaneous
         case .resume, .transferLeadership, .scale, .recover:
-            .momentary
+            .instantaneous
         }
     }
 
     /// True if the fault is instantaneous, so that it cannot be undone.
-    package var isMomentary: Bool {
-        if case .momentary = effect {
+    package var isInstantaneous: Bool {
+        if case .instantaneous = effect {
             true
         } else {
             false
@@ -214,10 +214,10 @@ public enum Fault: Hashable, Sendable {
     }
 
     /// True if the fault can be undone after a given time.
-    package var takesLifetime: Bool { !Self.momentaryKinds.contains(kind) }
+    package var takesLifetime: Bool { !Self.instantaneousKinds.contains(kind) }
 
     /// The kinds that take no lifetime: they are instantaneous or, like a graceful restart, end on their own.
-    package static let momentaryKinds = ["restart", "resume", "transfer_leadership", "scale", "recover"]
+    package static let instantaneousKinds = ["restart", "resume", "transfer_leadership", "scale", "recover"]
 }
 
 /// The effect of an active fault on its target. If faults overlap, their effects add up.
@@ -227,7 +227,7 @@ enum FaultEffect {
     /// Cuts the links.
     case partition
     /// The fault is instantaneous. `Control/Cluster+Faults` performs it.
-    case momentary
+    case instantaneous
 }
 
 struct AgentFaults: Equatable, Sendable {
@@ -236,11 +236,11 @@ struct AgentFaults: Equatable, Sendable {
     var isFrozen = false
     var lagTime = Duration.zero
     var lagEntries = 0
-    var isClockWrong = false
+    var isClockSkewed = false
     var isDiskFull = false
     var diskLatency = Duration.zero
     var gray: Fault.Gray?
-    var dns: Fault.DNSTrouble?
+    var dns: Fault.DNSFailureMode?
 
     var isDown: Bool { isCrashed || hasLeft }
     var lags: Bool { lagTime > .zero || lagEntries > 0 }
@@ -257,21 +257,21 @@ extension AgentFaults {
 }
 
 /// The definition of every kind of fault. Its JSON coding, its schema and its command are derived from its `Codec`.
-extension Fault: Formed {
-    package static let forms = processForms + networkForms + serverForms + instanceForms
+extension Fault: CodecRepresentable {
+    package static let codecs = processForms + networkForms + serverForms + instanceForms
 
     private static let agents = Field.selector("selector", "")
     private static let to = Field.optional(.selector("to", "Only the links to these agents."))
 
-    private static let processForms: [Form<Fault>] = [
-        Form("crash", "Kills agents, like kill -9", agents, make: { .crash($0) }) {
+    private static let processForms: [Codec<Fault>] = [
+        Codec("crash", "Kills agents, like kill -9", agents, make: { .crash($0) }) {
             if case .crash(let agents) = $0 {
                 agents
             } else {
                 nil
             }
         },
-        Form(
+        Codec(
             "restart",
             "Restarts agents: with kill -9, or gracefully with SIGTERM",
             agents,
@@ -296,34 +296,34 @@ extension Fault: Formed {
                 nil
             }
         },
-        Form("pause", "Freezes agents, like kill -STOP", agents, make: { .pause($0) }) {
+        Codec("pause", "Freezes agents, like kill -STOP", agents, make: { .pause($0) }) {
             if case .pause(let agents) = $0 {
                 agents
             } else {
                 nil
             }
         },
-        Form("resume", "Resumes paused agents", agents, make: { .resume($0) }) {
+        Codec("resume", "Resumes paused agents", agents, make: { .resume($0) }) {
             if case .resume(let agents) = $0 {
                 agents
             } else {
                 nil
             }
         },
-        Form("leave", "Makes agents leave their cluster gracefully", agents, make: { .leave($0) }) {
+        Codec("leave", "Makes agents leave their cluster gracefully", agents, make: { .leave($0) }) {
             if case .leave(let agents) = $0 {
                 agents
             } else {
                 nil
             }
         },
-        Form(
+        Codec(
             "upgrade",
             "Starts agents again with another Consul release",
             agents,
-            .spelled(
+            .stringEncoded(
                 "to",
-                as: ConsulRelease.form,
+                as: ConsulRelease.expectedFormat,
                 "The release, such as 2.0. An older one makes it a rollback."
             ),
             .flag("waits", else: true, "Wait until each server is a healthy voter again. Default: true."),
@@ -343,8 +343,8 @@ extension Fault: Formed {
         },
     ]
 
-    private static let networkForms: [Form<Fault>] = [
-        Form(
+    private static let networkForms: [Codec<Fault>] = [
+        Codec(
             "partition",
             "Cuts the network between groups of agents",
             .groups("groups", "The groups to separate. Agents that are in no group form one more."),
@@ -356,7 +356,7 @@ extension Fault: Formed {
                 nil
             }
         },
-        Form(
+        Codec(
             "partition",
             "Cuts the network between groups of agents",
             .selectors("from", "The agents whose messages are lost."),
@@ -369,7 +369,7 @@ extension Fault: Formed {
                 nil
             }
         },
-        Form(
+        Codec(
             "slow",
             "Adds latency to the links of agents",
             agents,
@@ -389,7 +389,7 @@ extension Fault: Formed {
                 nil
             }
         },
-        Form(
+        Codec(
             "lose",
             "Drops messages on the links of agents",
             agents,
@@ -410,12 +410,12 @@ extension Fault: Formed {
         },
     ]
 
-    private static let serverForms: [Form<Fault>] = [
-        Form(
+    private static let serverForms: [Codec<Fault>] = [
+        Codec(
             "lag",
             "Makes servers apply committed entries late",
             agents,
-            .duration("time", in: Field<Duration>.aboveZero, "The delay of each entry."),
+            .duration("time", in: Field<Duration>.positive, "The delay of each entry."),
             make: { .lag($0, by: .time($1)) }
         ) {
             if case .lag(let agents, .time(let time)) = $0 {
@@ -424,7 +424,7 @@ extension Fault: Formed {
                 nil
             }
         },
-        Form(
+        Codec(
             "lag",
             "Makes servers apply committed entries late",
             agents,
@@ -437,7 +437,7 @@ extension Fault: Formed {
                 nil
             }
         },
-        Form(
+        Codec(
             "transfer_leadership",
             "Transfers leadership to another server",
             Field.optional(
@@ -454,7 +454,7 @@ extension Fault: Formed {
                 nil
             }
         },
-        Form(
+        Codec(
             "skew_clock",
             "Makes the clocks of agents wrong",
             agents,
@@ -482,18 +482,18 @@ extension Fault: Formed {
                 nil
             }
         },
-        Form("fill_disk", "Fills the disks of servers", agents, make: { .fillDisk($0) }) {
+        Codec("fill_disk", "Fills the disks of servers", agents, make: { .fillDisk($0) }) {
             if case .fillDisk(let agents) = $0 {
                 agents
             } else {
                 nil
             }
         },
-        Form(
+        Codec(
             "slow_disk",
             "Makes the disks of servers slow",
             agents,
-            .duration("latency", in: Field<Duration>.aboveZero, "The time that each write takes."),
+            .duration("latency", in: Field<Duration>.positive, "The time that each write takes."),
             make: { .slowDisk($0, latency: $1) }
         ) {
             if case .slowDisk(let agents, let latency) = $0 {
@@ -502,7 +502,7 @@ extension Fault: Formed {
                 nil
             }
         },
-        Form(
+        Codec(
             "gray",
             "Makes agents accept requests, but fail or stall them",
             agents,
@@ -515,7 +515,7 @@ extension Fault: Formed {
                 nil
             }
         },
-        Form(
+        Codec(
             "gray",
             "Makes agents accept requests, but fail or stall them",
             agents,
@@ -528,20 +528,20 @@ extension Fault: Formed {
                 nil
             }
         },
-        Form(
+        Codec(
             "dns",
             "Makes the DNS servers of agents fail",
             agents,
             .choice("answers", "The answer to every DNS query."),
             make: { .dns($0, $1) }
         ) {
-            if case .dns(let agents, let trouble) = $0 {
-                (agents, trouble)
+            if case .dns(let agents, let failureMode) = $0 {
+                (agents, failureMode)
             } else {
                 nil
             }
         },
-        Form(
+        Codec(
             "recover",
             "Restarts servers with a peers.json that lists only them",
             agents,
@@ -555,8 +555,8 @@ extension Fault: Formed {
         },
     ]
 
-    private static let instanceForms: [Form<Fault>] = [
-        Form(
+    private static let instanceForms: [Codec<Fault>] = [
+        Codec(
             "scale",
             "Starts or removes instances of a service",
             .text("service", upTo: 128, "The service."),
@@ -569,7 +569,7 @@ extension Fault: Formed {
                 nil
             }
         },
-        Form(
+        Codec(
             "deploy",
             "Replaces instances, as an orchestrator does",
             agents,

@@ -30,12 +30,12 @@ extension Injection: JSONWritable {
     }
 
     /// Parses the JSON form, and rejects invalid values. Selectors are checked later, against the `AgentDirectory`.
-    package init(body: [UInt8]) throws(FaultRefusal) {
+    package init(body: [UInt8]) throws(FaultError) {
         do throws(SettingError) {
             var object = try StrictObject(body)
             try self.init(reading: &object)
         } catch {
-            throw FaultRefusal(error.description)
+            throw FaultError(error.description)
         }
     }
 
@@ -51,7 +51,7 @@ extension Injection: JSONWritable {
         try object.finish()
         guard let lifetime else { return }
 
-        if case .restart = fault, !fault.isMomentary {
+        if case .restart = fault, !fault.isInstantaneous {
             throw object.error("for", "cannot be used with restart: set the downtime with down")
         }
 
@@ -64,7 +64,7 @@ extension Injection: JSONWritable {
     }
 
     /// Throws if the value has no valid JSON form.
-    func check() throws(FaultRefusal) {
+    func validate() throws(FaultError) {
         var json = JSONWriter()
         write(to: &json)
         _ = try Injection(body: json.bytes)
@@ -85,13 +85,13 @@ struct FaultTable: Sendable {
     subscript(id: FaultID) -> ActiveFault? {
         get { active.first { $0.id == id } }
         set {
-            if let newValue, let place = active.firstIndex(where: { $0.id == id }) {
-                active[place] = newValue
+            if let newValue, let index = active.firstIndex(where: { $0.id == id }) {
+                active[index] = newValue
             }
         }
     }
 
-    mutating func takeID() -> FaultID {
+    mutating func allocateID() -> FaultID {
         lastNumber += 1
         return FaultID(lastNumber)
     }
@@ -109,17 +109,17 @@ struct FaultTable: Sendable {
     ///
     /// - Returns: the faults that have ended.
     mutating func release(_ agent: Int, from matches: (Fault) -> Bool) -> [ActiveFault] {
-        var over: [ActiveFault] = []
+        var ended: [ActiveFault] = []
         for index in active.indices where matches(active[index].fault) {
             guard active[index].agents.contains(agent) else { continue }
             active[index].agents.removeAll { $0 == agent }
             if active[index].agents.isEmpty {
-                over.append(active[index])
+                ended.append(active[index])
             }
         }
 
-        active.removeAll { fault in over.contains { $0.id == fault.id } }
-        return over
+        active.removeAll { fault in ended.contains { $0.id == fault.id } }
+        return ended
     }
 
     func state(of agent: Int) -> AgentFaults {
@@ -212,7 +212,7 @@ struct ActiveFault: Sendable {
     var expiry: EventID?
     /// The progress of an upgrade: see `FaultState`.
     var waitsFor: String?
-    var notes: [String] = []
+    var advisories: [String] = []
 
     var fault: Fault { injection.fault }
 }

@@ -6,88 +6,88 @@ struct FaultTarget: Sendable {
     var links: LinkSet?
 }
 
-extension Roster {
+extension AgentDirectory {
     /// Returns the machines that these agents or service instances communicate with: all agents, and for instances also
     /// their external callers.
     fileprivate func network(of numbers: [Int]) -> [Int] {
-        let hasPrograms = numbers.contains { !members.indices.contains($0) }
-        return Array(members.indices) + (hasPrograms ? [MachineID.outside.number] : [])
+        let hasInstances = numbers.contains { !members.indices.contains($0) }
+        return Array(members.indices) + (hasInstances ? [MachineID.outside.number] : [])
     }
 }
 
 extension Fault {
-    func servers(_ selector: Selector, _ aim: inout Aim) throws(FaultRefusal) -> [Int] {
-        let named = try aim.agents(selector)
-        let servers = named.filter { aim.roster.members[$0].isServer }
+    func servers(_ selector: Selector, _ resolver: inout SelectorResolver) throws(FaultError) -> [Int] {
+        let named = try resolver.agents(selector)
+        let servers = named.filter { resolver.directory.members[$0].isServer }
         guard servers.isEmpty else { return servers }
-        throw FaultRefusal("\(kind): only works on servers, not on \(aim.roster.names(of: named))")
+        throw FaultError("\(kind): only works on servers, not on \(resolver.directory.names(of: named))")
     }
 
-    func instances(_ selector: Selector, _ aim: inout Aim) throws(FaultRefusal) -> [Int] {
-        let named = try aim.agents(selector)
-        guard let agent = named.first(where: aim.roster.members.indices.contains) else { return named }
-        throw FaultRefusal(
-            "\(kind): only works on instances of services, and \(aim.roster.name(of: agent)) is an agent"
+    func instances(_ selector: Selector, _ resolver: inout SelectorResolver) throws(FaultError) -> [Int] {
+        let named = try resolver.agents(selector)
+        guard let agent = named.first(where: resolver.directory.members.indices.contains) else { return named }
+        throw FaultError(
+            "\(kind): only works on instances of services, and \(resolver.directory.name(of: agent)) is an agent"
         )
     }
 
     /// Returns the current instances of a service. A new service has none.
-    func scaled(_ service: String, _ aim: inout Aim) throws(FaultRefusal) -> FaultTarget {
-        let roster = aim.roster
-        let names = Set(roster.programs.map(\.service)).sorted()
+    func scaleTarget(_ service: String, _ resolver: inout SelectorResolver) throws(FaultError) -> FaultTarget {
+        let directory = resolver.directory
+        let names = Set(directory.instances.map(\.service)).sorted()
         if !names.contains(service) {
-            if let near = NearestWord.hint(for: service, among: names) {
-                throw FaultRefusal("service: there is no \(GoQuote.quote(service))\(near)")
+            if let hint = SpellingSuggestion.hint(for: service, among: names) {
+                throw FaultError("service: there is no \(GoQuote.quote(service))\(hint)")
             }
 
-            let taken = Selector.words.map(\.word) + roster.members.map(\.name) + roster.programs.map(\.name)
+            let taken = Selector.keywords.map(\.word) + directory.members.map(\.name) + directory.instances.map(\.name)
             guard !taken.contains(service),
                 service.utf8.allSatisfy({ $0.isASCIILetter || $0.isASCIIDigit || $0 == 45 }),
                 !service.isEmpty
             else {
-                throw FaultRefusal("service: \(GoQuote.quote(service)) cannot be the name of a service here")
+                throw FaultError("service: \(GoQuote.quote(service)) cannot be the name of a service here")
             }
         }
 
-        return FaultTarget(agents: roster.programs.filter { $0.service == service }.map(\.number))
+        return FaultTarget(agents: directory.instances.filter { $0.service == service }.map(\.number))
     }
 
     static func target(
         ofGroups groups: [[Selector]],
-        _ aim: inout Aim
-    ) throws(FaultRefusal) -> FaultTarget {
-        var found: [[Int]] = []
+        _ resolver: inout SelectorResolver
+    ) throws(FaultError) -> FaultTarget {
+        var result: [[Int]] = []
         for group in groups {
-            let agents = try aim.agents(group)
-            for agent in agents where found.contains(where: { $0.contains(agent) }) {
-                throw FaultRefusal("groups: \(aim.roster.name(of: agent)) is in two groups")
+            let agents = try resolver.agents(group)
+            for agent in agents where result.contains(where: { $0.contains(agent) }) {
+                throw FaultError("groups: \(resolver.directory.name(of: agent)) is in two groups")
             }
-            found.append(agents)
+            result.append(agents)
         }
 
-        let named = found.flatMap { $0 }.sorted()
-        let rest = aim.roster.network(of: named).filter { !named.contains($0) }
+        let named = result.flatMap { $0 }.sorted()
+        let rest = resolver.directory.network(of: named).filter { !named.contains($0) }
         if !rest.isEmpty {
-            found.append(rest)
+            result.append(rest)
         }
 
-        guard found.count > 1 else {
-            let words = "groups: all agents are in one group, so nothing is cut"
-            throw FaultRefusal("\(words); the agents are \(aim.roster.text)")
+        guard result.count > 1 else {
+            let message = "groups: all agents are in one group, so nothing is cut"
+            throw FaultError("\(message); the agents are \(resolver.directory.summary)")
         }
 
-        return FaultTarget(agents: named, links: .groups(found.map { $0.map(MachineID.init) }))
+        return FaultTarget(agents: named, links: .groups(result.map { $0.map(MachineID.init) }))
     }
 
     static func target(
         from: [Selector],
         to: [Selector],
-        _ aim: inout Aim
-    ) throws(FaultRefusal) -> FaultTarget {
-        let sources = try aim.agents(from)
-        let targets = try aim.agents(to)
+        _ resolver: inout SelectorResolver
+    ) throws(FaultError) -> FaultTarget {
+        let sources = try resolver.agents(from)
+        let targets = try resolver.agents(to)
         for agent in sources where targets.contains(agent) {
-            throw FaultRefusal("from and to: \(aim.roster.name(of: agent)) is in both")
+            throw FaultError("from and to: \(resolver.directory.name(of: agent)) is in both")
         }
 
         return FaultTarget(
@@ -100,23 +100,23 @@ extension Fault {
     func links(
         of selector: Selector,
         to: Selector?,
-        _ aim: inout Aim
-    ) throws(FaultRefusal) -> FaultTarget {
-        let near = try aim.agents(selector)
-        let far =
-            try to.map { (to) throws(FaultRefusal) in
-                try aim.agents(to)
-            } ?? aim.roster.network(of: near)
+        _ resolver: inout SelectorResolver
+    ) throws(FaultError) -> FaultTarget {
+        let selected = try resolver.agents(selector)
+        let peers =
+            try to.map { (to) throws(FaultError) in
+                try resolver.agents(to)
+            } ?? resolver.directory.network(of: selected)
 
-        let isAgent = { [count = aim.roster.members.count] (machine: MachineID) in
+        let isAgent = { [count = resolver.directory.members.count] (machine: MachineID) in
             machine.number < count
         }
         func both(_ a: [MachineID], _ b: [MachineID]) -> LinkSet {
             .oneWay(from: a, to: b) + .oneWay(from: b, to: a)
         }
 
-        let sources = near.map(MachineID.init)
-        let targets = far.map(MachineID.init)
+        let sources = selected.map(MachineID.init)
+        let targets = peers.map(MachineID.init)
 
         // Instances don't call each other.
         let links =
@@ -127,38 +127,41 @@ extension Fault {
             )
 
         guard !LinkSet.ends(of: [links], atMost: 1).isEmpty else {
-            throw FaultRefusal("\(kind): there is no link from \(aim.roster.names(of: near)) to another agent")
+            throw FaultError(
+                "\(kind): there is no link from \(resolver.directory.names(of: selected)) to another agent"
+            )
         }
 
-        return FaultTarget(agents: near, links: links)
+        return FaultTarget(agents: selected, links: links)
     }
 
     /// Returns the servers that should lead, one per datacenter; empty if any server will do.
-    static func successors(_ selector: Selector?, _ aim: inout Aim) throws(FaultRefusal) -> [Int] {
+    static func successors(_ selector: Selector?, _ resolver: inout SelectorResolver) throws(FaultError) -> [Int] {
         guard let selector else {
-            guard aim.roster.members.contains(where: \.isLeader) else { throw aim.roster.noLeader }
+            guard resolver.directory.members.contains(where: \.isLeader) else { throw resolver.directory.noLeaderError }
             return []
         }
 
-        let named = try candidates(selector, &aim)
+        let named = try candidates(selector, &resolver)
         for agent in named {
-            let member = aim.roster.members[agent]
-            guard !member.isLeader else { throw FaultRefusal("to: \(member.name) is already the leader") }
-            let others = aim.roster.members.filter { $0.datacenter == member.datacenter }
-            guard others.contains(where: \.isLeader) else { throw aim.roster.noLeader }
+            let member = resolver.directory.members[agent]
+            guard !member.isLeader else { throw FaultError("to: \(member.name) is already the leader") }
+            let others = resolver.directory.members.filter { $0.datacenter == member.datacenter }
+            guard others.contains(where: \.isLeader) else { throw resolver.directory.noLeaderError }
         }
 
         return named
     }
 
     /// Returns the selected candidates for leadership, at most one per datacenter, regardless of the current leader.
-    static func candidates(_ selector: Selector, _ aim: inout Aim) throws(FaultRefusal) -> [Int] {
-        let named = try aim.agents(selector)
+    static func candidates(_ selector: Selector, _ resolver: inout SelectorResolver) throws(FaultError) -> [Int] {
+        let named = try resolver.agents(selector)
         for agent in named {
-            let member = aim.roster.members[agent]
-            guard member.isServer else { throw FaultRefusal("to: \(member.name) is not a server") }
-            if named.contains(where: { $0 != agent && aim.roster.members[$0].datacenter == member.datacenter }) {
-                throw FaultRefusal("to: must name one server, not \(aim.roster.names(of: named))")
+            let member = resolver.directory.members[agent]
+            guard member.isServer else { throw FaultError("to: \(member.name) is not a server") }
+            if named.contains(where: { $0 != agent && resolver.directory.members[$0].datacenter == member.datacenter })
+            {
+                throw FaultError("to: must name one server, not \(resolver.directory.names(of: named))")
             }
         }
 

@@ -76,7 +76,7 @@ public struct Selector: Hashable, Sendable {
 
     private static let machinePrefix = "machine:"
 
-    static let words: [(word: String, role: Role)] = [
+    static let keywords: [(word: String, role: Role)] = [
         ("leader", .leader),
         ("followers", .followers),
         ("follower", .follower),
@@ -90,19 +90,19 @@ public struct Selector: Hashable, Sendable {
 }
 
 extension Selector: CustomStringConvertible, ExpressibleByStringLiteral, ExpressibleByArrayLiteral {
-    private static let longest = 512
+    private static let maxLength = 512
 
     /// Parses the text form: a role or an agent's name, optionally with `@` and a datacenter. Commas separate several.
     ///
     /// - Throws: `FaultError` if a name or a datacenter is empty.
-    public init(_ text: String) throws(FaultRefusal) {
-        guard text.utf8.count <= Self.longest else {
-            throw FaultRefusal("a selector must be at most \(Self.longest) bytes long")
+    public init(_ text: String) throws(FaultError) {
+        guard text.utf8.count <= Self.maxLength else {
+            throw FaultError("a selector must be at most \(Self.maxLength) bytes long")
         }
 
         let parts = text.split(separator: ",", omittingEmptySubsequences: false)
         if parts.count > 1 {
-            role = .several(try parts.map { (part) throws(FaultRefusal) in try Selector(String(part)) })
+            role = .several(try parts.map { (part) throws(FaultError) in try Selector(String(part)) })
             datacenter = nil
             return
         }
@@ -110,20 +110,20 @@ extension Selector: CustomStringConvertible, ExpressibleByStringLiteral, Express
         let at = text.lastIndex(of: "@")
         let name = at.map { String(text[..<$0]) } ?? text
         datacenter = at.map { String(text[text.index(after: $0)...]) }
-        guard !name.isEmpty else { throw FaultRefusal("a selector must not be empty") }
+        guard !name.isEmpty else { throw FaultError("a selector must not be empty") }
         guard datacenter != "" else {
-            throw FaultRefusal("\(GoQuote.quote(text)) needs a datacenter after the @")
+            throw FaultError("\(GoQuote.quote(text)) needs a datacenter after the @")
         }
 
         let isMachine = name.hasPrefix(Self.machinePrefix)
         role =
-            Self.words.first { $0.word == name }?.role
+            Self.keywords.first { $0.word == name }?.role
             ?? (isMachine ? .machine(String(name.dropFirst(Self.machinePrefix.count))) : .named(name))
     }
 
     /// Parses the text form. An invalid literal becomes a name that no agent has.
     public init(stringLiteral text: String) {
-        do throws(FaultRefusal) {
+        do throws(FaultError) {
             self = try Selector(text)
         } catch {
             self = .named(text)
@@ -140,7 +140,7 @@ extension Selector: CustomStringConvertible, ExpressibleByStringLiteral, Express
             return selectors.map(\.description).joined(separator: ",")
         }
 
-        var text = Self.words.first { $0.role == role }?.word ?? ""
+        var text = Self.keywords.first { $0.role == role }?.word ?? ""
         if case .named(let name) = role {
             text = name
         }
@@ -155,7 +155,7 @@ extension Selector: CustomStringConvertible, ExpressibleByStringLiteral, Express
 /// The error for an invalid request to the simulation, such as a fault for an unknown agent.
 ///
 /// A rejected request changes nothing.
-public struct FaultRefusal: Error, Hashable, Sendable, CustomStringConvertible {
+public struct FaultError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The reason, in a form that can be shown to users.
     public let description: String
 
@@ -226,7 +226,7 @@ extension Field<Duration?> {
                 return nil
             }
 
-            let time = try object.duration(name, in: Field<Duration>.aboveZero)
+            let time = try object.duration(name, in: Field<Duration>.positive)
             return try object.required(name, time)
         } write: { time, json in
             json.key(name)
@@ -247,7 +247,7 @@ extension StrictObject {
     }
 
     private func selector(_ text: String, at name: String) throws(SettingError) -> Selector {
-        do throws(FaultRefusal) {
+        do throws(FaultError) {
             return try Selector(text)
         } catch {
             throw self.error(name, error.description)
@@ -260,7 +260,7 @@ extension StrictObject {
 
     fileprivate func selectors(_ value: JSONValue, at name: String) throws(SettingError) -> [Selector] {
         guard case .array(let elements) = value else {
-            throw error(name, "must be a list of selectors, not \(value.shownInErrors): put it in [ ]")
+            throw error(name, "must be a list of selectors, not \(value.errorSummary): put it in [ ]")
         }
         guard elements.count <= Selector.maxSelectors else { throw tooManySelectors(name) }
 
@@ -270,7 +270,7 @@ extension StrictObject {
 
         return try elements.map { (element) throws(SettingError) in
             guard case .string(let text) = element else {
-                throw error(name, "a selector must be a string, not \(element.shownInErrors)")
+                throw error(name, "a selector must be a string, not \(element.errorSummary)")
             }
             return try selector(text, at: name)
         }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import CFiles
+import CFakeConsulFiles
 
 /// A file embedded in the binary, for the web UI, the built-in scenarios or the command line.
 package struct BuiltInFile: @unchecked Sendable {
@@ -46,7 +46,7 @@ package struct BuiltInFile: @unchecked Sendable {
         }
     }
 
-    /// Returns the names of the files in a directory, without directory and extension, in the order of `CFiles.c`.
+    /// Returns the names of the files in a directory, without directory and extension, in the order of `CFakeConsulFiles.c`.
     package static func names(in folder: String) -> [String] {
         all.map(\.name)
             .filter { $0.hasPrefix(folder + "/") }

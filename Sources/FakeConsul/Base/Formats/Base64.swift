@@ -99,8 +99,8 @@ package struct Base64: Sendable {
 
         let letters = text.filter { !Self.isLineEnd($0) }
         let count = letters.firstIndex { values[Int($0)] == 0xff } ?? letters.count
-        if let place = fault(in: text, letters, digitCount: count) {
-            throw FormatError("illegal base64 data at input byte \(place)")
+        if let position = errorOffset(in: text, letters, digitCount: count) {
+            throw FormatError("illegal base64 data at input byte \(position)")
         }
 
         var bytes: [UInt8] = []
@@ -109,9 +109,9 @@ package struct Base64: Sendable {
         for index in 0..<count {
             group = group << 6 | UInt32(values[Int(letters[index])])
             // Each digit completes a byte, except for the first of four.
-            let place = UInt32(index % 4)
-            if place > 0 {
-                bytes.append(UInt8(truncatingIfNeeded: group >> (6 - 2 * place)))
+            let position = UInt32(index % 4)
+            if position > 0 {
+                bytes.append(UInt8(truncatingIfNeeded: group >> (6 - 2 * position)))
             }
         }
 
@@ -123,7 +123,7 @@ package struct Base64: Sendable {
     }
 
     /// Returns the offset that Go reports as illegal, or nil if the input is valid.
-    private func fault(in text: [UInt8], _ letters: [UInt8], digitCount count: Int) -> Int? {
+    private func errorOffset(in text: [UInt8], _ letters: [UInt8], digitCount count: Int) -> Int? {
         let offset = { (index: Int) in text.indices.filter { !Self.isLineEnd(text[$0]) }[index] }
         let group = count % 4
         if count == letters.count {

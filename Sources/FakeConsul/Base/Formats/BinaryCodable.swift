@@ -13,13 +13,13 @@ protocol BinaryCodable {
 }
 
 extension BinaryCodable {
-    var binaryForm: [UInt8] {
+    var binaryEncoding: [UInt8] {
         var writer = BinaryWriter()
         write(to: &writer)
         return writer.bytes
     }
 
-    init(binaryForm bytes: [UInt8]) throws(FormatError) {
+    init(binaryEncoding bytes: [UInt8]) throws(FormatError) {
         var reader = BinaryReader(bytes)
         try self.init(from: &reader)
         guard reader.isAtEnd else { throw FormatError("\(reader.remaining) bytes too many") }
@@ -104,7 +104,7 @@ extension Bool: BinaryCodable {
 
     init(from reader: inout BinaryReader) throws(FormatError) {
         let byte = try reader.byte()
-        guard byte < 2 else { throw reader.broken("neither true nor false") }
+        guard byte < 2 else { throw reader.decodingError("neither true nor false") }
         self = byte == 1
     }
 }
@@ -161,7 +161,7 @@ extension BinaryCodable where Self: FixedWidthInteger {
 
     init(from reader: inout BinaryReader) throws(FormatError) {
         let value = Self.isSigned ? Self(exactly: try Int64(from: &reader)) : Self(exactly: try reader.uint())
-        guard let value else { throw reader.broken("number too large") }
+        guard let value else { throw reader.decodingError("number too large") }
         self = value
     }
 }
@@ -212,18 +212,18 @@ extension Instant: BinaryCodable {
 
 extension VirtualClock: BinaryCodable {
     func write(to writer: inout BinaryWriter) {
-        writer.values(outside, inside, rate)
+        writer.values(realTime, virtualTime, rate)
     }
 
     init(from reader: inout BinaryReader) throws(FormatError) {
-        self.init(outside: try reader.value(), inside: try reader.value())
+        self.init(realTime: try reader.value(), virtualTime: try reader.value())
         guard let rate: Double = try reader.value() else {
-            pause(at: outside)
+            pause(at: realTime)
             return
         }
 
         if Self.rates.contains(rate) {
-            resume(at: outside, rate: rate)
+            resume(at: realTime, rate: rate)
         }
     }
 }
@@ -254,7 +254,7 @@ extension Array: BinaryCodable where Element: BinaryCodable {
 extension Dictionary: BinaryCodable where Key: BinaryCodable, Value: BinaryCodable {
     /// Writes the entries in sorted order, so equal dictionaries have equal encodings.
     func write(to writer: inout BinaryWriter) {
-        let pairs = map { ($0.binaryForm, $0, $1) }.sorted { $0.0.lexicographicallyPrecedes($1.0) }
+        let pairs = map { ($0.binaryEncoding, $0, $1) }.sorted { $0.0.lexicographicallyPrecedes($1.0) }
         writer.array(pairs) { $0.values($1.1, $1.2) }
     }
 
@@ -273,7 +273,7 @@ extension RawRepresentable where Self: BinaryCodable, RawValue: BinaryCodable {
 
     init(from reader: inout BinaryReader) throws(FormatError) {
         let raw = try RawValue(from: &reader)
-        guard let value = Self(rawValue: raw) else { throw reader.broken("unknown \(Self.self) \(raw)") }
+        guard let value = Self(rawValue: raw) else { throw reader.decodingError("unknown \(Self.self) \(raw)") }
         self = value
     }
 }

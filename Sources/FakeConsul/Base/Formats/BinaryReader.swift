@@ -15,12 +15,12 @@ struct BinaryReader {
 
     var remaining: Int { input.count - position }
 
-    func broken(_ what: String) -> FormatError {
-        FormatError("\(what) at byte \(position)")
+    func decodingError(_ reason: String) -> FormatError {
+        FormatError("\(reason) at byte \(position)")
     }
 
     mutating func byte() throws(FormatError) -> UInt8 {
-        guard position < input.count else { throw broken("unexpected end") }
+        guard position < input.count else { throw decodingError("unexpected end") }
         defer { position += 1 }
         return input[position]
     }
@@ -36,7 +36,7 @@ struct BinaryReader {
             }
         }
 
-        throw broken("number too large")
+        throw decodingError("number too large")
     }
 
     mutating func fixed() throws(FormatError) -> UInt64 {
@@ -60,7 +60,7 @@ struct BinaryReader {
     /// Reads a length. It can't exceed the number of bytes left, because each element takes at least one.
     private mutating func count() throws(FormatError) -> Int {
         let count = try uint()
-        guard count <= UInt64(remaining) else { throw broken("length beyond the end") }
+        guard count <= UInt64(remaining) else { throw decodingError("length beyond the end") }
         return Int(count)
     }
 
@@ -132,7 +132,7 @@ struct BinaryWriter {
     }
 
     /// Writes an enum case: its tag, then its associated values.
-    mutating func choice<each Part: BinaryCodable>(_ number: UInt8, _ part: repeat each Part) {
+    mutating func enumCase<each Part: BinaryCodable>(_ number: UInt8, _ part: repeat each Part) {
         byte(number)
         repeat (each part).write(to: &self)
     }

@@ -17,18 +17,18 @@ extension Field where Value: Equatable {
         _ name: String,
         _ schema: Schema,
         _ summary: String,
-        else standard: Value?,
+        else defaultValue: Value?,
         write: @escaping @Sendable (Value, inout JSONWriter) -> Void,
         take: @escaping @Sendable (inout StrictObject) throws -> Value?
     ) {
-        members = [Schema.Member(name, schema, optional: standard != nil, summary)]
+        members = [Schema.Member(name, schema, optional: defaultValue != nil, summary)]
         read = { object in
-            let value = try take(&object) ?? standard
+            let value = try take(&object) ?? defaultValue
             return try object.required(name, value)
         }
 
         self.write = { value, json in
-            if value == standard {
+            if value == defaultValue {
                 return
             }
             json.key(name)
@@ -42,7 +42,7 @@ extension Field {
     package static func optional<Wrapped>(_ field: Field<Wrapped>) -> Field<Wrapped?> where Value == Wrapped? {
         let members = field.members.map { Schema.Member($0.name, $0.schema, optional: true, $0.summary) }
         return Field<Wrapped?>(members: members) { object in
-            object.mention(members.map(\.name))
+            object.registerKnown(members.map(\.name))
             return try members.contains { object.has($0.name) } ? field.read(&object) : nil
         } write: { value, json in
             if let value {
@@ -61,7 +61,7 @@ extension Field {
             do {
                 return try read(value)
             } catch let error as SettingError {
-                throw SettingError(error.reason, field: object.place(of: error.field))
+                throw SettingError(error.reason, field: object.fieldPath(of: error.field))
             }
         } write: {
             if let write {
@@ -71,10 +71,10 @@ extension Field {
     }
 }
 
-extension Field where Value: Formed {
+extension Field where Value: CodecRepresentable {
     /// A value whose fields are inlined into the enclosing object. It must be the last field of its codec.
     package static var inlined: Field {
-        let members = Value.forms.flatMap(\.members).distinct.map {
+        let members = Value.codecs.flatMap(\.members).distinct.map {
             Schema.Member($0.name, $0.schema, optional: true, $0.summary)
         }
         return Field(members: members) {
@@ -87,9 +87,9 @@ extension Field where Value: Formed {
 
 extension Field {
     /// A list of objects. A single object is accepted as a list of one.
-    package static func list<Element: Formed>(_ name: String, upTo limit: Int, _ summary: String) -> Field
+    package static func list<Element: CodecRepresentable>(_ name: String, upTo limit: Int, _ summary: String) -> Field
     where Value == [Element] {
-        let schema = Schema.object(Element.forms.flatMap(\.members).distinct)
+        let schema = Schema.object(Element.codecs.flatMap(\.members).distinct)
         return Field(members: [Schema.Member(name, .list(schema), optional: true, summary)]) { object in
             if case .object? = object.peek(name), let value = object.take(name) {
                 return [try Element(value, at: object.field(name))]
@@ -115,11 +115,11 @@ extension Field {
 extension Field<String> {
     package static func text(
         _ name: String,
-        upTo limit: Int = StrictObject.longestText,
-        else standard: String? = nil,
+        upTo limit: Int = StrictObject.maxStringLength,
+        else defaultValue: String? = nil,
         _ summary: String
     ) -> Self {
-        Self(name, .text(), summary, else: standard, write: { $1.string($0) }) { try $0.text(name, upTo: limit) }
+        Self(name, .text(), summary, else: defaultValue, write: { $1.string($0) }) { try $0.text(name, upTo: limit) }
     }
 }
 
@@ -144,8 +144,8 @@ extension Field<[String]> {
 
 extension Field<Bool> {
     /// A Boolean, false by default.
-    package static func flag(_ name: String, else standard: Bool = false, _ summary: String) -> Self {
-        Self(name, .flag, summary, else: standard, write: { $1.bool($0) }) { try $0.bool(name) }
+    package static func flag(_ name: String, else defaultValue: Bool = false, _ summary: String) -> Self {
+        Self(name, .flag, summary, else: defaultValue, write: { $1.bool($0) }) { try $0.bool(name) }
     }
 }
 
@@ -153,10 +153,10 @@ extension Field<Int> {
     package static func integer(
         _ name: String,
         in range: ClosedRange<Int>,
-        else standard: Int? = nil,
+        else defaultValue: Int? = nil,
         _ summary: String
     ) -> Self {
-        Self(name, .integer, summary, else: standard, write: { $1.int($0) }) { try $0.integer(name, in: range) }
+        Self(name, .integer, summary, else: defaultValue, write: { $1.int($0) }) { try $0.integer(name, in: range) }
     }
 }
 
@@ -164,7 +164,7 @@ extension Field<Double> {
     package static func number(
         _ name: String,
         in range: ClosedRange<Double>,
-        else standard: Double,
+        else defaultValue: Double,
         _ summary: String
     ) -> Self {
         // JSON can't represent infinity or NaN, so write a string, which the reader rejects.
@@ -176,7 +176,7 @@ extension Field<Double> {
             }
         }
 
-        return Self(name, .number, summary, else: standard, write: write) { object in
+        return Self(name, .number, summary, else: defaultValue, write: write) { object in
             guard let number = try object.number(name) else { return nil }
             guard range.contains(number) else {
                 let bounds = "\(GoFloat.json(range.lowerBound)) to \(GoFloat.json(range.upperBound))"
@@ -191,27 +191,27 @@ extension Field<JSONValue> {
     /// Any value.
     package static func value(
         _ name: String,
-        else standard: JSONValue? = nil,
+        else defaultValue: JSONValue? = nil,
         _ summary: String
     ) -> Self {
-        Self(name, .any, summary, else: standard, write: { $1.document($0) }) { $0.take(name) }
+        Self(name, .any, summary, else: defaultValue, write: { $1.document($0) }) { $0.take(name) }
     }
 }
 
 extension Field<Duration> {
-    package static let longest = Duration.seconds(315_360_000)
+    package static let maxDuration = Duration.seconds(315_360_000)
     /// Any positive duration.
-    package static let aboveZero = Duration.nanoseconds(1)...longest
+    package static let positive = Duration.nanoseconds(1)...maxDuration
     /// Any offset, negative ones included.
-    package static let offsets = Duration.zero - longest...longest
+    package static let offsets = Duration.zero - maxDuration...maxDuration
 
     package static func duration(
         _ name: String,
-        in range: ClosedRange<Duration> = .zero...longest,
-        else standard: Duration? = nil,
+        in range: ClosedRange<Duration> = .zero...maxDuration,
+        else defaultValue: Duration? = nil,
         _ summary: String
     ) -> Self {
-        Self(name, .duration, summary, else: standard, write: { $1.string(GoDuration.format($0)) }) {
+        Self(name, .duration, summary, else: defaultValue, write: { $1.string(GoDuration.format($0)) }) {
             try $0.duration(name, in: range)
         }
     }
@@ -221,16 +221,16 @@ extension Field where Value: Equatable & LosslessStringConvertible {
     /// A value that is encoded as its string representation.
     ///
     /// - Parameter format: the expected format, for error messages: `a rate such as "2/s"`.
-    package static func spelled(
+    package static func stringEncoded(
         _ name: String,
-        as form: String,
-        else standard: Value? = nil,
+        as format: String,
+        else defaultValue: Value? = nil,
         _ summary: String
     ) -> Self {
-        Self(name, .text(), summary, else: standard, write: { $1.string($0.description) }) { object in
+        Self(name, .text(), summary, else: defaultValue, write: { $1.string($0.description) }) { object in
             guard let value = object.take(name) else { return nil }
             guard case .string(let text) = value, let value = Value(text) else {
-                throw object.mismatch(name, form, value)
+                throw object.mismatch(name, format, value)
             }
             return value
         }
@@ -239,9 +239,9 @@ extension Field where Value: Equatable & LosslessStringConvertible {
 
 extension Field where Value: RawRepresentable<String> & CaseIterable & Equatable {
     /// An enum case, by its raw value.
-    package static func choice(_ name: String, else standard: Value? = nil, _ summary: String) -> Self {
+    package static func choice(_ name: String, else defaultValue: Value? = nil, _ summary: String) -> Self {
         let names = Value.allCases.map(\.rawValue)
-        return Self(name, .text(names), summary, else: standard, write: { $1.string($0.rawValue) }) {
+        return Self(name, .text(names), summary, else: defaultValue, write: { $1.string($0.rawValue) }) {
             try $0.choice(name)
         }
     }

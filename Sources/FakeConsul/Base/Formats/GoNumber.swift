@@ -71,7 +71,7 @@ package enum GoNumber {
 
     /// Returns false for notations that Swift accepts and Go doesn't.
     private static func isFloat(_ text: [UInt8]) -> Bool {
-        guard hasUnderscoresInPlace(text) else { return false }
+        guard hasValidUnderscores(text) else { return false }
         if text.starts(with: "0x".utf8) {
             return text.contains(UInt8(ascii: "p"))
         }
@@ -81,7 +81,7 @@ package enum GoNumber {
     /// Returns nil if the string is not a number, and a nil `value` if the number exceeds 64 bits.
     private static func magnitude(_ text: Substring) -> (value: UInt64?, Void)? {
         var digits = Array(text.utf8)
-        guard hasUnderscoresInPlace(digits) else { return nil }
+        guard hasValidUnderscores(digits) else { return nil }
 
         var radix = 10
         if digits.count >= 2, digits[0] == UInt8(ascii: "0") {
@@ -105,7 +105,7 @@ package enum GoNumber {
     }
 
     /// Returns true if underscores appear only between digits or after a base prefix.
-    private static func hasUnderscoresInPlace(_ text: [UInt8]) -> Bool {
+    private static func hasValidUnderscores(_ text: [UInt8]) -> Bool {
         let radix = text.count >= 2 && text[0] == UInt8(ascii: "0") ? radixOfPrefix(text[1]) : nil
         let isDigit = { (index: Int) in
             text.indices.contains(index) && (radix == 16 ? text[index].hexDigit != nil : text[index].isASCIIDigit)

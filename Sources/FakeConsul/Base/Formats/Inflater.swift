@@ -11,7 +11,7 @@ struct Inflater {
     private let start: Int
     private let limit: Int
     private let watch: Watcher
-    private var nextLook = 0
+    private var nextWatchSize = 0
     /// True if the watcher stopped the decompression before the end.
     private(set) var isStopped = false
 
@@ -73,14 +73,14 @@ struct Inflater {
         output.append(contentsOf: bytes)
         guard bytes.count == count else { throw BitReader.unexpectedEnd }
 
-        if output.count >= nextLook {
-            try look()
+        if output.count >= nextWatchSize {
+            try callWatcher()
         }
     }
 
-    private mutating func look() throws(FormatError) {
+    private mutating func callWatcher() throws(FormatError) {
         if let next = try watch(output) {
-            nextLook = max(next, output.count + 1)
+            nextWatchSize = max(next, output.count + 1)
         } else {
             isStopped = true
         }
@@ -144,8 +144,8 @@ struct Inflater {
 
     private mutating func decode(_ literals: HuffmanCode, _ distances: HuffmanCode) throws(FormatError) {
         while true {
-            if output.count >= nextLook {
-                try look()
+            if output.count >= nextWatchSize {
+                try callWatcher()
                 if isStopped {
                     return
                 }

@@ -85,7 +85,7 @@ extension JSONObjectReader {
                 do throws(FormatError) {
                     return try Base64.standard.decode(text)
                 } catch {
-                    object.refuse(.message(error.message), field: name, at: position)
+                    object.reject(.message(error.message), field: name, at: position)
                     return []
                 }
             case .array(let elements):
@@ -106,9 +106,9 @@ extension JSONObjectReader {
                 if let byte = UInt8(text) {
                     return byte
                 }
-                refuse(.mismatch(found: "number \(text)", type: "uint8"), field: name, at: position)
+                reject(.mismatch(found: "number \(text)", type: "uint8"), field: name, at: position)
             default:
-                refuse(.mismatch(element, "uint8"), field: name, at: position)
+                reject(.mismatch(element, "uint8"), field: name, at: position)
             }
 
             return 0
@@ -125,7 +125,7 @@ extension JSONObjectReader {
             do {
                 return try GoDuration.parse(text)
             } catch {
-                refuse(error.message)
+                reject(error.message)
             }
         case .number(let text):
             return Double(text).map { .nanoseconds(GoFloat.truncated($0)) }
@@ -154,14 +154,14 @@ extension JSONObjectReader {
                 message = "strconv.ParseFloat: parsing \(GoQuote.quote(text)): invalid syntax"
             }
 
-            object.refuse(.message(message), field: name, at: position, rank: .final)
+            object.reject(.message(message), field: name, at: position, rank: .final)
             return .zero
         }
     }
 
     /// Reads a `time.Time`. Returns nanoseconds since the Unix epoch, or nil if it is absent or null.
     mutating func time(_ name: String) -> Int64? {
-        last(name, rank: .final) { (value) throws(JSONRefusal) in
+        last(name, rank: .final) { (value) throws(JSONDecodingError) in
             guard case .string(let text) = value else {
                 throw .message("Time.UnmarshalJSON: input is not a JSON string")
             }
@@ -185,7 +185,7 @@ extension JSONObjectReader {
         _ type: String,
         _ convert: (JSONValue) -> Value?
     ) -> Value? {
-        last(name) { (value) throws(JSONRefusal) in
+        last(name) { (value) throws(JSONDecodingError) in
             guard let converted = convert(value) else { throw .mismatch(value, type) }
             return converted
         }
@@ -196,7 +196,7 @@ extension JSONObjectReader {
         _ type: String,
         _ convert: (String) -> Value?
     ) -> Value? {
-        last(name) { (value) throws(JSONRefusal) in
+        last(name) { (value) throws(JSONDecodingError) in
             guard case .number(let text) = value else { throw .mismatch(value, type) }
             guard let number = convert(text) else { throw .mismatch(found: "number \(text)", type: type) }
             return number
@@ -206,15 +206,15 @@ extension JSONObjectReader {
     /// Returns the last value that the closure accepts. Values that it rejects are reported, null is ignored.
     private mutating func last<Value>(
         _ name: String,
-        rank: JSONRefusals.Rank = .saved,
-        _ convert: (JSONValue) throws(JSONRefusal) -> Value
+        rank: JSONErrorCollector.Rank = .saved,
+        _ convert: (JSONValue) throws(JSONDecodingError) -> Value
     ) -> Value? {
         var result: Value?
         for position in take(name) where !members[position].value.isNull {
-            do throws(JSONRefusal) {
+            do throws(JSONDecodingError) {
                 result = try convert(members[position].value)
             } catch {
-                refuse(error, field: name, at: position, rank: rank)
+                reject(error, field: name, at: position, rank: rank)
             }
         }
 

@@ -17,25 +17,25 @@ struct JSONObjectReader {
     let members: [(name: String, value: JSONValue)]
     let shape: JSONStruct
     /// True if unknown fields are rejected, also in nested plain structs.
-    let refusesUnknown: Bool
+    let rejectsUnknown: Bool
     let release: ConsulRelease
     private var isKnown: [Bool]
     /// The fields of a `GoStruct` that keep their values.
     var skipped: [String] = []
     /// True while a `GoStruct` is read under its alias, which only sets fields that are still empty.
-    var fillsGaps = false
-    var refusals = JSONRefusals()
+    var setsOnlyEmptyFields = false
+    var errors = JSONErrorCollector()
 
     init(
         members: [(name: String, value: JSONValue)],
         shape: JSONStruct,
-        refusesUnknown: Bool,
+        rejectsUnknown: Bool,
         release: ConsulRelease
     ) {
         self.release = release
         self.members = members
         self.shape = shape
-        self.refusesUnknown = refusesUnknown
+        self.rejectsUnknown = rejectsUnknown
         isKnown = [Bool](repeating: false, count: members.count)
     }
 
@@ -45,24 +45,24 @@ struct JSONObjectReader {
     static func read<Value>(
         _ body: [UInt8],
         _ shape: JSONStruct,
-        release: ConsulRelease = .standard,
+        release: ConsulRelease = .defaultRelease,
         _ fields: (inout JSONObjectReader) -> Value
     ) throws(JSONError) -> Value {
-        try read(JSONParser.parse(body), shape, refusesUnknown: true, release: release, fields)
+        try read(JSONParser.parse(body), shape, rejectsUnknown: true, release: release, fields)
     }
 
     /// Decodes a document. `shape.unknownFields` overrides `rejectsUnknown`, unless it is `.inherited`.
     static func read<Value>(
         _ document: JSONValue,
         _ shape: JSONStruct,
-        refusesUnknown: Bool,
-        release: ConsulRelease = .standard,
+        rejectsUnknown: Bool,
+        release: ConsulRelease = .defaultRelease,
         _ fields: (inout JSONObjectReader) -> Value
     ) throws(JSONError) -> Value {
-        var refusals = JSONRefusals()
-        let value = decode(document, shape, refusesUnknown, release, &refusals, fields)
-        if let refusal = refusals.first?.refusal {
-            throw JSONError(refusal.message)
+        var errors = JSONErrorCollector()
+        let value = decode(document, shape, rejectsUnknown, release, &errors, fields)
+        if let error = errors.first?.refusal {
+            throw JSONError(error.message)
         }
         return value
     }
@@ -72,23 +72,23 @@ struct JSONObjectReader {
         _ document: JSONValue,
         type: String,
         of shape: JSONStruct,
-        refusesUnknown: Bool = true,
-        release: ConsulRelease = .standard,
+        rejectsUnknown: Bool = true,
+        release: ConsulRelease = .defaultRelease,
         _ fields: (inout JSONObjectReader) -> Value
     ) throws(JSONError) -> [Value] {
-        var refusals = JSONRefusals()
+        var errors = JSONErrorCollector()
         var values: [Value] = []
         switch document {
         case .null:
             break
         case .array(let elements):
-            values = elements.map { decode($0, shape, refusesUnknown, release, &refusals, fields) }
+            values = elements.map { decode($0, shape, rejectsUnknown, release, &errors, fields) }
         default:
-            refusals.add(.mismatch(document, type), rank: .saved, position: 0)
+            errors.add(.mismatch(document, type), rank: .saved, position: 0)
         }
 
-        if let refusal = refusals.first?.refusal {
-            throw JSONError(refusal.message)
+        if let error = errors.first?.refusal {
+            throw JSONError(error.message)
         }
 
         return values
@@ -98,9 +98,9 @@ struct JSONObjectReader {
     static func decode<Value>(
         _ value: JSONValue,
         _ shape: JSONStruct,
-        _ refusesUnknown: Bool,
+        _ rejectsUnknown: Bool,
         _ release: ConsulRelease,
-        _ refusals: inout JSONRefusals,
+        _ errors: inout JSONErrorCollector,
         _ fields: (inout JSONObjectReader) -> Value
     ) -> Value {
         var members: [(name: String, value: JSONValue)] = []
@@ -111,42 +111,42 @@ struct JSONObjectReader {
             break
         default:
             let type = shape.decodedType(in: release)
-            refusals.add(
+            errors.add(
                 .mismatch(value, type),
                 rank: shape.hasUnmarshaler ? .final : .saved,
                 position: 0
             )
         }
 
-        let refuses =
+        let rejects =
             switch shape.unknownFields {
-            case .refused: true
+            case .rejected: true
             case .ignored: false
-            case .inherited: refusesUnknown
+            case .inherited: rejectsUnknown
             }
 
         var reader = JSONObjectReader(
             members: members,
             shape: shape,
-            refusesUnknown: refuses,
+            rejectsUnknown: rejects,
             release: release
         )
 
         let result = fields(&reader)
-        if let (refusal, rank) = reader.finish() {
-            refusals.add(refusal, rank: rank, position: 0)
+        if let (error, rank) = reader.finish() {
+            errors.add(error, rank: rank, position: 0)
         }
 
         return result
     }
 
     /// Returns the error for the whole struct, if there is one.
-    private mutating func finish() -> (JSONRefusal, JSONRefusals.Rank)? {
-        if refusesUnknown, let unknown = isKnown.firstIndex(of: false) {
+    private mutating func finish() -> (JSONDecodingError, JSONErrorCollector.Rank)? {
+        if rejectsUnknown, let unknown = isKnown.firstIndex(of: false) {
             let text = "json: unknown field \(GoQuote.quote(members[unknown].name))"
-            refusals.add(.message(text), rank: .saved, position: unknown)
+            errors.add(.message(text), rank: .saved, position: unknown)
         }
-        guard let first = refusals.first else { return nil }
+        guard let first = errors.first else { return nil }
         return (first.refusal, shape.hasUnmarshaler ? .final : first.rank)
     }
 
@@ -178,17 +178,17 @@ struct JSONObjectReader {
     }
 
     /// Rejects the struct after all of it is decoded, like Consul's own checks in an `UnmarshalJSON`.
-    mutating func refuse(_ message: String) {
-        refusals.add(.message(message), rank: .late, position: 0)
+    mutating func reject(_ message: String) {
+        errors.add(.message(message), rank: .late, position: 0)
     }
 
-    mutating func refuse(
-        _ refusal: JSONRefusal,
+    mutating func reject(
+        _ error: JSONDecodingError,
         field: String,
         at position: Int,
-        rank: JSONRefusals.Rank = .saved
+        rank: JSONErrorCollector.Rank = .saved
     ) {
-        refusals.add(refusal.within(shape, field, release), rank: rank, position: position)
+        errors.add(error.within(shape, field, release), rank: rank, position: position)
     }
 }
 
@@ -291,11 +291,11 @@ extension JSONObjectReader {
         at position: Int,
         _ fields: (inout JSONObjectReader) -> Value
     ) -> Value {
-        var nested = JSONRefusals()
-        let result = Self.decode(value, shape, refusesUnknown, release, &nested, fields)
-        if let (refusal, rank, _) = nested.first {
-            refuse(
-                shape.hasUnmarshaler ? refusal.withoutStruct : refusal,
+        var nested = JSONErrorCollector()
+        let result = Self.decode(value, shape, rejectsUnknown, release, &nested, fields)
+        if let (error, rank, _) = nested.first {
+            reject(
+                shape.hasUnmarshaler ? error.withoutStruct : error,
                 field: field,
                 at: position,
                 rank: rank
@@ -346,7 +346,7 @@ extension JSONObjectReader {
             } else if let new = read(&self, value, result, position) {
                 result = new
             } else {
-                refuse(.mismatch(value, type), field: name, at: position)
+                reject(.mismatch(value, type), field: name, at: position)
             }
         }
 

@@ -16,7 +16,7 @@ struct JSONParser {
     static let maxDepth = 10_000
     /// Values nested deeper than this are validated but read as null, because deallocating a tree recurses to its
     /// depth.
-    static let keptDepth = 500
+    static let maxRetainedDepth = 500
 
     /// Parses a document. Throws Go's errors: `EOF` for an empty stream, `unexpected EOF` for a truncated one.
     static func parse(_ bytes: [UInt8], _ framing: Framing = .stream) throws(JSONError) -> JSONValue {
@@ -137,7 +137,7 @@ struct JSONParser {
     private mutating func close() -> Expectation {
         let container = open.removeLast()
         var value = JSONValue.null
-        if open.count < Self.keptDepth {
+        if open.count < Self.maxRetainedDepth {
             let elements = values[container.firstValue...]
             value =
                 container.isObject

@@ -5,7 +5,7 @@ struct JSONStruct: Sendable {
     /// How to handle members that the struct doesn't have.
     enum UnknownFields: Sendable {
         /// Fails with `json: unknown field "X"`.
-        case refused
+        case rejected
         case ignored
         /// Uses the enclosing struct's setting, as Go does if the struct has no custom `UnmarshalJSON`.
         case inherited
@@ -46,7 +46,7 @@ struct JSONStruct: Sendable {
     static func aliased(
         _ type: String,
         adding fields: [String] = [],
-        unknownFields: UnknownFields = .refused
+        unknownFields: UnknownFields = .rejected
     ) -> JSONStruct {
         let decodedType = { @Sendable (release: ConsulRelease) -> String in
             let listed = fields.map { field -> String in
@@ -70,7 +70,7 @@ struct JSONStruct: Sendable {
 }
 
 /// The reason why a value can't be decoded as its Go type. The field path is added later.
-enum JSONRefusal: Error {
+enum JSONDecodingError: Error {
     /// Go's `UnmarshalTypeError`. `path` leads from the struct to the field. `structName` is nil until it is known.
     case mismatch(found: String, type: String, structName: String? = nil, path: [String] = [])
     /// An error whose message doesn't depend on the field path.
@@ -92,7 +92,7 @@ enum JSONRefusal: Error {
     ///
     /// A path without a struct comes from an `UnmarshalJSON`. Older releases drop it. Newer ones keep it, and also name
     /// the embedded struct that has the field: all fields except the snake-case aliases are in `Alias`.
-    func within(_ shape: JSONStruct, _ field: String, _ release: ConsulRelease) -> JSONRefusal {
+    func within(_ shape: JSONStruct, _ field: String, _ release: ConsulRelease) -> JSONDecodingError {
         guard case .mismatch(let found, let type, let name, var path) = self else { return self }
 
         let isNew = release.has(.aliasInErrors)
@@ -109,18 +109,18 @@ enum JSONRefusal: Error {
     }
 
     /// The error without its struct name. The decoder that called the `UnmarshalJSON` substitutes its own.
-    var withoutStruct: JSONRefusal {
+    var withoutStruct: JSONDecodingError {
         guard case .mismatch(let found, let type, _, let path) = self else { return self }
         return .mismatch(found: found, type: type, structName: nil, path: path)
     }
 
-    static func mismatch(_ value: JSONValue, _ type: String) -> JSONRefusal {
+    static func mismatch(_ value: JSONValue, _ type: String) -> JSONDecodingError {
         .mismatch(found: value.goKind, type: type)
     }
 }
 
 /// Selects the error that Go would report.
-struct JSONRefusals: Sendable {
+struct JSONErrorCollector: Sendable {
     /// The kinds of errors, in order of precedence.
     enum Rank: Comparable, Sendable {
         /// An `UnmarshalJSON` failed, which aborts decoding.
@@ -132,14 +132,14 @@ struct JSONRefusals: Sendable {
         case late
     }
 
-    private(set) var first: (refusal: JSONRefusal, rank: Rank, position: Int)?
+    private(set) var first: (refusal: JSONDecodingError, rank: Rank, position: Int)?
 
     /// Keeps the error if it precedes the current one: by rank, then by position in the document.
-    mutating func add(_ refusal: JSONRefusal, rank: Rank, position: Int) {
+    mutating func add(_ error: JSONDecodingError, rank: Rank, position: Int) {
         if let first, (first.rank, first.position) <= (rank, position) {
             return
         }
-        first = (refusal, rank, position)
+        first = (error, rank, position)
     }
 }
 

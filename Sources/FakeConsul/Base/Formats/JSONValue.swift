@@ -219,7 +219,7 @@ extension JSONWriter {
 ///
 /// HCL turns a block into a list with one map. Consul therefore replaces every list of one element within these
 /// settings by its element (lib/decode HookWeakDecodeFromSlice).
-enum FreeForm {
+enum OpaqueConfig {
     static func unwrappingSingletons(_ value: JSONValue) -> JSONValue {
         guard case .array(let elements) = value, elements.count == 1 else { return value }
         return membersUnsliced(elements[0])

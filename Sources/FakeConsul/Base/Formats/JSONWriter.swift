@@ -10,7 +10,7 @@ package struct JSONWriter {
     private var isFirst = true
     private var afterKey = false
     /// True to write every nil list as null (`FieldTraits.neverNull`).
-    var showsNil = false
+    var writesNilAsNull = false
     let release: ConsulRelease
 
     /// Creates a writer. Consul indents its responses by four spaces, and the output of some commands by a tab or two
@@ -19,7 +19,7 @@ package struct JSONWriter {
         pretty: Bool = false,
         indentation: StaticString = "    ",
         reserving capacity: Int = 0,
-        _ release: ConsulRelease = .standard
+        _ release: ConsulRelease = .defaultRelease
     ) {
         self.pretty = pretty
         self.release = release

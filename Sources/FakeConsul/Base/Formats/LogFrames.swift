@@ -7,12 +7,12 @@
 /// after it is a torn write, and is truncated. If valid records follow, data in the middle was lost, which is an error.
 enum LogFrames {
     /// The marker before every record. It helps to find the next record after an invalid one.
-    private static let mark: [UInt8] = [0xfa, 0x6b, 0xc5, 0x0d]
-    private static let headLength = 12
+    private static let marker: [UInt8] = [0xfa, 0x6b, 0xc5, 0x0d]
+    private static let headerLength = 12
 
     static func append(_ record: [UInt8], to bytes: inout [UInt8]) {
         let length = UInt32(clamping: record.count).littleEndianBytes
-        bytes += mark
+        bytes += marker
         bytes += length
         bytes += checksum(length, record[...]).littleEndianBytes
         bytes += record
@@ -43,15 +43,15 @@ enum LogFrames {
     }
 
     private static func record(of file: [UInt8], at position: Int) -> ArraySlice<UInt8>? {
-        guard isMark(file, at: position), let claim = span(of: file, at: position) else { return nil }
-        let record = file[claim]
+        guard hasMarker(file, at: position), let range = span(of: file, at: position) else { return nil }
+        let record = file[range]
         let sum = checksum(Array(file[(position + 4)..<(position + 8)]), record).littleEndianBytes
-        return file[(position + 8)..<(position + headLength)].elementsEqual(sum) ? record : nil
+        return file[(position + 8)..<(position + headerLength)].elementsEqual(sum) ? record : nil
     }
 
     /// Returns the range of the record whose header is at the position, or nil if the record is truncated.
     private static func span(of file: [UInt8], at position: Int) -> Range<Int>? {
-        let start = position + headLength
+        let start = position + headerLength
         guard start <= file.count else { return nil }
         let length = (0..<4).reduce(0) { $0 | Int(file[position + 4 + $1]) << (8 * $1) }
         return length <= file.count - start ? start..<(start + length) : nil
@@ -61,9 +61,9 @@ enum LogFrames {
     private static func hasLaterRecord(_ file: [UInt8], after position: Int) -> Bool {
         var budget = 8 << 20
         var candidate = position + 1
-        while candidate + headLength <= file.count {
-            if isMark(file, at: candidate), let claim = span(of: file, at: candidate) {
-                budget -= claim.count
+        while candidate + headerLength <= file.count {
+            if hasMarker(file, at: candidate), let range = span(of: file, at: candidate) {
+                budget -= range.count
                 if budget < 0 || record(of: file, at: candidate) != nil {
                     return true
                 }
@@ -75,9 +75,9 @@ enum LogFrames {
         return false
     }
 
-    private static func isMark(_ file: [UInt8], at position: Int) -> Bool {
-        file.count - position >= headLength && file[position] == mark[0] && file[position + 1] == mark[1]
-            && file[position + 2] == mark[2] && file[position + 3] == mark[3]
+    private static func hasMarker(_ file: [UInt8], at position: Int) -> Bool {
+        file.count - position >= headerLength && file[position] == marker[0] && file[position + 1] == marker[1]
+            && file[position + 2] == marker[2] && file[position + 3] == marker[3]
     }
 
     private static func checksum(_ length: [UInt8], _ record: ArraySlice<UInt8>) -> UInt32 {

@@ -2,11 +2,11 @@
 
 /// Converts scalars like mapstructure. Values that it can't convert are errors.
 extension LooseObjectReader {
-    private mutating func refuse(_ place: Place, _ type: String) {
-        let text = GoValueText(readsIntegers: options.readsIntegers)
-        let found = isBlockList(place.value) ? "[]map[string]interface {}" : text.type(place.value)
-        let words = "expected type '\(type)', got unconvertible type '\(found)'"
-        refuse(place, "'\(place.path)' \(words), value: '\(text.text(place.value))'", later: words)
+    private mutating func reject(_ input: LocatedValue, _ type: String) {
+        let text = GoValueFormatter(readsIntegers: options.readsIntegers)
+        let found = isBlockList(input.value) ? "[]map[string]interface {}" : text.type(input.value)
+        let message = "expected type '\(type)', got unconvertible type '\(found)'"
+        reject(input, "'\(input.path)' \(message), value: '\(text.text(input.value))'", newFormat: message)
     }
 
     /// Returns true for blocks and objects of HCL, which arrive as lists of maps.
@@ -23,8 +23,8 @@ extension LooseObjectReader {
             }
     }
 
-    mutating func string(_ place: Place, _ type: String) -> String? {
-        switch place.value {
+    mutating func string(_ input: LocatedValue, _ type: String) -> String? {
+        switch input.value {
         case .string(let text):
             return text
         case .bool(let flag) where options.isWeak:
@@ -32,13 +32,13 @@ extension LooseObjectReader {
         case .number(let text) where options.isWeak:
             return Int64(text) == nil ? GoFloat.plain(Double(text) ?? .infinity) : text
         default:
-            refuse(place, type)
+            reject(input, type)
             return nil
         }
     }
 
-    mutating func bool(_ place: Place) -> Bool? {
-        switch place.value {
+    mutating func bool(_ input: LocatedValue) -> Bool? {
+        switch input.value {
         case .bool(let flag):
             return flag
         case .number(let text) where options.isWeak:
@@ -49,25 +49,25 @@ extension LooseObjectReader {
             do {
                 return try GoNumber.bool(text)
             } catch {
-                refuse(place, error, "bool", type: "bool")
+                reject(input, error, "bool", type: "bool")
             }
         default:
-            refuse(place, "bool")
+            reject(input, "bool")
         }
 
         return nil
     }
 
-    mutating func integer(_ place: Place, _ type: String) -> Int64? {
-        guard case .number(let text) = place.value else {
-            return number(place, type, "int") { text throws(FormatError) in try GoNumber.int(text) }
+    mutating func integer(_ input: LocatedValue, _ type: String) -> Int64? {
+        guard case .number(let text) = input.value else {
+            return number(input, type, "int") { text throws(FormatError) in try GoNumber.int(text) }
         }
         return Int64(text) ?? GoFloat.truncated(Double(text) ?? .infinity)
     }
 
-    mutating func unsigned(_ place: Place, _ type: String) -> UInt64? {
-        guard case .number(let text) = place.value else {
-            return number(place, type, "uint") { (text) throws(FormatError) in try GoNumber.uint(text) }
+    mutating func unsigned(_ input: LocatedValue, _ type: String) -> UInt64? {
+        guard case .number(let text) = input.value else {
+            return number(input, type, "uint") { (text) throws(FormatError) in try GoNumber.uint(text) }
         }
 
         if let value = UInt64(text) {
@@ -75,11 +75,11 @@ extension LooseObjectReader {
         }
 
         guard options.isWeak || !text.hasPrefix("-") else {
-            let words = "\(printed(text)) overflows uint"
-            refuse(
-                place,
-                "cannot parse '\(place.path)', \(words)",
-                later: "cannot parse value as '\(type)': \(words)"
+            let message = "\(printed(text)) overflows uint"
+            reject(
+                input,
+                "cannot parse '\(input.path)', \(message)",
+                newFormat: "cannot parse value as '\(type)': \(message)"
             )
 
             return nil
@@ -98,48 +98,48 @@ extension LooseObjectReader {
         return "-\(micros / 1_000_000)." + Timestamp.padded(Int(micros % 1_000_000), 6)
     }
 
-    mutating func double(_ place: Place, _ type: String) -> Double? {
-        guard case .number(let text) = place.value else {
-            return number(place, type, "float") { (text) throws(FormatError) in try GoNumber.float(text) }
+    mutating func double(_ input: LocatedValue, _ type: String) -> Double? {
+        guard case .number(let text) = input.value else {
+            return number(input, type, "float") { (text) throws(FormatError) in try GoNumber.float(text) }
         }
         return Double(text)
     }
 
-    mutating func duration(_ place: Place) -> Duration? {
-        guard case .string(let text) = place.value else {
-            return integer(place, "time.Duration").map { .nanoseconds($0) }
+    mutating func duration(_ input: LocatedValue) -> Duration? {
+        guard case .string(let text) = input.value else {
+            return integer(input, "time.Duration").map { .nanoseconds($0) }
         }
 
         do {
             return try GoDuration.parse(text)
         } catch {
-            refuse(place, error)
+            reject(input, error)
             return nil
         }
     }
 
-    mutating func refuse(_ place: Place, _ error: FormatError) {
-        let words = error.message.split(separator: " \"", maxSplits: 1).first ?? ""
-        refuse(place, "error decoding '\(place.path)': \(error.message)", later: String(words))
+    mutating func reject(_ input: LocatedValue, _ error: FormatError) {
+        let message = error.message.split(separator: " \"", maxSplits: 1).first ?? ""
+        reject(input, "error decoding '\(input.path)': \(error.message)", newFormat: String(message))
     }
 
-    private mutating func refuse(_ place: Place, _ error: FormatError, _ kind: String, type: String) {
+    private mutating func reject(_ input: LocatedValue, _ error: FormatError, _ kind: String, type: String) {
         let parts = error.message.split(separator: ": ")
-        refuse(
-            place,
-            "cannot parse '\(place.path)' as \(kind): \(error.message)",
-            later: "cannot parse value as '\(type)': \(parts[0]): \(parts[parts.count - 1])"
+        reject(
+            input,
+            "cannot parse '\(input.path)' as \(kind): \(error.message)",
+            newFormat: "cannot parse value as '\(type)': \(parts[0]): \(parts[parts.count - 1])"
         )
     }
 
     /// Converts a Boolean or a string to a number, if weak typing is enabled.
     private mutating func number<Number: Numeric>(
-        _ place: Place,
+        _ input: LocatedValue,
         _ type: String,
         _ kind: String,
         _ parse: (String) throws(FormatError) -> Number
     ) -> Number? {
-        switch place.value {
+        switch input.value {
         case .bool(let flag) where options.isWeak:
             return flag ? 1 : 0
         case .string("") where options.isWeak:
@@ -148,10 +148,10 @@ extension LooseObjectReader {
             do {
                 return try parse(text)
             } catch {
-                refuse(place, error, kind, type: type)
+                reject(input, error, kind, type: type)
             }
         default:
-            refuse(place, type)
+            reject(input, type)
         }
 
         return nil
@@ -159,7 +159,7 @@ extension LooseObjectReader {
 }
 
 /// Formats decoded values and the names of their Go types for mapstructure's error messages.
-struct GoValueText {
+struct GoValueFormatter {
     /// True if whole numbers are `int`, as from HCL. From JSON, every number is a `float64`.
     let readsIntegers: Bool
 

@@ -12,7 +12,7 @@ struct LooseObjectReader {
         var isWeak = true
         /// True if whole numbers are integers, as from HCL.
         var readsIntegers = false
-        var release = ConsulRelease.standard
+        var release = ConsulRelease.defaultRelease
     }
 
     let members: [(name: String, value: JSONValue)]
@@ -44,7 +44,7 @@ struct LooseObjectReader {
         case .null:
             break
         default:
-            let kind = GoValueText(readsIntegers: options.readsIntegers).kind(document)
+            let kind = GoValueFormatter(readsIntegers: options.readsIntegers).kind(document)
             throw FormatError("'' expected a map, got '\(kind)'")
         }
 
@@ -60,8 +60,8 @@ struct LooseObjectReader {
         if release.has(.validationTexts) {
             return FormatError("decoding failed due to the following error(s):\n\n" + errors.joined(separator: "\n"))
         }
-        let points = errors.map { "* \($0)" }.sorted { $0.precedesInBytes($1) }
-        return FormatError("\(points.count) error(s) decoding:\n\n" + points.joined(separator: "\n"))
+        let bullets = errors.map { "* \($0)" }.sorted { $0.precedesInBytes($1) }
+        return FormatError("\(bullets.count) error(s) decoding:\n\n" + bullets.joined(separator: "\n"))
     }
 
     mutating func finish() {
@@ -108,42 +108,42 @@ struct LooseObjectReader {
 
     /// Records an error. Since 1.21.5, Consul's decoder prefixes each error with the path and omits the value;
     /// `newFormat` is the message for those releases.
-    mutating func refuse(_ place: Place, _ message: String, later: String) {
-        errors.append(options.release.has(.validationTexts) ? "'\(place.path)' \(later)" : message)
+    mutating func reject(_ input: LocatedValue, _ message: String, newFormat: String) {
+        errors.append(options.release.has(.validationTexts) ? "'\(input.path)' \(newFormat)" : message)
     }
 
-    struct Place: Equatable, Sendable {
+    struct LocatedValue: Equatable, Sendable {
         let value: JSONValue
         let path: String
     }
 
     /// Reads a field that is not a list. A single-element list is unwrapped.
-    mutating func single(_ name: String, _ aliases: [String] = []) -> Place? {
+    mutating func single(_ name: String, _ aliases: [String] = []) -> LocatedValue? {
         guard let value = take(name, aliases) else { return nil }
-        return Self.unwrapped(Place(value: value, path: join(name)))
+        return Self.unwrapped(LocatedValue(value: value, path: join(name)))
     }
 
-    static func unwrapped(_ place: Place) -> Place? {
-        guard case .array(let elements) = place.value, elements.count == 1 else { return place }
-        return elements[0].isNull ? nil : Place(value: elements[0], path: place.path)
+    static func unwrapped(_ input: LocatedValue) -> LocatedValue? {
+        guard case .array(let elements) = input.value, elements.count == 1 else { return input }
+        return elements[0].isNull ? nil : LocatedValue(value: elements[0], path: input.path)
     }
 
     /// Reads a list. With weak typing, any other value is a list of one, and an empty map is an empty list.
-    mutating func elements(_ name: String, _ aliases: [String] = []) -> [Place]? {
-        take(name, aliases).flatMap { elements(Place(value: $0, path: join(name))) }
+    mutating func elements(_ name: String, _ aliases: [String] = []) -> [LocatedValue]? {
+        take(name, aliases).flatMap { elements(LocatedValue(value: $0, path: join(name))) }
     }
 
-    mutating func elements(_ place: Place) -> [Place]? {
-        let value = place.value
-        let path = place.path
+    mutating func elements(_ input: LocatedValue) -> [LocatedValue]? {
+        let value = input.value
+        let path = input.path
         if case .array(let elements) = value {
-            return elements.enumerated().map { Place(value: $1, path: "\(path)[\($0)]") }
+            return elements.enumerated().map { LocatedValue(value: $1, path: "\(path)[\($0)]") }
         }
 
         guard options.isWeak else {
-            let kind = GoValueText(readsIntegers: options.readsIntegers).kind(value)
-            let words = "source data must be an array or slice, got \(kind)"
-            refuse(place, "'\(path)': \(words)", later: words)
+            let kind = GoValueFormatter(readsIntegers: options.readsIntegers).kind(value)
+            let message = "source data must be an array or slice, got \(kind)"
+            reject(input, "'\(path)': \(message)", newFormat: message)
             return nil
         }
 
@@ -151,7 +151,7 @@ struct LooseObjectReader {
             return []
         }
 
-        return [Place(value: value, path: "\(path)[0]")]
+        return [LocatedValue(value: value, path: "\(path)[0]")]
     }
 
     /// Reads a field that is a map. With weak typing, or if the field may be repeated, a list of maps is merged into
@@ -160,50 +160,50 @@ struct LooseObjectReader {
         _ name: String,
         _ aliases: [String] = [],
         canRepeat: Bool = false
-    ) -> [(name: String, place: Place)]? {
-        guard let place = single(name, aliases) else { return nil }
+    ) -> [(name: String, place: LocatedValue)]? {
+        guard let input = single(name, aliases) else { return nil }
 
-        switch place.value {
+        switch input.value {
         case .object(let members):
-            return members.map { ($0.name, Place(value: $0.value, path: "\(place.path)[\($0.name)]")) }
+            return members.map { ($0.name, LocatedValue(value: $0.value, path: "\(input.path)[\($0.name)]")) }
         case .array(let elements) where options.isWeak || canRepeat:
-            return elements.enumerated().flatMap { index, element -> [(name: String, place: Place)] in
+            return elements.enumerated().flatMap { index, element -> [(name: String, place: LocatedValue)] in
                 guard case .object(let members) = element else {
-                    refuseKind(Place(value: element, path: "\(place.path)[\(index)]"))
+                    rejectKind(LocatedValue(value: element, path: "\(input.path)[\(index)]"))
                     return []
                 }
 
                 return members.map {
-                    ($0.name, Place(value: $0.value, path: "\(place.path)[\(index)][\($0.name)]"))
+                    ($0.name, LocatedValue(value: $0.value, path: "\(input.path)[\(index)][\($0.name)]"))
                 }
             }
         default:
-            refuseKind(place)
+            rejectKind(input)
             return nil
         }
     }
 
-    mutating func refuseKind(_ place: Place) {
-        let kind = GoValueText(readsIntegers: options.readsIntegers).kind(place.value)
-        refuse(
-            place,
-            "'\(place.path)' expected a map, got '\(kind)'",
-            later: "expected a map or struct, got \(GoQuote.quote(kind))"
+    mutating func rejectKind(_ input: LocatedValue) {
+        let kind = GoValueFormatter(readsIntegers: options.readsIntegers).kind(input.value)
+        reject(
+            input,
+            "'\(input.path)' expected a map, got '\(kind)'",
+            newFormat: "expected a map or struct, got \(GoQuote.quote(kind))"
         )
     }
 
     /// Returns the members of an object. Other values are errors.
-    mutating func members(_ place: Place) -> [(name: String, value: JSONValue)] {
-        switch Self.unwrapped(place)?.value {
+    mutating func members(_ input: LocatedValue) -> [(name: String, value: JSONValue)] {
+        switch Self.unwrapped(input)?.value {
         case .object(let members): return members
         case nil, .null: break
-        case .some(let other): refuseKind(Place(value: other, path: place.path))
+        case .some(let other): rejectKind(LocatedValue(value: other, path: input.path))
         }
         return []
     }
 
-    mutating func decode<Value>(_ place: Place, _ fields: (inout LooseObjectReader) -> Value) -> Value {
-        var nested = LooseObjectReader(members: members(place), path: place.path, options: options)
+    mutating func decode<Value>(_ input: LocatedValue, _ fields: (inout LooseObjectReader) -> Value) -> Value {
+        var nested = LooseObjectReader(members: members(input), path: input.path, options: options)
         let value = fields(&nested)
         nested.finish()
         errors += nested.errors

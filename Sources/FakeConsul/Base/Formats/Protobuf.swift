@@ -177,7 +177,7 @@ struct ProtobufMessage {
     private mutating func readField(from reader: inout BinaryReader) throws(FormatError) {
         let tag = try reader.uint()
         let number = tag >> 3
-        guard (1..<1 << 29).contains(number) else { throw reader.broken("invalid number") }
+        guard (1..<1 << 29).contains(number) else { throw reader.decodingError("invalid number") }
 
         switch tag & 7 {
         case 0:
@@ -192,7 +192,7 @@ struct ProtobufMessage {
             }
         // Groups are obsolete, and none of our messages has any.
         default:
-            throw reader.broken("invalid type")
+            throw reader.decodingError("invalid type")
         }
     }
 

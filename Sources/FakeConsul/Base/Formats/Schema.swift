@@ -71,14 +71,14 @@ package indirect enum Schema: Equatable, Sendable {
 extension [Schema.Member] {
     /// The members, deduplicated by name. Duplicates with different schemas are merged into a `oneOf`.
     package var distinct: [Schema.Member] {
-        var found: [Schema.Member] = []
+        var result: [Schema.Member] = []
         for member in self {
-            guard let place = found.firstIndex(where: { $0.name == member.name }) else {
-                found.append(member)
+            guard let index = result.firstIndex(where: { $0.name == member.name }) else {
+                result.append(member)
                 continue
             }
 
-            var schemas = [found[place].schema]
+            var schemas = [result[index].schema]
             if case .oneOf(let several) = schemas[0] {
                 schemas = several
             }
@@ -86,14 +86,14 @@ extension [Schema.Member] {
                 continue
             }
 
-            found[place] = Schema.Member(
+            result[index] = Schema.Member(
                 member.name,
                 .oneOf(schemas + [member.schema]),
-                optional: !found[place].isRequired
+                optional: !result[index].isRequired
             )
         }
 
-        return found
+        return result
     }
 }
 

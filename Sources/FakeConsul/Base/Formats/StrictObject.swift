@@ -16,7 +16,7 @@ package struct StrictObject {
     private var renamed: [String: String] = [:]
 
     /// The default limit for a string, in bytes.
-    static let longestText = 8192
+    static let maxStringLength = 8192
 
     init(_ body: [UInt8]) throws(SettingError) {
         let value: JSONValue
@@ -30,15 +30,15 @@ package struct StrictObject {
     }
 
     init(_ value: JSONValue, at path: String) throws(SettingError) {
-        let place = path.isEmpty ? "body" : path
+        let errorPath = path.isEmpty ? "body" : path
         guard case .object(let members) = value else {
-            throw SettingError("must be an object, not \(value.shownInErrors)", field: place)
+            throw SettingError("must be an object, not \(value.errorSummary)", field: errorPath)
         }
 
         self.path = path
         self.members = members
         guard members.count <= 256 else {
-            throw SettingError("must have at most 256 fields", field: place)
+            throw SettingError("must have at most 256 fields", field: errorPath)
         }
 
         let sorted = members.map(\.name).sorted { $0.precedesInBytes($1) }
@@ -47,7 +47,7 @@ package struct StrictObject {
         }
     }
 
-    var rest: [String] { members.map(\.name) }
+    var remainingNames: [String] { members.map(\.name) }
 
     func field(_ name: String) -> String {
         let name = renamed[name] ?? name
@@ -60,7 +60,7 @@ package struct StrictObject {
         members.contains { $0.name.utf8.elementsEqual(name.utf8) && !$0.value.isNull }
     }
 
-    func place(of name: String) -> String {
+    func fieldPath(of name: String) -> String {
         name.isEmpty ? path : field(name)
     }
 
@@ -70,7 +70,7 @@ package struct StrictObject {
 
     /// Returns the error for a value of the wrong type or out of range: `count: must be a whole number, not "x"`.
     func mismatch(_ name: String, _ expected: String, _ value: JSONValue) -> SettingError {
-        error(name, "must be \(expected), not \(value.shownInErrors)")
+        error(name, "must be \(expected), not \(value.errorSummary)")
     }
 
     func required<Value>(_ name: String, _ value: Value?) throws(SettingError) -> Value {
@@ -78,7 +78,7 @@ package struct StrictObject {
             return value
         }
         // Reporting a misspelled name is more helpful than reporting the missing one.
-        let typo = members.first { NearestWord.hint(for: $0.name, among: [name]) != nil }
+        let typo = members.first { SpellingSuggestion.hint(for: $0.name, among: [name]) != nil }
         throw typo.map { unknown($0.name, among: [name]) } ?? error(name, "is required")
     }
 
@@ -91,7 +91,7 @@ package struct StrictObject {
     func unknown(_ name: String, among names: [String]) -> SettingError {
         let names = names.indices.filter { !names[..<$0].contains(names[$0]) }.map { names[$0] }
         let all = names.isEmpty ? "" : "; the fields are " + names.joined(separator: ", ")
-        return error(name, "unknown field" + (NearestWord.hint(for: name, among: names) ?? all))
+        return error(name, "unknown field" + (SpellingSuggestion.hint(for: name, among: names) ?? all))
     }
 
     /// Renames a field to the name that its reader expects. Errors still use the original name.
@@ -102,7 +102,7 @@ package struct StrictObject {
     }
 
     /// Registers valid field names, which the error for an unknown field lists.
-    mutating func mention(_ names: [String]) {
+    mutating func registerKnown(_ names: [String]) {
         known += names.map { renamed[$0] ?? $0 }
     }
 
@@ -112,7 +112,7 @@ package struct StrictObject {
 
     /// Removes the field and returns its value; nil if it is absent or null.
     mutating func take(_ name: String) -> JSONValue? {
-        mention([name])
+        registerKnown([name])
         guard let index = members.firstIndex(where: { $0.name.utf8.elementsEqual(name.utf8) }) else {
             return nil
         }
@@ -120,7 +120,7 @@ package struct StrictObject {
         return value.isNull ? nil : value
     }
 
-    mutating func text(_ name: String, upTo limit: Int = longestText) throws(SettingError) -> String? {
+    mutating func text(_ name: String, upTo limit: Int = maxStringLength) throws(SettingError) -> String? {
         guard let value = take(name) else { return nil }
         guard case .string(let text) = value else { throw mismatch(name, "a string", value) }
         guard text.utf8.count <= limit else { throw error(name, "must be at most \(limit) bytes long") }
@@ -161,7 +161,7 @@ package struct StrictObject {
             break
         }
 
-        throw mismatch(name, Ratio.form, value)
+        throw mismatch(name, Ratio.formatDescription, value)
     }
 
     /// Reads an enum case by its raw value.
@@ -236,10 +236,10 @@ package struct StrictObject {
         var texts: [String] = []
         for (path, value) in elements {
             guard case .string(let text) = value else {
-                throw SettingError("must be a string, not \(value.shownInErrors)", field: path)
+                throw SettingError("must be a string, not \(value.errorSummary)", field: path)
             }
-            guard text.utf8.count <= Self.longestText else {
-                throw SettingError("must be at most \(Self.longestText) bytes long", field: path)
+            guard text.utf8.count <= Self.maxStringLength else {
+                throw SettingError("must be at most \(Self.maxStringLength) bytes long", field: path)
             }
 
             texts.append(text)
@@ -251,7 +251,7 @@ package struct StrictObject {
 
 extension JSONValue {
     /// The value as shown in an error message: the value itself if it is short, otherwise its type.
-    var shownInErrors: String {
+    var errorSummary: String {
         switch self {
         case .null:
             "null"

@@ -42,7 +42,7 @@ struct TarReader {
     static func nextHeader(after offset: Int, in bytes: [UInt8]) -> Int? {
         let header = Array(bytes[offset..<offset + TarFile.blockSize])
         guard header.contains(where: { $0 != 0 }),
-            (try? checkSum(header)) != nil,
+            (try? verifyChecksum(header)) != nil,
             let count = try? size(header)
         else {
             return nil
@@ -62,12 +62,12 @@ struct TarReader {
             return nil
         }
 
-        try Self.checkSum(header)
+        try Self.verifyChecksum(header)
         return header
     }
 
     /// Checks a header's checksum. Old archivers summed signed bytes.
-    private static func checkSum(_ header: [UInt8]) throws(FormatError) {
+    private static func verifyChecksum(_ header: [UInt8]) throws(FormatError) {
         let stated = try number(header[148..<156])
         guard stated == checksum(header) || stated == checksum(header, isSigned: true) else {
             throw invalidHeader

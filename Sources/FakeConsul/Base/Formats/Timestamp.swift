@@ -174,7 +174,7 @@ private struct RFC3339Reader {
 
     private var quotedText: String { GoDuration.quoted(text) }
 
-    private func refusal(from start: Int, as element: String) -> FormatError {
+    private func parseError(from start: Int, as element: String) -> FormatError {
         let layout = "\"2006-01-02T15:04:05Z07:00\""
         let rest = GoDuration.quoted(text[start...])
         return FormatError("parsing time \(quotedText) as \(layout): cannot parse \(rest) as \"\(element)\"")
@@ -186,7 +186,7 @@ private struct RFC3339Reader {
 
     private mutating func literal(_ character: Unicode.Scalar) throws(FormatError) {
         guard position < text.count, text[position] == UInt8(ascii: character) else {
-            throw refusal(from: position, as: String(Character(character)))
+            throw parseError(from: position, as: String(Character(character)))
         }
         position += 1
     }
@@ -197,7 +197,7 @@ private struct RFC3339Reader {
         in range: ClosedRange<Int> = 0...9999,
         _ name: String = ""
     ) throws(FormatError) -> Int {
-        guard let value = digits(width) else { throw refusal(from: position, as: element) }
+        guard let value = digits(width) else { throw parseError(from: position, as: element) }
         guard range.contains(value) else { throw outOfRange(name) }
         return value
     }
@@ -242,11 +242,11 @@ private struct RFC3339Reader {
             position < text.count,
             text[position] == UInt8(ascii: ":")
         else {
-            throw refusal(from: start, as: "Z07:00")
+            throw parseError(from: start, as: "Z07:00")
         }
 
         position += 1
-        guard let minutes = digits(2) else { throw refusal(from: start, as: "Z07:00") }
+        guard let minutes = digits(2) else { throw parseError(from: start, as: "Z07:00") }
         guard hours <= 24 else { throw outOfRange("time zone offset hour") }
         guard minutes <= 60 else { throw outOfRange("time zone offset minute") }
         return (sign == UInt8(ascii: "-") ? -1 : 1) * (hours * 3600 + minutes * 60)

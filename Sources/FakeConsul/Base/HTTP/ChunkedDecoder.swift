@@ -25,7 +25,7 @@ struct ChunkedDecoder {
         case dataEnd, trailer
     }
 
-    private static let longestLine = 4096
+    private static let maxLineLength = 4096
     private var state = State.size
     /// The number of framing bytes in excess of each chunk's allowance (CVE-2023-39326).
     private var overhead = 0
@@ -49,9 +49,9 @@ struct ChunkedDecoder {
 
     /// Returns nil to continue with the next state.
     private mutating func readSize(_ input: [UInt8], _ position: inout Int) -> Progress? {
-        let window = input[position..<min(input.count, position + Self.longestLine)]
+        let window = input[position..<min(input.count, position + Self.maxLineLength)]
         guard let newline = window.firstIndex(of: 0x0a) else {
-            return window.count == Self.longestLine ? .failed(.lineTooLong) : .needsMore
+            return window.count == Self.maxLineLength ? .failed(.lineTooLong) : .needsMore
         }
 
         let line = input[position..<newline]
@@ -121,9 +121,9 @@ struct ChunkedDecoder {
             return .finished
         }
 
-        let window = input[position..<min(input.count, position + Self.longestLine)]
+        let window = input[position..<min(input.count, position + Self.maxLineLength)]
         guard let end = window.indices.first(where: { window[$0...].starts(with: "\r\n\r\n".utf8) }) else {
-            return window.count == Self.longestLine ? .failed(.trailerTooLong) : .needsMore
+            return window.count == Self.maxLineLength ? .failed(.trailerTooLong) : .needsMore
         }
 
         let lines = input[position..<end].split(separator: 0x0a)

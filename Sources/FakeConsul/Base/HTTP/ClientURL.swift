@@ -127,7 +127,7 @@ struct ClientURL: Sendable {
     }
 
     /// Returns Go's error for a GET request to an address where no server is listening.
-    static func refusedConnection(to text: String) -> String {
+    static func connectionRefusedError(to text: String) -> String {
         let reason: String
         do throws(FormatError) {
             let url = try ClientURL(parsing: text)
@@ -144,7 +144,7 @@ struct ClientURL: Sendable {
     }
 
     /// Returns the error with which Go's `url.ParseRequestURI` rejects the string, or nil if it is valid.
-    static func refusal(ofRequestURI text: String) -> String? {
+    static func validationError(ofRequestURI text: String) -> String? {
         let isAbsolute = text == "*" || text.hasPrefix("/")
         do {
             return try ClientURL(parsing: text).scheme.isEmpty && !isAbsolute ? notAbsolute : nil
@@ -209,7 +209,7 @@ struct ClientURL: Sendable {
     /// Returns the path unchanged if it is validly escaped. Otherwise re-encodes it.
     private static func escapedPath(_ path: ArraySlice<UInt8>) throws(FormatError) -> String {
         guard let decoded = PercentEncoding.decodePath(path) else {
-            throw FormatError("invalid URL escape \"\(brokenEscape(in: path))\"")
+            throw FormatError("invalid URL escape \"\(invalidEscape(in: path))\"")
         }
 
         let canBeSent = path.allSatisfy {
@@ -218,7 +218,7 @@ struct ClientURL: Sendable {
         return canBeSent ? String(decoding: path, as: UTF8.self) : PercentEncoding.encodePath(decoded)
     }
 
-    private static func brokenEscape(in path: ArraySlice<UInt8>) -> String {
+    private static func invalidEscape(in path: ArraySlice<UInt8>) -> String {
         var rest = path
         while let percent = rest.firstIndex(of: UInt8(ascii: "%")) {
             let escape = rest[percent...].prefix(3)

@@ -21,7 +21,7 @@ struct FieldSection {
     private(set) var expectation = Expectation.none
     private(set) var trailerIsForbidden = false
     /// True if a field name contains a space. Go checks everything else before rejecting it (golang.org/issue/34540).
-    private(set) var hasBlankInName = false
+    private(set) var hasSpaceInName = false
 
     private var bytes: [UInt8] = []
     private var spans: [HTTPHeaders.Span] = []
@@ -30,7 +30,7 @@ struct FieldSection {
     var headers: HTTPHeaders { HTTPHeaders(bytes: bytes, spans: spans) }
 
     /// Parses the lines after the request line up to the empty line, as strictly as Go's `textproto.ReadMIMEHeader`.
-    init(_ section: UnsafeBufferPointer<UInt8>) throws(ProtocolRefusal) {
+    init(_ section: UnsafeBufferPointer<UInt8>) throws(HTTPProtocolError) {
         if section.first?.isBlank == true {
             throw .malformed
         }
@@ -40,10 +40,10 @@ struct FieldSection {
         }
         bytes = hasFoldedLine ? Self.unfolded(section) : [UInt8](section)
         spans.reserveCapacity(8)
-        try bytes.withUnsafeBufferPointer { (bytes) throws(ProtocolRefusal) in try readLines(bytes) }
+        try bytes.withUnsafeBufferPointer { (bytes) throws(HTTPProtocolError) in try readLines(bytes) }
     }
 
-    private mutating func readLines(_ section: UnsafeBufferPointer<UInt8>) throws(ProtocolRefusal) {
+    private mutating func readLines(_ section: UnsafeBufferPointer<UInt8>) throws(HTTPProtocolError) {
         var start = 0
         while start < section.count {
             var index = start
@@ -67,12 +67,12 @@ struct FieldSection {
     private mutating func readField(
         _ section: UnsafeBufferPointer<UInt8>,
         _ line: Range<Int>
-    ) throws(ProtocolRefusal) {
+    ) throws(HTTPProtocolError) {
         var colon = line.lowerBound
         while colon < line.upperBound && section[colon] != UInt8(ascii: ":") {
             if !section[colon].isTokenByte {
                 guard section[colon] == 0x20 else { throw .malformed }
-                hasBlankInName = true
+                hasSpaceInName = true
             }
             colon += 1
         }
@@ -106,11 +106,11 @@ struct FieldSection {
             )
         )
 
-        note(section.part(line.lowerBound..<colon), section.part(value))
+        recordField(section.part(line.lowerBound..<colon), section.part(value))
     }
 
     /// Records a field if it affects framing or the connection.
-    private mutating func note(_ name: UnsafeBufferPointer<UInt8>, _ value: UnsafeBufferPointer<UInt8>) {
+    private mutating func recordField(_ name: UnsafeBufferPointer<UInt8>, _ value: UnsafeBufferPointer<UInt8>) {
         switch name.count {
         case 4 where name.equalsIgnoringASCIICase("host"):
             hosts += 1
@@ -126,7 +126,7 @@ struct FieldSection {
             connectionCloses = connectionCloses || Self.hasToken(value, "close")
             connectionKeepsAlive = connectionKeepsAlive || Self.hasToken(value, "keep-alive")
         case 14 where name.equalsIgnoringASCIICase("content-length"):
-            noteLength(value)
+            recordLength(value)
         case 17 where name.equalsIgnoringASCIICase("transfer-encoding"):
             transferEncodings += 1
             isChunked = value.equalsIgnoringASCIICase("chunked")
@@ -135,7 +135,7 @@ struct FieldSection {
         }
     }
 
-    private mutating func noteLength(_ value: UnsafeBufferPointer<UInt8>) {
+    private mutating func recordLength(_ value: UnsafeBufferPointer<UInt8>) {
         lengths += 1
         if lengths > 1 {
             lengthsDiffer = lengthsDiffer || !value.elementsEqual(firstLength)

@@ -14,15 +14,15 @@ package enum PercentEncoding {
 
     /// Escapes a path like Go's `URL.EscapedPath`: everything except letters, digits and `-_.~$&+,/:;=@`.
     package static func encodePath(_ path: String) -> String {
-        path.utf8.allSatisfy { isPlain($0, pathMarks) } ? path : encodePath(Array(path.utf8))
+        path.utf8.allSatisfy { isPlain($0, pathPunctuation) } ? path : encodePath(Array(path.utf8))
     }
 
     /// Escapes a path that need not be UTF-8.
     static func encodePath(_ path: [UInt8]) -> String {
-        encode(path, keeping: pathMarks)
+        encode(path, keeping: pathPunctuation)
     }
 
-    private static let pathMarks = "-_.~$&+,/:;=@"
+    private static let pathPunctuation = "-_.~$&+,/:;=@"
 
     /// Escapes a string like Go's `url.QueryEscape`: everything except letters, digits and `-_.~`. A space becomes a
     /// `+`.
@@ -53,13 +53,13 @@ package enum PercentEncoding {
     private static func encode(
         _ bytes: [UInt8],
         plusIsSpace: Bool = false,
-        keeping marks: String
+        keeping punctuation: String
     ) -> String {
         var encoded: [UInt8] = []
         encoded.reserveCapacity(bytes.count)
 
         for byte in bytes {
-            if isPlain(byte, marks) {
+            if isPlain(byte, punctuation) {
                 encoded.append(byte)
             } else if plusIsSpace && byte == 0x20 {
                 encoded.append(UInt8(ascii: "+"))
@@ -75,8 +75,8 @@ package enum PercentEncoding {
         return String(decoding: encoded, as: UTF8.self)
     }
 
-    private static func isPlain(_ byte: UInt8, _ marks: String) -> Bool {
-        byte.isASCIILetter || byte.isASCIIDigit || marks.utf8.contains(byte)
+    private static func isPlain(_ byte: UInt8, _ punctuation: String) -> Bool {
+        byte.isASCIILetter || byte.isASCIIDigit || punctuation.utf8.contains(byte)
     }
 }
 
@@ -110,7 +110,7 @@ package enum GoPath {
     }
 
     /// Cleans a path that may be relative, like Go's `path.Clean`, but keeps a trailing slash. `a/..` becomes `.`.
-    static func tidied(_ path: [UInt8]) -> [UInt8] {
+    static func cleanRelative(_ path: [UInt8]) -> [UInt8] {
         if path.first == slash {
             return clean(path)
         }

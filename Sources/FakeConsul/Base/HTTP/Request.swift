@@ -19,7 +19,7 @@ struct Request: Sendable {
     /// The body length that the client declared, or -1 for a chunked body. Nil means the length of `body`.
     var declaredLength: Int?
     /// The reason why `body` is incomplete; nil if it is complete.
-    var bodyFault: BodyFault?
+    var bodyError: BodyError?
     /// True if a wire rule hides nodes, services, keys and so on from the request's token.
     var hidesData = false
 
@@ -30,7 +30,7 @@ struct Request: Sendable {
 }
 
 /// The reason why a body is incomplete. `goMessage` is the error that Go's handlers get when they read it.
-enum BodyFault: Equatable, Sendable {
+enum BodyError: Equatable, Sendable {
     /// The declared length is above the limit, so the body was not read.
     case declaredTooLong
     /// A chunked body exceeded the limit.
@@ -39,7 +39,7 @@ enum BodyFault: Equatable, Sendable {
     case endedEarly
     case malformedChunks(ChunkedDecoder.Failure)
 
-    var goText: String {
+    var goMessage: String {
         switch self {
         case .declaredTooLong, .tooLong: "http: request body too large"
         case .endedEarly: "unexpected EOF"
@@ -89,7 +89,7 @@ extension Request {
     }
 
     /// The remote address of in-process clients.
-    static let ownAddress = "127.0.0.1:0"
+    static let inProcessAddress = "127.0.0.1:0"
 
     /// Creates a request without a connection, with the same parser as for received bytes. Returns nil if it is
     /// invalid.
@@ -106,7 +106,7 @@ extension Request {
         }
 
         head += "\r\n"
-        var parser = RequestParser(remoteAddress: Self.ownAddress)
+        var parser = RequestParser(remoteAddress: Self.inProcessAddress)
         (Array(head.utf8) + body).withUnsafeBytes { parser.feed($0) }
         guard case .request(let request, _) = parser.next(bodyLimit: { _ in .max }),
             parser.bufferedCount == 0
@@ -119,7 +119,7 @@ extension Request {
 }
 
 /// Identifies a request from its arrival until its response. A process never reuses an ID.
-struct RequestID: QuicklyHashed, Sendable {
+struct RequestID: FastHashable, Sendable {
     /// The index of the request's connection in the shell. Negative for requests from other sources.
     let slot: Int32
     let serial: UInt64

@@ -6,7 +6,7 @@ struct RequestHead: Sendable {
     var framing: MessageFraming
 
     /// Parses the request line and the header fields, as strictly as Go's `http.readRequest`.
-    init(_ bytes: UnsafeBufferPointer<UInt8>, remoteAddress: String) throws(ProtocolRefusal) {
+    init(_ bytes: UnsafeBufferPointer<UInt8>, remoteAddress: String) throws(HTTPProtocolError) {
         let lineEnd = bytes.firstIndex(of: 0x0a) ?? bytes.count
         let line = try RequestLine(bytes.part(0..<lineEnd))
         let fieldBytes = bytes.part(min(lineEnd + 1, bytes.count)..<bytes.count)
@@ -26,7 +26,7 @@ struct RequestHead: Sendable {
         if fields.hosts == 1 && !fields.hostIsValid {
             throw .malformedHost
         }
-        if fields.hasBlankInName {
+        if fields.hasSpaceInName {
             throw .invalidHeaderName
         }
 
@@ -59,7 +59,7 @@ extension MessageFraming {
     }
 
     /// Applies the header fields that affect the body and the connection (Go's `readTransfer` and `shouldClose`).
-    fileprivate mutating func read(_ fields: FieldSection) throws(ProtocolRefusal) {
+    fileprivate mutating func read(_ fields: FieldSection) throws(HTTPProtocolError) {
         if fields.hosts > 1 {
             throw .malformed
         }
@@ -111,7 +111,7 @@ struct RequestLine {
     let majorVersion, minorVersion: UInt8
 
     /// Parses the line without its line feed. Like Go, requires exactly one space between the parts.
-    init(_ bytes: UnsafeBufferPointer<UInt8>) throws(ProtocolRefusal) {
+    init(_ bytes: UnsafeBufferPointer<UInt8>) throws(HTTPProtocolError) {
         let line = bytes.last == 0x0d ? bytes.part(0..<bytes.count - 1) : bytes
         guard let first = line.firstIndex(of: 0x20),
             first > 0,
@@ -184,7 +184,7 @@ struct MessageFraming: Sendable {
 /// The response to an invalid or unsupported request. No handler runs, and the connection closes afterwards.
 ///
 /// Status codes and messages match Go's `net/http` 1.20, `(*conn).serve`.
-struct ProtocolRefusal: Error, Equatable, Sendable {
+struct HTTPProtocolError: Error, Equatable, Sendable {
     let status: HTTPStatus
     /// Additional text after the status, in the status line and the body.
     let detail: String?
@@ -195,14 +195,14 @@ struct ProtocolRefusal: Error, Equatable, Sendable {
     }
 
     /// An invalid line, header, length or escape. Go's response doesn't distinguish them.
-    static let malformed = ProtocolRefusal(.badRequest)
-    static let missingHost = ProtocolRefusal(.badRequest, "missing required Host header")
-    static let malformedHost = ProtocolRefusal(.badRequest, "malformed Host header")
-    static let invalidHeaderName = ProtocolRefusal(.badRequest, "invalid header name")
-    static let headTooLarge = ProtocolRefusal(.requestHeaderFieldsTooLarge)
-    static let unsupportedTransferEncoding = ProtocolRefusal(.notImplemented)
-    static let unsupportedVersion = ProtocolRefusal(.versionNotSupported, "unsupported protocol version")
-    static let expectationFailed = ProtocolRefusal(.expectationFailed)
+    static let malformed = HTTPProtocolError(.badRequest)
+    static let missingHost = HTTPProtocolError(.badRequest, "missing required Host header")
+    static let malformedHost = HTTPProtocolError(.badRequest, "malformed Host header")
+    static let invalidHeaderName = HTTPProtocolError(.badRequest, "invalid header name")
+    static let headTooLarge = HTTPProtocolError(.requestHeaderFieldsTooLarge)
+    static let unsupportedTransferEncoding = HTTPProtocolError(.notImplemented)
+    static let unsupportedVersion = HTTPProtocolError(.versionNotSupported, "unsupported protocol version")
+    static let expectationFailed = HTTPProtocolError(.expectationFailed)
 
     /// The whole response. Like Go's, it usually has no `Content-Length` and ends when the connection closes.
     var bytes: [UInt8] {

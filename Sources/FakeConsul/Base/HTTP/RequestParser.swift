@@ -12,7 +12,7 @@ struct RequestParser {
         case sendContinue
         case request(Request, MessageFraming)
         /// Reject the request. The parser returns nothing more for this connection.
-        case refused(ProtocolRefusal)
+        case rejected(HTTPProtocolError)
     }
 
     /// The maximum size of an unread body that is drained to keep the connection alive (Go's
@@ -23,7 +23,7 @@ struct RequestParser {
         case head
         case fixedBody(RequestHead, left: Int)
         case chunkedBody(RequestHead, ChunkedDecoder, limit: Int)
-        case over
+        case closed
     }
 
     let remoteAddress: String
@@ -70,7 +70,7 @@ struct RequestParser {
     }
 
     mutating func feed(_ bytes: UnsafeRawBufferPointer) {
-        if case .over = phase {
+        if case .closed = phase {
             return
         }
         buffer.append(contentsOf: bytes)
@@ -92,7 +92,7 @@ struct RequestParser {
                 return readFixedBody(head, left)
             case .chunkedBody(let head, let decoder, let limit):
                 return readChunks(head, decoder, limit)
-            case .over:
+            case .closed:
                 return .needsMore
             }
         }
@@ -101,17 +101,17 @@ struct RequestParser {
     /// Returns nil if a body follows.
     private mutating func readHead(_ bodyLimit: (RequestHead) -> Int) -> Output? {
         skipLeadingLineEnds()
-        guard let end = headEnd() else { return refuseUnfinishedHead() }
+        guard let end = headEnd() else { return rejectUnfinishedHead() }
 
         if end - position > headLimit {
-            return refuse(.headTooLarge)
+            return reject(.headTooLarge)
         }
 
         var head: RequestHead
-        do throws(ProtocolRefusal) {
+        do throws(HTTPProtocolError) {
             head = try parsedHead(upTo: end)
         } catch {
-            return refuse(error)
+            return reject(error)
         }
 
         let userAgent = userAgent ?? head.request.headers[.userAgent] ?? ""
@@ -122,8 +122,8 @@ struct RequestParser {
         return begin(head, bodyLimit)
     }
 
-    private func parsedHead(upTo end: Int) throws(ProtocolRefusal) -> RequestHead {
-        try buffer.withUnsafeBufferPointer { (bytes) throws(ProtocolRefusal) in
+    private func parsedHead(upTo end: Int) throws(HTTPProtocolError) -> RequestHead {
+        try buffer.withUnsafeBufferPointer { (bytes) throws(HTTPProtocolError) in
             try RequestHead(bytes.part(position..<end), remoteAddress: remoteAddress)
         }
     }
@@ -179,32 +179,32 @@ struct RequestParser {
     }
 
     /// Rejects an incomplete head that can no longer become valid.
-    private mutating func refuseUnfinishedHead() -> Output {
+    private mutating func rejectUnfinishedHead() -> Output {
         if bufferedCount > headLimit {
-            return refuse(.headTooLarge)
+            return reject(.headTooLarge)
         }
 
         if inputHasEnded {
             if bufferedCount > 0 {
-                return refuse(.malformed)
+                return reject(.malformed)
             }
-            phase = .over
+            phase = .closed
             return .needsMore
         }
 
-        if !requestLineIsChecked, let refusal = requestLineRefusal() {
-            return refuse(refusal)
+        if !requestLineIsChecked, let error = requestLineError() {
+            return reject(error)
         }
 
         return .needsMore
     }
 
-    private mutating func requestLineRefusal() -> ProtocolRefusal? {
+    private mutating func requestLineError() -> HTTPProtocolError? {
         guard let end = requestLineEnd else { return nil }
 
         requestLineIsChecked = true
         return buffer.withUnsafeBufferPointer { bytes in
-            do throws(ProtocolRefusal) {
+            do throws(HTTPProtocolError) {
                 _ = try RequestLine(bytes.part(position..<end))
             } catch {
                 return error
@@ -224,7 +224,7 @@ struct RequestParser {
                 phase = .fixedBody(head, left: length)
                 return head.framing.expectsContinue ? .sendContinue : nil
             }
-            head.request.bodyFault = .declaredTooLong
+            head.request.bodyError = .declaredTooLong
             if length >= Self.discardLimit || head.framing.expectsContinue {
                 return finish(head, closing: true)
             }
@@ -238,7 +238,7 @@ struct RequestParser {
 
     /// Reads a body of known length. A body that is too long is dropped.
     private mutating func readFixedBody(_ head: RequestHead, _ left: Int) -> Output {
-        let isWanted = head.request.bodyFault == nil
+        let isWanted = head.request.bodyError == nil
         if body.isEmpty, isWanted {
             body.reserveCapacity(min(left, 1 << 20))
         }
@@ -288,7 +288,7 @@ struct RequestParser {
         head.request.body = body
         head.framing.mustClose = closing
         body = []
-        phase = closing ? .over : .head
+        phase = closing ? .closed : .head
 
         if closing {
             drop()
@@ -298,16 +298,16 @@ struct RequestParser {
     }
 
     /// Returns the request with its incomplete body. The next request can't be found, so the connection closes.
-    private mutating func fail(_ head: RequestHead, _ fault: BodyFault) -> Output {
+    private mutating func fail(_ head: RequestHead, _ error: BodyError) -> Output {
         var head = head
-        head.request.bodyFault = fault
+        head.request.bodyError = error
         return finish(head, closing: true)
     }
 
-    private mutating func refuse(_ refusal: ProtocolRefusal) -> Output {
-        phase = .over
+    private mutating func reject(_ error: HTTPProtocolError) -> Output {
+        phase = .closed
         drop()
-        return .refused(refusal)
+        return .rejected(error)
     }
 
     private mutating func drop() {

@@ -18,7 +18,7 @@ struct Response: Sendable {
 }
 
 /// An HTTP response, as the client receives it.
-public struct HTTPAnswer: Sendable {
+public struct ConsulResponse: Sendable {
     /// The HTTP status code; 0 if the connection failed before a response arrived.
     public let status: Int
     /// The body's bytes.
@@ -59,21 +59,21 @@ enum HangUp: Equatable, Sendable {
     /// Sends the head and the first `afterBytes` bytes of the body, and then closes the connection normally.
     case truncated(afterBytes: Int)
     /// Sends the response unchanged, even with a wrong `Content-Length`, and then closes the connection.
-    case answerAndClose
+    case respondAndClose
     /// Sends these bytes instead of a response, and then closes the connection.
     case garbage([UInt8])
 
     /// Returns the part of the response that reaches the client, or nil if nothing does.
-    func seen(of response: Response) -> Response? {
+    func deliveredPart(of response: Response) -> Response? {
         switch self {
         case .reset, .emptyReply, .garbage:
             return nil
-        case .answerAndClose:
+        case .respondAndClose:
             return response
         case .truncated(let bytes), .resetWithin(let bytes):
-            var seen = response
-            seen.body = Array(response.body.prefix(max(0, bytes)))
-            return seen
+            var deliveredPart = response
+            deliveredPart.body = Array(response.body.prefix(max(0, bytes)))
+            return deliveredPart
         }
     }
 }

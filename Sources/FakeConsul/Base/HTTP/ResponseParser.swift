@@ -22,10 +22,10 @@ struct ResponseParser {
         case head
         case fixedBody(left: Int)
         case chunkedBody(ChunkedDecoder)
-        case bodyToTheEnd, finished
+        case bodyUntilClose, finished
     }
 
-    private static let longestHead = 1 << 20
+    private static let maxHeadLength = 1 << 20
     private let isHead: Bool
     private var phase = Phase.head
     private var buffer: [UInt8] = []
@@ -55,7 +55,7 @@ struct ResponseParser {
             return readFixedBody(left)
         case .chunkedBody(let decoder):
             return readChunks(decoder)
-        case .bodyToTheEnd:
+        case .bodyUntilClose:
             if !buffer.isEmpty {
                 return takeBody(buffer.count)
             }
@@ -70,7 +70,7 @@ struct ResponseParser {
 
     private mutating func readHead() -> Output {
         guard let end = headEnd() else {
-            if buffer.count > Self.longestHead {
+            if buffer.count > Self.maxHeadLength {
                 return .failed("server response headers exceeded limit; aborted")
             }
             guard inputHasEnded else { return .needsMore }
@@ -152,7 +152,7 @@ struct ResponseParser {
             return length == 0 ? .finished : .fixedBody(left: length)
         }
 
-        return .bodyToTheEnd
+        return .bodyUntilClose
     }
 
     private mutating func readFixedBody(_ left: Int) -> Output {

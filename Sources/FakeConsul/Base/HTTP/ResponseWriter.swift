@@ -15,7 +15,7 @@ struct ResponseWriter {
         }
 
         let hasLength = response.headers[.contentLength] != nil || allowsBody(response.status)
-        let stays = writeHead(
+        let keepsAlive = writeHead(
             response,
             isDelimited: hasLength || !allowsBody(response.status),
             into: &output
@@ -32,20 +32,20 @@ struct ResponseWriter {
             output.append(contentsOf: response.body)
         }
 
-        return stays
+        return keepsAlive
     }
 
     /// Appends the head of a streamed response. The body is chunked, unless the head has a `Content-Length` or the
     /// client speaks HTTP/1.0. Returns whether the connection stays open after the body.
     func begin(_ response: Response, into output: inout [UInt8]) -> Bool {
         let hasLength = response.headers[.contentLength] != nil
-        let stays = writeHead(response, isDelimited: hasLength, into: &output)
+        let keepsAlive = writeHead(response, isDelimited: hasLength, into: &output)
         if isChunked && !hasLength {
             output.append("Transfer-Encoding: chunked\r\n")
         }
 
         output.append("\r\n")
-        return stays
+        return keepsAlive
     }
 
     func writePiece(_ bytes: [UInt8], hasLength: Bool = false, into output: inout [UInt8]) {
@@ -80,19 +80,19 @@ struct ResponseWriter {
     private func writeHead(_ response: Response, isDelimited: Bool, into output: inout [UInt8]) -> Bool {
         writeStatusLine(response.status, into: &output)
         var handlerCloses = false
-        var handlerDates = false
+        var handlerSetsDate = false
         response.headers.forEach { name, value in
             if name == "Connection" {
                 handlerCloses = handlerCloses || value.equalsIgnoringASCIICase("close")
             }
             if name == "Date" {
-                handlerDates = true
+                handlerSetsDate = true
             }
 
             Self.writeField(name, value, into: &output)
         }
 
-        if !handlerDates {
+        if !handlerSetsDate {
             output.append("Date: ")
             output.append(contentsOf: date)
             output.append("\r\n")

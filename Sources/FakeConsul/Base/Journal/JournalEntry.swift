@@ -27,11 +27,11 @@ public struct JournalEntry: Sendable, Hashable {
     /// How long the request waited as a blocking query; nil if it did not wait.
     public let blockedFor: Duration?
     /// The event that ended the wait of a blocking query.
-    public let wake: JournalWake
+    public let wakeReason: JournalWakeReason
     /// How long the returned data had been outdated; zero if it was current.
     public let outdatedFor: Duration
     /// Why the request failed or was slow; empty if there is nothing to explain.
-    public let why: String
+    public let explanation: String
     /// True if the request failed. A missing key or name is not a failure, and neither is a client that disconnects.
     public let isError: Bool
     /// The response status; nil if there is no response (yet), and for DNS queries.
@@ -39,11 +39,11 @@ public struct JournalEntry: Sendable, Hashable {
     /// The response code of a DNS response, such as `NXDOMAIN`.
     public let dnsStatus: String?
     /// The response's `X-Consul-Index`.
-    public let indexGot: UInt64?
+    public let responseIndex: UInt64?
     /// The size of the response body in bytes.
     public let bytes: Int
     /// The time until the response, or until the client disconnected; nil if the request is still in flight.
-    public let took: Duration?
+    public let duration: Duration?
     /// The ID of the wire rule that applied to the request.
     public let rule: String?
 
@@ -83,15 +83,15 @@ public struct JournalEntry: Sendable, Hashable {
         token = record.token.isNone ? nil : record.token.text
         heldFor = record.heldFor
         blockedFor = record.parkedAt == nil ? nil : record.blockedFor
-        wake = record.wake
+        wakeReason = record.wakeReason
         outdatedFor = record.outdatedFor
-        why = record.why
+        explanation = record.explanation
         isError = record.isError
         status = record.status == 0 ? nil : record.status
         dnsStatus = record.dnsCode.map(DNSResponseCode.name)
-        indexGot = record.indexGot == 0 ? nil : record.indexGot
+        responseIndex = record.responseIndex == 0 ? nil : record.responseIndex
         bytes = record.bytes
-        took = record.endedAt.map { $0 - record.at }
+        duration = record.endedAt.map { $0 - record.at }
         rule = record.rule.isEmpty ? nil : record.rule
     }
 }
@@ -128,9 +128,9 @@ extension JournalEntry: JSONWritable {
                 json.member("blocked_for", blockedFor)
             }
 
-            json.member("wake", wake.rawValue)
+            json.member("wake", wakeReason.rawValue)
             json.member("outdated_for", outdatedFor)
-            json.member("why", why)
+            json.member("why", explanation)
 
             if let status {
                 json.member("status", status)
@@ -138,13 +138,13 @@ extension JournalEntry: JSONWritable {
             if let dnsStatus {
                 json.member("dns_status", dnsStatus)
             }
-            if let indexGot {
-                json.member("index_got", indexGot)
+            if let responseIndex {
+                json.member("index_got", responseIndex)
             }
 
             json.member("bytes", bytes)
-            if let took {
-                json.member("took", took)
+            if let duration {
+                json.member("took", duration)
             }
             if let rule {
                 json.member("rule", rule)

@@ -17,21 +17,21 @@ public enum JournalExpectation: Hashable, Sendable {
 /// The result of a check of the journal.
 public struct JournalVerdict: Sendable, Hashable, JSONWritable {
     /// True if the requests meet the expectation.
-    public let holds: Bool
+    public let passed: Bool
     /// The number of matching requests.
     public let count: Int
     /// A description of the result, such as `3 requests, expected at most 1`.
     public let reason: String
     /// The first 100 requests that violate the expectation. If there are too few requests, all of them are listed.
-    public let breaking: [JournalEntry]
+    public let violations: [JournalEntry]
 
-    static let maxBreakingEntries = 100
+    static let maxViolations = 100
 }
 
 extension JournalExpectation {
     init(taking object: inout StrictObject) throws(SettingError) {
         let range = 0...1_000_000_000
-        let found: [JournalExpectation] = [
+        let matching: [JournalExpectation] = [
             try object.integer("at_least", in: range).map(Self.atLeast),
             try object.integer("at_most", in: range).map(Self.atMost),
             try object.integer("exactly", in: range).map(Self.exactly),
@@ -39,8 +39,8 @@ extension JournalExpectation {
             try object.duration("no_index_older_than").map(Self.noIndexOlderThan),
         ].compactMap { $0 }
 
-        guard found.count == 1 else {
-            if found.isEmpty {
+        guard matching.count == 1 else {
+            if matching.isEmpty {
                 try object.finish()
             }
 
@@ -50,7 +50,7 @@ extension JournalExpectation {
             )
         }
 
-        self = found[0]
+        self = matching[0]
     }
 
     func writeField(to json: inout JSONWriter) {
@@ -108,10 +108,10 @@ extension Field<JournalCheck> {
 extension JournalVerdict {
     func write(to json: inout JSONWriter) {
         json.object { json in
-            json.member("holds", holds)
+            json.member("holds", passed)
             json.member("count", count)
             json.member("reason", reason)
-            json.member("breaking", breaking)
+            json.member("breaking", violations)
         }
     }
 }

@@ -56,13 +56,13 @@ public struct JournalMatch: Hashable, Sendable {
 
         let path = Array(record.path.utf8)
         return request.matches(
-            RequestFacts(
+            RequestContext(
                 method: record.method.name,
                 path: PercentEncoding.decodePath(path) ?? path,
                 query: QueryParameters.parse(record.query),
                 agent: agent,
                 client: record.client,
-                token: .mark(record.token)
+                token: .fingerprint(record.token)
             )
         )
     }
@@ -113,7 +113,7 @@ extension JournalMatch: JSONWritable {
         }
 
         throw SettingError(
-            #"must be a status such as 404, "5xx" or "NXDOMAIN", not \#(value.shownInErrors)"#,
+            #"must be a status such as 404, "5xx" or "NXDOMAIN", not \#(value.errorSummary)"#,
             field: path
         )
     }

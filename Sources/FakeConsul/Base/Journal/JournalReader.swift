@@ -35,46 +35,46 @@ struct JournalReader {
         do throws(SettingError) {
             try self.check(check.match)
         } catch {
-            return JournalVerdict(holds: false, count: 0, reason: error.description, breaking: [])
+            return JournalVerdict(passed: false, count: 0, reason: error.description, violations: [])
         }
 
-        let found = records(check.match)
+        let matching = records(check.match)
         var isEnough = true
-        var breaking: [JournalRecord]
+        var violations: [JournalRecord]
         let reason: String
 
         switch check.expectation {
-        case .atLeast(let least):
-            isEnough = found.count >= least
-            breaking = []
-            reason = "\(found.count) requests, expected at least \(least)"
+        case .atLeast(let minimum):
+            isEnough = matching.count >= minimum
+            violations = []
+            reason = "\(matching.count) requests, expected at least \(minimum)"
         case .atMost(let most):
-            breaking = Array(found.dropFirst(most))
-            reason = "\(found.count) requests, expected at most \(most)"
+            violations = Array(matching.dropFirst(most))
+            reason = "\(matching.count) requests, expected at most \(most)"
         case .exactly(let number):
-            isEnough = found.count >= number
-            breaking = Array(found.dropFirst(number))
-            reason = "\(found.count) requests, expected exactly \(number)"
+            isEnough = matching.count >= number
+            violations = Array(matching.dropFirst(number))
+            reason = "\(matching.count) requests, expected exactly \(number)"
         case .atMostPerSecond(let most):
             let worst: Int
-            (worst, breaking) = Self.busiestSecond(found, most: most)
+            (worst, violations) = Self.busiestSecond(matching, limit: most)
             reason = "\(worst) requests in the busiest second, expected at most \(most)"
         case .noIndexOlderThan(let limit):
             let oldest: Duration
-            (oldest, breaking) = behind(found, limit: limit)
-            let words = "the oldest index was outdated for \(GoDuration.format(oldest))"
-            reason = "\(words), expected at most \(GoDuration.format(limit))"
+            (oldest, violations) = outdatedRequests(matching, limit: limit)
+            let message = "the oldest index was outdated for \(GoDuration.format(oldest))"
+            reason = "\(message), expected at most \(GoDuration.format(limit))"
         }
 
         if !isEnough {
-            breaking = found
+            violations = matching
         }
 
         return JournalVerdict(
-            holds: isEnough && breaking.isEmpty,
-            count: found.count,
+            passed: isEnough && violations.isEmpty,
+            count: matching.count,
             reason: reason,
-            breaking: breaking.prefix(JournalVerdict.maxBreakingEntries).map(entry)
+            violations: violations.prefix(JournalVerdict.maxViolations).map(entry)
         )
     }
 
@@ -86,8 +86,8 @@ struct JournalReader {
         if agents.indices.contains(agent) {
             return agents[agent].name
         }
-        let place = agent - Self.firstInstance
-        return instances.indices.contains(place) ? instances[place] : ""
+        let position = agent - Self.firstInstance
+        return instances.indices.contains(position) ? instances[position] : ""
     }
 
     private func entry(_ record: JournalRecord) -> JournalEntry {
@@ -96,21 +96,21 @@ struct JournalReader {
 
     /// Returns the highest number of requests in any second, and the requests above the limit.
     private static func busiestSecond(
-        _ found: [JournalRecord],
-        most: Int
+        _ matching: [JournalRecord],
+        limit: Int
     ) -> (worst: Int, over: [JournalRecord]) {
         var first = 0
         var worst = 0
         var over: [JournalRecord] = []
-        for (index, record) in found.enumerated() {
-            while found[first].at + .seconds(1) <= record.at {
+        for (index, record) in matching.enumerated() {
+            while matching[first].at + .seconds(1) <= record.at {
                 first += 1
             }
 
             let count = index - first + 1
             worst = max(worst, count)
 
-            if count > most {
+            if count > limit {
                 over.append(record)
             }
         }
@@ -119,15 +119,15 @@ struct JournalReader {
     }
 
     /// Returns the longest time for which an index in a request was outdated, and the requests above the limit.
-    private func behind(
-        _ found: [JournalRecord],
+    private func outdatedRequests(
+        _ matching: [JournalRecord],
         limit: Duration
     ) -> (oldest: Duration, late: [JournalRecord]) {
-        let news = newIndexTimes()
+        let indexHistory = newIndexTimes()
         var oldest = Duration.zero
         var late: [JournalRecord] = []
-        for record in found where record.indexSent > 0 {
-            guard let outdatedSince = outdatedSince(record, news) else { continue }
+        for record in matching where record.requestIndex > 0 {
+            guard let outdatedSince = outdatedSince(record, indexHistory) else { continue }
             let age = record.at - outdatedSince
             oldest = max(oldest, age)
             if age > limit {
@@ -140,16 +140,16 @@ struct JournalReader {
 
     /// Returns the time at which the request's index became outdated. That is when a newer index appeared in any
     /// response to the same query, or when the state reached the index that this request returned without blocking.
-    private func outdatedSince(_ record: JournalRecord, _ news: [String: JournalIndexes]) -> Instant? {
+    private func outdatedSince(_ record: JournalRecord, _ indexHistory: [String: IndexHistory]) -> Instant? {
         var times: [Instant] = []
-        if let shown = news[Self.question(record)]?.firstTime(above: record.indexSent) {
+        if let shown = indexHistory[Self.queryKey(record)]?.firstTime(above: record.requestIndex) {
             times.append(shown)
         }
 
         if record.parkedAt == nil,
-            record.indexGot > record.indexSent,
+            record.responseIndex > record.requestIndex,
             agents.indices.contains(record.agent),
-            let reached = journal.indexes[agents[record.agent].datacenter]?.time(of: record.indexGot)
+            let reached = journal.indexes[agents[record.agent].datacenter]?.time(of: record.responseIndex)
         {
             times.append(reached)
         }
@@ -158,22 +158,22 @@ struct JournalReader {
     }
 
     /// Returns, for each query, the times at which its responses first had a higher index.
-    private func newIndexTimes() -> [String: JournalIndexes] {
-        var news: [String: JournalIndexes] = [:]
-        let answered = journal.records
-            .filter { $0.indexGot > 0 && $0.endedAt != nil }
+    private func newIndexTimes() -> [String: IndexHistory] {
+        var indexHistory: [String: IndexHistory] = [:]
+        let completed = journal.records
+            .filter { $0.responseIndex > 0 && $0.endedAt != nil }
             .sorted { ($0.endedAt ?? $0.at, $0.number) < ($1.endedAt ?? $1.at, $1.number) }
 
-        for record in answered {
+        for record in completed {
             guard let endedAt = record.endedAt else { continue }
-            news[Self.question(record), default: JournalIndexes()].add(record.indexGot, at: endedAt)
+            indexHistory[Self.queryKey(record), default: IndexHistory()].add(record.responseIndex, at: endedAt)
         }
 
-        return news
+        return indexHistory
     }
 
     /// A key that is equal for requests that differ only in their blocking parameters.
-    private static func question(_ record: JournalRecord) -> String {
+    private static func queryKey(_ record: JournalRecord) -> String {
         let parameters = QueryParameters.parse(record.query).pairs.filter {
             !["index", "wait", "stale", "consistent", "cached", "token", "pretty"].contains($0.name)
         }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 /// The event that ended the wait of a blocking query.
-public enum JournalWake: String, Hashable, Sendable, CaseIterable {
+public enum JournalWakeReason: String, Hashable, Sendable, CaseIterable {
     /// The request did not wait.
     case none
     /// The index in the request was already outdated.
@@ -27,17 +27,17 @@ struct JournalRecord {
     let agent: Int
     let method: HTTPMethod
     let path, query, client, userAgent: String
-    let token: TokenMark
+    let token: TokenFingerprint
     /// The index in the request; zero without one.
-    let indexSent: UInt64
-    var indexGot: UInt64 = 0
-    var wake = JournalWake.none
+    let requestIndex: UInt64
+    var responseIndex: UInt64 = 0
+    var wakeReason = JournalWakeReason.none
     /// The response status; zero if there is no response, and for DNS queries.
     var status = 0
     var dnsCode: Int?
     var bytes = 0
     /// True if the connection broke before the end of the response body.
-    var isCut = false
+    var isTruncated = false
     /// The start of an error message.
     var message = ""
     /// The ID of the wire rule that applied; empty if none did.
@@ -72,10 +72,10 @@ extension JournalRecord {
             return ![DNSResponseCode.noError, .nameError].map(\.rawValue).contains(dnsCode)
         }
         if status == 0 {
-            return endedAt != nil && wake != .hangUp
+            return endedAt != nil && wakeReason != .hangUp
         }
 
-        return isCut || status >= 400 && status != 404
+        return isTruncated || status >= 400 && status != 404
     }
 
     /// True if the client got an error or no response, including when it disconnected first.
@@ -84,7 +84,7 @@ extension JournalRecord {
     /// True if the returned data had been overwritten at least a second earlier. Followers always lag slightly.
     var isOutdated: Bool { outdatedFor >= .seconds(1) }
 
-    var why: String {
+    var explanation: String {
         var reasons = message.isEmpty ? [] : [message]
         if !rule.isEmpty {
             reasons.append("wire rule \(rule)")
@@ -92,13 +92,13 @@ extension JournalRecord {
         if heldFor > .zero {
             reasons.append("waited \(GoDuration.format(heldFor.rounded)) for a leader")
         }
-        if parkedAt != nil, let end = wake.inWords {
+        if parkedAt != nil, let end = wakeReason.explanation {
             reasons.append("blocked for \(GoDuration.format(blockedFor.rounded)) until \(end)")
         }
         if isOutdated {
             reasons.append("the data was \(GoDuration.format(outdatedFor.rounded)) old")
         }
-        if isCut {
+        if isTruncated {
             reasons.append("the connection broke within the answer")
         }
         if isError, status == 0, dnsCode == nil, message.isEmpty {
@@ -109,9 +109,9 @@ extension JournalRecord {
     }
 }
 
-extension JournalWake {
+extension JournalWakeReason {
     /// A phrase that completes "blocked until ..."; nil if the request is still waiting.
-    fileprivate var inWords: String? {
+    fileprivate var explanation: String? {
         switch self {
         case .none: nil
         case .index, .key: "the data changed"

@@ -23,14 +23,14 @@ public struct JournalGroup: Sendable, Hashable {
 }
 
 extension JournalReader {
-    private struct Kind: Hashable {
+    private struct GroupKey: Hashable {
         let client, method, path: String
     }
 
     /// Returns the groups of the matching requests, those with the most requests first.
     func summary(_ match: JournalMatch) -> [JournalGroup] {
         var shapes: [String: String] = [:]
-        var kinds: [Kind: [JournalRecord]] = [:]
+        var recordsByKey: [GroupKey: [JournalRecord]] = [:]
         for record in journal.inOrder where match.matches(record, agent: name(of: record.agent)) {
             var shape = shapes[record.path] ?? PathShape.of(Redaction.path(record.path))
             shapes[record.path] = shape
@@ -39,8 +39,8 @@ extension JournalReader {
                 shape = name(of: record.agent) + shape
             }
 
-            kinds[
-                Kind(
+            recordsByKey[
+                GroupKey(
                     client: record.clientName,
                     method: record.method.name,
                     path: shape
@@ -49,29 +49,29 @@ extension JournalReader {
             ].append(record)
         }
 
-        return kinds.flatMap(Self.groups).sorted {
+        return recordsByKey.flatMap(Self.groups).sorted {
             ($1.count, $0.client, $0.path, $0.method, $0.status) < ($0.count, $1.client, $1.path, $1.method, $1.status)
         }
     }
 
-    private static func groups(of kind: Kind, _ records: [JournalRecord]) -> [JournalGroup] {
-        var found: [String: (records: [JournalRecord], pauses: [Duration])] = [:]
+    private static func groups(of key: GroupKey, _ records: [JournalRecord]) -> [JournalGroup] {
+        var byStatus: [String: (records: [JournalRecord], pauses: [Duration])] = [:]
         for (record, next) in zip(records, records.dropFirst().map(Optional.some) + [nil]) {
-            found[record.statusName, default: ([], [])].records.append(record)
+            byStatus[record.statusName, default: ([], [])].records.append(record)
             // A request that is sent before the previous response arrives is not a repetition.
             guard let next, let end = record.endedAt, next.at >= end else { continue }
-            found[record.statusName]?.pauses.append(.milliseconds((next.at - end).milliseconds))
+            byStatus[record.statusName]?.pauses.append(.milliseconds((next.at - end).milliseconds))
         }
 
-        return found.map { status, group in
+        return byStatus.map { status, group in
             let first = group.records[0].at
             let last = group.records[group.records.count - 1].at
             let minutes = Double((last - first).nanoseconds) / 60e9
             let pauses = group.pauses.sorted()
             return JournalGroup(
-                client: kind.client,
-                method: kind.method,
-                path: kind.path,
+                client: key.client,
+                method: key.method,
+                path: key.path,
                 status: status,
                 count: group.records.count,
                 perMinute: minutes > 0 ? Double(group.records.count - 1) / minutes : nil,

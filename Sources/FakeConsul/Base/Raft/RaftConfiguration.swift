@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 /// Identifies a server among its peers. This is Consul's node ID.
-struct ServerID: QuicklyHashed, Comparable, Sendable, CustomStringConvertible {
+struct ServerID: FastHashable, Comparable, Sendable, CustomStringConvertible {
     let name: String
     /// Computed once, because every message and timer looks up its server.
     let digest: UInt64

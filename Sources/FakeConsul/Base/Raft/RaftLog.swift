@@ -3,7 +3,7 @@
 /// The log entries that a server holds. Earlier entries are covered by its snapshot.
 struct RaftLog<Command: Sendable>: Sendable {
     /// The latest snapshot. Entries that it covers may be removed, but some are kept for followers that lag slightly.
-    private(set) var snapshot: SnapshotMark?
+    private(set) var snapshot: RaftSnapshotMeta?
     private var entries: [LogEntry<Command>] = []
     /// The index of the first entry held, or of the next entry if there is none.
     private(set) var firstIndex: LogIndex = 1
@@ -73,7 +73,7 @@ struct RaftLog<Command: Sendable>: Sendable {
     }
 
     /// Records a snapshot of the log's own state, and removes the entries that it covers, except the last few.
-    mutating func compact(to mark: SnapshotMark, trailing: UInt64) {
+    mutating func compact(to mark: RaftSnapshotMeta, trailing: UInt64) {
         precondition(
             mark.index <= lastIndex,
             "a snapshot at \(mark.index) of a log that ends at \(lastIndex)"
@@ -89,7 +89,7 @@ struct RaftLog<Command: Sendable>: Sendable {
     }
 
     /// Installs a leader's snapshot. Later entries are kept only if the log agrees with the snapshot (raft §7).
-    mutating func install(_ mark: SnapshotMark) {
+    mutating func install(_ mark: RaftSnapshotMeta) {
         if term(at: mark.index) == mark.term, holds(mark.index) {
             compact(to: mark, trailing: 0)
         } else {
@@ -97,7 +97,7 @@ struct RaftLog<Command: Sendable>: Sendable {
         }
     }
 
-    mutating func reset(to mark: SnapshotMark) {
+    mutating func reset(to mark: RaftSnapshotMeta) {
         snapshot = mark
         entries.removeAll()
         firstIndex = mark.index + 1
@@ -129,7 +129,7 @@ struct LogEntry<Command: Sendable>: Sendable {
 }
 
 /// The position of a snapshot, which covers all entries up to an index. The owner of the node keeps the state itself.
-struct SnapshotMark: Sendable {
+struct RaftSnapshotMeta: Sendable {
     let index: LogIndex
     let term: Term
     /// The members at the time of the snapshot, and the index of the entry that defined them.

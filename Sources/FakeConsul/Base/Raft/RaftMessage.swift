@@ -67,7 +67,7 @@ struct VoteReply: Equatable, Sendable {
 struct InstallSnapshot: Sendable {
     let term: Term
     let sequence: UInt64
-    let mark: SnapshotMark
+    let mark: RaftSnapshotMeta
 }
 
 struct SnapshotReply: Sendable {
@@ -85,7 +85,7 @@ public enum RaftRole: String, Hashable, Sendable {
 }
 
 /// A timer of a node. Setting one again replaces it.
-enum RaftTimer: QuicklyHashed, Sendable {
+enum RaftTimer: FastHashable, Sendable {
     /// A follower checks whether it still has contact with its leader. The timer is reset to a random time in
     /// [heartbeatTimeout, 2×) whenever it fires, not at each contact. The leader counts as dead if there was no contact
     /// for a heartbeat timeout when the timer fires. This takes one to three heartbeat timeouts.
@@ -129,12 +129,12 @@ enum RaftEffect<Command: Sendable>: Sendable {
     case persistEntries(ClosedRange<LogIndex>)
     case truncate(from: LogIndex)
     /// Store the snapshot. Of the stored entries, keep only those that `node.log` still holds.
-    case persistSnapshot(SnapshotMark)
+    case persistSnapshot(RaftSnapshotMeta)
 
     /// These entries are committed: apply them to the state store, in order.
     case apply(ClosedRange<LogIndex>)
     /// Replace the state store with the state in the snapshot.
-    case restore(SnapshotMark)
+    case restore(RaftSnapshotMeta)
 
     case became(RaftRole, term: Term)
     /// The leader that this node knows of; nil for none.
@@ -150,5 +150,5 @@ enum RaftEffect<Command: Sendable>: Sendable {
     case leadershipTransferEnded(RaftError?)
 
     /// Call `unquiesce(with:)` on that server's node immediately, with this node's ID. See `RaftNode.quiesce(with:)`.
-    case endRest(with: ServerID)
+    case endQuiescence(with: ServerID)
 }

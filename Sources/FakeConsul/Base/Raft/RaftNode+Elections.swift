@@ -4,18 +4,18 @@
 /// depose the leader when it reconnects.
 enum PreVote: Sendable {
     /// The server does not support pre-votes and closes the connection, so a candidate never gets its pre-vote.
-    case unknown
+    case unsupported
     /// The server responds to pre-votes, but starts its own elections without one.
-    case answers
+    case respondOnly
     /// The server holds a pre-vote before each election, except during a leadership transfer.
-    case asks
+    case enabled
 }
 
 extension RaftNode {
     mutating func heartbeatTimeoutFired() {
         guard role == .follower else { return }
 
-        arm(.heartbeatTimeout, after: spread(timings.heartbeatTimeout))
+        arm(.heartbeatTimeout, after: randomTimeout(timings.heartbeatTimeout))
         if let lastContact, now - lastContact < timings.heartbeatTimeout {
             return
         }
@@ -28,7 +28,7 @@ extension RaftNode {
 
     /// Handles the exit of the leader's process. The next election starts soon, without waiting for the heartbeat
     /// timeout.
-    mutating func leaderEnded() {
+    mutating func leaderExited() {
         guard role == .follower, leader != nil else { return }
         lastContact = nil
         setLeader(nil)
@@ -43,25 +43,25 @@ extension RaftNode {
         disarm(.heartbeatTimeout)
         role = .candidate
         isTransferCandidate = byTransfer
-        isPreVoting = preVote == .asks && !byTransfer && membership.latest.quorum > 1
+        isPreVoting = preVote == .enabled && !byTransfer && membership.latest.quorum > 1
 
         if !isPreVoting {
             setTerm(term + 1, votedFor: id)
         }
 
         effects.append(.became(.candidate, term: electionTerm))
-        askForVotes()
+        requestVotes()
     }
 
     private var electionTerm: Term { isPreVoting ? term + 1 : term }
 
-    private mutating func askForVotes() {
+    private mutating func requestVotes() {
         votes = [id]
         if votes.count >= membership.latest.quorum {
             return becomeLeader()
         }
 
-        arm(.electionTimeout, after: spread(timings.electionTimeout))
+        arm(.electionTimeout, after: randomTimeout(timings.electionTimeout))
         let request = VoteRequest(
             term: electionTerm,
             lastIndex: log.lastIndex,
@@ -77,7 +77,7 @@ extension RaftNode {
 
     /// Starts an election immediately if this node is the only voter. It wins without waiting for the heartbeat
     /// timeout.
-    mutating func standIfAlone() {
+    mutating func campaignIfAlone() {
         guard role == .follower,
             membership.latest.hasVote(id),
             membership.latest.quorum == 1
@@ -104,7 +104,7 @@ extension RaftNode {
 
         effects.append(.persistEntries(index...index))
         membership.appended(configuration, at: index)
-        standIfAlone()
+        campaignIfAlone()
     }
 
     /// Resumes in the current term under a known leader, as if the node had never stopped.
@@ -144,11 +144,11 @@ extension RaftNode {
 
         isPreVoting = false
         setTerm(term + 1, votedFor: id)
-        askForVotes()
+        requestVotes()
     }
 
     mutating func received(_ request: VoteRequest, from candidate: ServerID) {
-        if request.isPreVote, preVote == .unknown {
+        if request.isPreVote, preVote == .unsupported {
             return
         }
 
@@ -218,7 +218,7 @@ extension RaftNode {
     /// Sets the known leader, and ends quiescence with the previous one.
     mutating func setLeader(_ newLeader: ServerID?) {
         guard leader != newLeader else { return }
-        endRest()
+        endQuiescence()
         leader = newLeader
         effects.append(.leaderChanged(newLeader))
     }
@@ -241,6 +241,6 @@ extension RaftNode {
         votes = []
         disarm(.electionTimeout)
         effects.append(.became(.follower, term: term))
-        arm(.heartbeatTimeout, after: spread(timings.heartbeatTimeout))
+        arm(.heartbeatTimeout, after: randomTimeout(timings.heartbeatTimeout))
     }
 }

@@ -110,7 +110,7 @@ extension RaftNode {
     /// The owner must keep the snapshot as long as `log.snapshot` refers to it, because it is sent to followers that
     /// lag too far behind.
     @discardableResult
-    mutating func compact(upTo index: LogIndex) throws(RaftError) -> SnapshotMark {
+    mutating func compact(upTo index: LogIndex) throws(RaftError) -> RaftSnapshotMeta {
         guard index > log.snapshotIndex, index <= commitIndex, let term = log.term(at: index) else {
             throw .nothingNewToSnapshot
         }
@@ -121,7 +121,7 @@ extension RaftNode {
             )
         }
 
-        let mark = SnapshotMark(
+        let mark = RaftSnapshotMeta(
             index: index,
             term: term,
             configuration: membership.committed,
@@ -157,7 +157,7 @@ extension RaftNode {
         }
 
         failProposals(.abortedByRestore)
-        let mark = SnapshotMark(
+        let mark = RaftSnapshotMeta(
             index: highest + 1,
             term: term,
             configuration: membership.latest,
@@ -209,7 +209,7 @@ extension RaftNode {
         reply(true)
     }
 
-    private mutating func install(_ mark: SnapshotMark) {
+    private mutating func install(_ mark: RaftSnapshotMeta) {
         log.install(mark)
         commitIndex = mark.index
         membership = RaftMembership(of: log)

@@ -15,7 +15,7 @@ extension RaftNode {
         followers = []
         effects.append(.became(.leader, term: term))
         setLeader(id)
-        alignFollowers()
+        syncFollowers()
 
         if diskFailure != nil {
             return stepDown()
@@ -26,7 +26,7 @@ extension RaftNode {
     }
 
     /// Starts and stops replication to match the members of the latest configuration.
-    mutating func alignFollowers() {
+    mutating func syncFollowers() {
         let members = membership.latest
         for follower in followers where !members.contains(follower.id) {
             dropFollower(follower.id)
@@ -37,7 +37,7 @@ extension RaftNode {
                 followers[position].hasVote = server.suffrage == .voter
             } else {
                 followers.append(FollowerProgress(server, next: log.lastIndex + 1, at: now))
-                arm(.heartbeat(to: server.id), after: spread(timings.heartbeatInterval))
+                arm(.heartbeat(to: server.id), after: randomTimeout(timings.heartbeatInterval))
             }
         }
 
@@ -64,8 +64,8 @@ extension RaftNode {
         disarm(.heartbeat(to: follower))
         disarm(.replication(to: follower))
 
-        if followers[position].isResting {
-            effects.append(.endRest(with: follower))
+        if followers[position].isQuiescent {
+            effects.append(.endQuiescence(with: follower))
         }
 
         followers.remove(at: position)
@@ -109,8 +109,8 @@ extension RaftNode {
 
     /// False if the lease cannot expire, because the node and its quiescent followers form a quorum.
     var needsLease: Bool {
-        let sure = followers.count { $0.hasVote && $0.isResting } + (membership.latest.hasVote(id) ? 1 : 0)
-        return sure < membership.latest.quorum
+        let guaranteedVotes = followers.count { $0.hasVote && $0.isQuiescent } + (membership.latest.hasVote(id) ? 1 : 0)
+        return guaranteedVotes < membership.latest.quorum
     }
 
     mutating func armLeaseIfNeeded(after delay: Duration) {
@@ -124,7 +124,7 @@ extension RaftNode {
         var contacted = membership.latest.hasVote(id) ? 1 : 0
         var longest = Duration.zero
         for follower in followers where follower.hasVote {
-            let silence = follower.isResting ? .zero : now - follower.lastContact
+            let silence = follower.isQuiescent ? .zero : now - follower.lastContact
             guard silence <= timings.leaderLeaseTimeout else { continue }
             contacted += 1
             longest = max(longest, silence)
@@ -179,7 +179,7 @@ extension RaftNode {
 struct LeadershipTransfer: Equatable, Sendable {
     let target: ServerID
     /// True if TimeoutNow has been sent to the target.
-    var isTold = false
+    var hasSentTimeoutNow = false
 }
 
 extension RaftNode {
@@ -204,7 +204,7 @@ extension RaftNode {
         continueTransfer(to: chosen)
         let follower = followers[position]
 
-        if follower.match < log.lastIndex, follower.failures == 0, !follower.isAwaiting {
+        if follower.match < log.lastIndex, follower.failures == 0, !follower.isAwaitingReply {
             replicate(to: position)
         }
     }
@@ -218,7 +218,7 @@ extension RaftNode {
             return
         }
 
-        transfer?.isTold = true
+        transfer?.hasSentTimeoutNow = true
         effects.append(.send(.timeoutNow(term: term), to: follower))
     }
 
@@ -238,7 +238,7 @@ extension RaftNode {
     mutating func receivedTimeoutNowReply(in leaderTerm: Term, from sender: ServerID) {
         guard isLeader,
             leaderTerm == term,
-            transfer == LeadershipTransfer(target: sender, isTold: true)
+            transfer == LeadershipTransfer(target: sender, hasSentTimeoutNow: true)
         else {
             return
         }
@@ -247,7 +247,7 @@ extension RaftNode {
     }
 
     mutating func timeoutNowRefused(by target: ServerID, reason: String) {
-        guard transfer == LeadershipTransfer(target: target, isTold: true) else { return }
+        guard transfer == LeadershipTransfer(target: target, hasSentTimeoutNow: true) else { return }
         endTransfer(RaftError("failed to make TimeoutNow RPC to \(target): \(reason)"))
     }
 }

@@ -34,7 +34,7 @@ extension RaftNode {
                 LogEntry(
                     index: index,
                     term: term,
-                    proposedAt: now + clockError,
+                    proposedAt: now + clockOffset,
                     kind: .command(command)
                 )
             )
@@ -88,7 +88,7 @@ extension RaftNode {
 
     mutating func append(_ kind: LogEntry<Command>.Kind) {
         let index = log.lastIndex + 1
-        log.append(LogEntry(index: index, term: term, proposedAt: now + clockError, kind: kind))
+        log.append(LogEntry(index: index, term: term, proposedAt: now + clockOffset, kind: kind))
         appended(from: index)
     }
 
@@ -142,9 +142,9 @@ extension RaftNode {
         // Removed members get the change, too, so that they stop starting elections.
         replicateToAll()
         membership.appended(next, at: index)
-        alignFollowers()
+        syncFollowers()
 
-        for position in followers.indices where !followers[position].isAwaiting {
+        for position in followers.indices where !followers[position].isAwaitingReply {
             replicate(to: position)
         }
 

@@ -5,7 +5,7 @@ extension RaftNode {
     mutating func replicateToAll() {
         for position in followers.indices {
             let follower = followers[position]
-            if follower.failures == 0, follower.isPipelining || !follower.isAwaiting {
+            if follower.failures == 0, follower.isPipelining || !follower.isAwaitingReply {
                 replicate(to: position)
             } else {
                 armReplicationIfNeeded(position)
@@ -17,7 +17,7 @@ extension RaftNode {
     mutating func replicate(to position: Int) {
         let follower = followers[position]
         sequence += 1
-        followers[position].isAwaiting = true
+        followers[position].isAwaitingReply = true
         defer { armReplicationIfNeeded(position) }
         guard follower.next >= log.firstIndex, let previousTerm = log.term(at: follower.next - 1) else {
             return sendSnapshot(to: position)
@@ -52,22 +52,22 @@ extension RaftNode {
 
         // Back off while there are no replies. Replication resumes as soon as the follower responds again.
         var base = timings.commitTimeout
-        if follower.unanswered > 0 {
+        if follower.missedReplies > 0 {
             base = min(
-                base * (1 << min(follower.unanswered, 10)),
+                base * (1 << min(follower.missedReplies, 10)),
                 max(timings.heartbeatTimeout / 2, base)
             )
         }
 
-        let delay = spread(base)
+        let delay = randomTimeout(base)
         arm(.replication(to: follower.id), after: delay + RaftTimings.backoff(after: follower.failures))
     }
 
     mutating func replicationFired(to target: ServerID) {
         guard isLeader, let position = position(of: target) else { return }
         guard followers[position].lags(behind: log.lastIndex, committed: commitIndex) else { return }
-        if followers[position].isAwaiting {
-            followers[position].unanswered += 1
+        if followers[position].isAwaitingReply {
+            followers[position].missedReplies += 1
         }
         replicate(to: position)
     }
@@ -75,7 +75,7 @@ extension RaftNode {
     mutating func heartbeatFired(to target: ServerID) {
         guard isLeader else { return }
         sendHeartbeat(to: target)
-        arm(.heartbeat(to: target), after: spread(timings.heartbeatInterval))
+        arm(.heartbeat(to: target), after: randomTimeout(timings.heartbeatInterval))
     }
 
     mutating func sendHeartbeat(to target: ServerID) {
@@ -100,15 +100,15 @@ extension RaftNode {
 
         if isHeartbeat {
             followers[position].heartbeatFailures += 1
-            let pause = RaftTimings.backoff(
+            let delay = RaftTimings.backoff(
                 after: followers[position].heartbeatFailures,
                 atMost: timings.heartbeatTimeout / 2
             )
-            arm(.heartbeat(to: target), after: pause + spread(timings.heartbeatInterval))
-        } else if followers[position].isAwaiting {
+            arm(.heartbeat(to: target), after: delay + randomTimeout(timings.heartbeatInterval))
+        } else if followers[position].isAwaitingReply {
             // If several messages were in transit, count only one failure.
             followers[position].failures += 1
-            followers[position].isAwaiting = false
+            followers[position].isAwaitingReply = false
 
             if followers[position].isPipelining {
                 followers[position].next = followers[position].match + 1
@@ -121,7 +121,7 @@ extension RaftNode {
     }
 
     mutating func received(_ reply: AppendReply, from sender: ServerID) {
-        guard let position = heard(from: sender, in: reply.term) else { return }
+        guard let position = recordContact(from: sender, in: reply.term) else { return }
         // The commit index may decrease: a restarted server still has its log, but has to relearn what is committed.
         followers[position].knownCommit = reply.commitIndex
 
@@ -131,7 +131,7 @@ extension RaftNode {
 
         if reply.isHeartbeat {
             followers[position].heartbeatFailures = 0
-            if followers[position].unanswered > 0 {
+            if followers[position].missedReplies > 0 {
                 resume(position)
             }
             armReplicationIfNeeded(position)
@@ -145,7 +145,7 @@ extension RaftNode {
     }
 
     mutating func received(_ reply: SnapshotReply, from sender: ServerID) {
-        guard let position = heard(from: sender, in: reply.term) else { return }
+        guard let position = recordContact(from: sender, in: reply.term) else { return }
         guard reply.isInstalled else { return }
         followers[position].acknowledged = max(followers[position].acknowledged, reply.sequence)
         followers[position].knownCommit = max(followers[position].knownCommit, reply.index)
@@ -155,7 +155,7 @@ extension RaftNode {
 
     /// Records a contact and returns the follower's position. Returns nil if the reply is from an earlier term, or if
     /// its later term makes the leader step down.
-    private mutating func heard(from sender: ServerID, in replyTerm: Term) -> Int? {
+    private mutating func recordContact(from sender: ServerID, in replyTerm: Term) -> Int? {
         guard isLeader else { return nil }
 
         if replyTerm > term {
@@ -172,10 +172,10 @@ extension RaftNode {
     /// Handles a follower's confirmation that its log agrees up to the index.
     private mutating func accepted(_ position: Int, upTo index: LogIndex) {
         let target = followers[position].id
-        followers[position].isAwaiting = false
+        followers[position].isAwaitingReply = false
         followers[position].isPipelining = true
         followers[position].failures = 0
-        followers[position].unanswered = 0
+        followers[position].missedReplies = 0
         followers[position].match = max(followers[position].match, min(index, log.lastIndex))
         followers[position].next = max(followers[position].next, followers[position].match + 1)
         continueTransfer(to: target)
@@ -198,7 +198,7 @@ extension RaftNode {
         }
 
         followers[position].isPipelining = false
-        followers[position].unanswered = 0
+        followers[position].missedReplies = 0
         followers[position].next = max(min(reply.index, reply.lastIndex + 1), follower.match + 1)
         replicate(to: position)
     }
@@ -206,7 +206,7 @@ extension RaftNode {
     /// Resumes replication to a follower that responds again. The messages sent in the meantime are lost, so there is
     /// no need to wait for the timer.
     private mutating func resume(_ position: Int) {
-        followers[position].unanswered = 0
+        followers[position].missedReplies = 0
         if followers[position].lags(behind: log.lastIndex, committed: commitIndex) {
             disarm(.replication(to: followers[position].id))
             replicate(to: position)
@@ -229,18 +229,18 @@ struct FollowerProgress: Sendable {
     /// True if entries are sent without waiting for earlier replies. Otherwise, one message is sent at a time.
     var isPipelining = false
     /// True while the leader is waiting for the reply to a message other than a heartbeat.
-    var isAwaiting = false
+    var isAwaitingReply = false
     /// The number of consecutive times that sending entries failed with a refused connection.
     var failures = 0
     var heartbeatFailures = 0
     /// The number of consecutive times that the replication timer fired without a reply to the previous message.
-    var unanswered = 0
+    var missedReplies = 0
 
     var lastContact: Instant
     /// The highest sequence number that the follower has accepted.
     var acknowledged: UInt64 = 0
     /// True while heartbeats are implied; see `RaftNode.quiesce(with:)`.
-    var isResting = false
+    var isQuiescent = false
 
     init(_ server: RaftServer, next: LogIndex, at now: Instant) {
         id = server.id

@@ -18,16 +18,16 @@ extension RaftNode {
 
     /// Returns a random duration from the base up to twice the base, exclusive. hashicorp/raft randomizes all its
     /// timeouts this way.
-    mutating func spread(_ base: Duration) -> Duration {
+    mutating func randomTimeout(_ base: Duration) -> Duration {
         random.duration(in: base..<(base + base))
     }
 
     /// Returns the remaining time of a `randomTimeout(base)` that started at an unknown time.
-    mutating func residual(of base: Duration) -> Duration {
+    mutating func remainingTimeout(of base: Duration) -> Duration {
         // The longer an interval is, the more likely it is the current one.
         var length: Duration
         repeat {
-            length = spread(base)
+            length = randomTimeout(base)
         } while random.duration(upTo: base * 2) >= length
         return random.duration(upTo: length)
     }

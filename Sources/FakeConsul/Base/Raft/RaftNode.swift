@@ -28,7 +28,7 @@ struct RaftDurableState<Command: Sendable>: Sendable {
 struct RaftNode<Command: Sendable>: Sendable {
     let id: ServerID
     var timings: RaftTimings
-    var preVote = PreVote.unknown
+    var preVote = PreVote.unsupported
 
     // Durable. Every change also emits an effect to store it.
     var term: Term
@@ -45,7 +45,7 @@ struct RaftNode<Command: Sendable>: Sendable {
     var random: SeededRandom
 
     // State of a follower: the time since which the leader's heartbeats are implied.
-    var restingSince: Instant?
+    var quiescentSince: Instant?
 
     // State of a candidate.
     var votes: [ServerID] = []
@@ -68,7 +68,7 @@ struct RaftNode<Command: Sendable>: Sendable {
     /// file has room for them.
     var diskFailure: String?
     /// The offset of the owner's clock. It skews the timestamps of entries that this node proposes.
-    var clockError = Duration.zero
+    var clockOffset = Duration.zero
 
     /// The deadlines of the running timers.
     var deadlines: [RaftTimer: Instant] = [:]
@@ -107,7 +107,7 @@ struct RaftNode<Command: Sendable>: Sendable {
         if let mark = log.snapshot {
             effects.append(.restore(mark))
         }
-        arm(.heartbeatTimeout, after: spread(timings.heartbeatTimeout))
+        arm(.heartbeatTimeout, after: randomTimeout(timings.heartbeatTimeout))
     }
 
     mutating func receive(_ message: RaftMessage<Command>, from sender: ServerID) {

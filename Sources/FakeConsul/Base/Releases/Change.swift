@@ -42,7 +42,7 @@ package enum Change: Int, CaseIterable, Sendable {
     /// The effect on programs that work with the previous release, most harmful first.
     package enum Effect: String, CaseIterable, Sendable {
         /// Requests that used to be accepted are rejected.
-        case refuses
+        case rejects = "refuses"
         /// Responses or data are different.
         case changes
         /// A feature is added.

@@ -17,7 +17,7 @@ public struct ConsulRelease: Sendable, Hashable, Comparable, LosslessStringConve
     public static let v2_1 = ConsulRelease(Number(2, 1, 0))
 
     /// The release that agents use unless their configuration specifies one.
-    package static let standard = v1_22
+    package static let defaultRelease = v1_22
 
     /// The release whose fields are used for stored data, regardless of the agent's own release.
     static let newest = v2_1
@@ -36,10 +36,10 @@ public struct ConsulRelease: Sendable, Hashable, Comparable, LosslessStringConve
     ]
 
     /// The environment variable that selects the release for agents and commands.
-    package static let variable = "CONSUL_SIM_CONSUL_VERSION"
+    package static let environmentVariable = "CONSUL_SIM_CONSUL_VERSION"
 
     /// A description of the accepted versions, for error messages.
-    package static let form =
+    package static let expectedFormat =
         "one of \(minors.map { "\($0.major).\($0.minor)" }.joined(separator: ", ")), or a patch release such as 1.22.0"
 
     /// Parses `1.22` or `1.22.0`. Returns nil for an unknown minor release.
@@ -48,13 +48,13 @@ public struct ConsulRelease: Sendable, Hashable, Comparable, LosslessStringConve
         guard (2...3).contains(parts.count),
             let major = parts[0],
             let minor = parts[1],
-            let standard = Self.minors.first(where: { ($0.major, $0.minor) == (major, minor) })
+            let defaultRelease = Self.minors.first(where: { ($0.major, $0.minor) == (major, minor) })
         else {
             return nil
         }
 
         if parts.count == 2 {
-            self.init(standard)
+            self.init(defaultRelease)
         } else if let patch = parts[2] {
             self.init(Number(major, minor, patch))
         } else {

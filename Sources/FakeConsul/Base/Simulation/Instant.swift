@@ -75,44 +75,44 @@ struct VirtualClock: Sendable {
     /// Virtual seconds per real second; nil while paused.
     private(set) var rate: Double?
     /// A real time and the matching virtual time.
-    private(set) var outside: Instant
-    private(set) var inside: Instant
+    private(set) var realTime: Instant
+    private(set) var virtualTime: Instant
 
     /// Creates a clock that runs at the speed of real time.
-    init(outside now: Instant, inside time: Instant) {
-        outside = now
-        inside = time
+    init(realTime now: Instant, virtualTime time: Instant) {
+        realTime = now
+        virtualTime = time
         rate = 1
     }
 
     var isPaused: Bool { rate == nil }
 
     func time(at now: Instant) -> Instant {
-        guard let rate else { return inside }
-        return inside + (rate == 1 ? now - outside : (now - outside) * rate)
+        guard let rate else { return virtualTime }
+        return virtualTime + (rate == 1 ? now - realTime : (now - realTime) * rate)
     }
 
     /// Returns the real time at which the virtual clock reads `time`, or nil while paused.
-    func moment(of time: Instant) -> Instant? {
+    func realDeadline(of time: Instant) -> Instant? {
         guard let rate else { return nil }
-        return outside + (rate == 1 ? time - inside : (time - inside) / rate)
+        return realTime + (rate == 1 ? time - virtualTime : (time - virtualTime) / rate)
     }
 
     mutating func pause(at now: Instant) {
-        inside = time(at: now)
-        outside = now
+        virtualTime = time(at: now)
+        realTime = now
         rate = nil
     }
 
     /// Resumes the clock at the given rate, clamped to `rates`.
     mutating func resume(at now: Instant, rate: Double) {
-        inside = time(at: now)
-        outside = now
+        virtualTime = time(at: now)
+        realTime = now
         self.rate = min(max(rate, Self.rates.lowerBound), Self.rates.upperBound)
     }
 
     mutating func advance(by duration: Duration, at now: Instant) {
-        inside = time(at: now) + duration
-        outside = now
+        virtualTime = time(at: now) + duration
+        realTime = now
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-struct MachineID: QuicklyHashed, Comparable, Sendable, CustomStringConvertible {
+struct MachineID: FastHashable, Comparable, Sendable, CustomStringConvertible {
     let number: Int
 
     init(_ number: Int) {
@@ -19,7 +19,7 @@ struct MachineID: QuicklyHashed, Comparable, Sendable, CustomStringConvertible {
 }
 
 /// One direction between two machines.
-struct LinkEnds: QuicklyHashed, Comparable, Sendable {
+struct LinkEnds: FastHashable, Comparable, Sendable {
     let source, target: MachineID
 
     var digest: UInt64 { source.digest << 32 ^ target.digest }
@@ -67,19 +67,19 @@ final class Links {
     }
 
     /// The quality of links that no change applies to.
-    var usual: LinkQuality { didSet { revision += 1 } }
+    var defaultQuality: LinkQuality { didSet { revision += 1 } }
     /// Incremented whenever the quality of a link changes.
     private(set) var revision: UInt64 = 0
     private var changes: [Change] = []
     private var cuts: [LinkSet] = []
     private var conditions: [MachineID: MachineCondition] = [:]
 
-    init(usual: LinkQuality = .local) {
-        self.usual = usual
+    init(defaultQuality: LinkQuality = .local) {
+        self.defaultQuality = defaultQuality
     }
 
     func quality(from source: MachineID, to target: MachineID) -> LinkQuality {
-        var quality = usual
+        var quality = defaultQuality
         for change in changes where change.links.contains(source, target) {
             change.apply(&quality)
         }
@@ -105,7 +105,7 @@ final class Links {
     var isUniform: Bool { changes.isEmpty }
 
     /// True if no link is cut or changed.
-    var isUndisturbed: Bool { cuts.isEmpty && changes.isEmpty && usual == .local }
+    var isHealthy: Bool { cuts.isEmpty && changes.isEmpty && defaultQuality == .local }
 
     /// Assigns a zone number to each machine. Machines with identical links to all others share a zone. The first
     /// machine is in zone 0.
@@ -113,13 +113,13 @@ final class Links {
         let sets = cuts + changes.map(\.links)
         var numbers: [[Int]: Int] = [:]
         return machines.map { machine in
-            let places = sets.flatMap { $0.places(of: machine) }
-            if let known = numbers[places] {
+            let signature = sets.flatMap { $0.signature(of: machine) }
+            if let known = numbers[signature] {
                 return known
             }
 
             let number = numbers.count
-            numbers[places] = number
+            numbers[signature] = number
             return number
         }
     }
@@ -169,10 +169,10 @@ final class Links {
         let quality = quality(from: source, to: target)
         var time = quality.latency + random.duration(upTo: quality.jitter)
         var timeout = Self.retransmissionTimeout
-        var repetitions = 0
+        var retransmissions = 0
 
-        while repetitions < Self.maxRetransmissions, random.chance(quality.loss) {
-            repetitions += 1
+        while retransmissions < Self.maxRetransmissions, random.chance(quality.loss) {
+            retransmissions += 1
             time += timeout
             timeout *= 2
         }
@@ -185,7 +185,7 @@ final class Links {
     private static let maxRetransmissions = 6
 
     /// Returns true if both processes are running and no message between them can be lost.
-    func isFlawless(between a: MachineID, and b: MachineID) -> Bool {
+    func isReliable(between a: MachineID, and b: MachineID) -> Bool {
         guard self[a] == .running, self[b] == .running else { return false }
         return [(a, b), (b, a)].allSatisfy { source, target in
             !isCut(from: source, to: target) && quality(from: source, to: target).loss.numerator == 0
@@ -256,7 +256,7 @@ struct LinkSet: Equatable, Sendable {
     }
 
     /// Returns a signature that is equal for machines that this set treats identically.
-    func places(of machine: MachineID) -> [Int] {
+    func signature(of machine: MachineID) -> [Int] {
         bundles.map { bundle in
             switch bundle {
             case .between(let groups):
@@ -281,17 +281,17 @@ struct LinkSet: Equatable, Sendable {
             }
         }
 
-        var found: [LinkEnds] = []
+        var result: [LinkEnds] = []
         let ordered = targets.sorted()
         for source in sources.sorted() {
             for target in ordered where sets.contains(where: { $0.contains(source, target) }) {
-                if found.count == limit {
-                    return found
+                if result.count == limit {
+                    return result
                 }
-                found.append(LinkEnds(source: source, target: target))
+                result.append(LinkEnds(source: source, target: target))
             }
         }
 
-        return found
+        return result
     }
 }

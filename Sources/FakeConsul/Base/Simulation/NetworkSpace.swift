@@ -9,22 +9,22 @@
 struct NetworkSpace {
     static let dimensions = 8
 
-    struct Place: Equatable, Sendable {
+    struct Point: Equatable, Sendable {
         var vector = [Double](repeating: 0, count: dimensions)
         var height = 0.0
     }
 
     /// - Parameter distances: A symmetric matrix of distances in seconds, with zeros on the diagonal.
-    static func places(_ distances: [[Double]]) -> [Place] {
+    static func points(_ distances: [[Double]]) -> [Point] {
         let count = distances.count
-        guard count > 1 else { return [Place](repeating: Place(), count: count) }
+        guard count > 1 else { return [Point](repeating: Point(), count: count) }
 
         let heights = (0..<count).map { height(of: $0, distances) }
-        var rest = distances
+        var residuals = distances
         var greatest = 0.0
         for row in 0..<count {
             for column in 0..<count {
-                let left =
+                let residual =
                     row == column
                     ? 0
                     : max(
@@ -32,22 +32,22 @@ struct NetworkSpace {
                         distances[row][column] - heights[row] - heights[column]
                     )
 
-                rest[row][column] = left
-                greatest = max(greatest, left)
+                residuals[row][column] = residual
+                greatest = max(greatest, residual)
             }
         }
 
-        var places = heights.map { Place(height: rounded($0)) }
+        var points = heights.map { Point(height: rounded($0)) }
         // Treat anything below a nanosecond as zero.
-        guard greatest > 1e-9 else { return places }
+        guard greatest > 1e-9 else { return points }
 
-        for (axis, coordinates) in axes(of: rest).enumerated() {
+        for (axis, coordinates) in axes(of: residuals).enumerated() {
             for row in 0..<count {
-                places[row].vector[axis] = rounded(coordinates[row])
+                points[row].vector[axis] = rounded(coordinates[row])
             }
         }
 
-        return places
+        return points
     }
 
     /// Returns the part that a point adds to all of its distances: half of the smallest detour through it (Gromov's
@@ -59,8 +59,8 @@ struct NetworkSpace {
         }
 
         var least = Double.infinity
-        for (place, first) in others.enumerated() {
-            for second in others[..<place] {
+        for (position, first) in others.enumerated() {
+            for second in others[..<position] {
                 let detour = distances[point][first] + distances[point][second] - distances[first][second]
                 least = min(least, detour / 2)
             }

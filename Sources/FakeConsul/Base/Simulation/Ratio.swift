@@ -24,7 +24,7 @@ public struct Ratio: Hashable, Sendable {
     public static let always = Ratio(1, in: 1)
 
     private static let billion: UInt64 = 1_000_000_000
-    static let form = "from 0 to 1, as a number or as a string such as \"1/50\""
+    static let formatDescription = "from 0 to 1, as a number or as a string such as \"1/50\""
 
     /// Parses a fraction such as `1/4`, or a decimal number to nine places. Returns nil for values outside 0 … 1.
     init?(_ text: String) {
@@ -32,28 +32,28 @@ public struct Ratio: Hashable, Sendable {
 
         let parts = text.split(separator: "/", omittingEmptySubsequences: false)
         if parts.count == 2 {
-            guard let above = UInt64(parts[0]),
-                let below = UInt64(parts[1]),
-                below > 0,
-                above <= below
+            guard let dividend = UInt64(parts[0]),
+                let divisor = UInt64(parts[1]),
+                divisor > 0,
+                dividend <= divisor
             else {
                 return nil
             }
 
-            self.init(above, in: below)
+            self.init(dividend, in: divisor)
             return
         }
 
         guard let value = Double(text), value >= 0, value <= 1 else { return nil }
 
-        var above = UInt64((value * Double(Self.billion)).rounded())
-        var below = Self.billion
-        while above % 10 == 0, below > 1 {
-            above = above / 10
-            below = below / 10
+        var dividend = UInt64((value * Double(Self.billion)).rounded())
+        var divisor = Self.billion
+        while dividend % 10 == 0, divisor > 1 {
+            dividend = dividend / 10
+            divisor = divisor / 10
         }
 
-        self.init(above, in: below)
+        self.init(dividend, in: divisor)
     }
 
     /// The ratio as a number, or nil if nine decimal places cannot express it exactly.

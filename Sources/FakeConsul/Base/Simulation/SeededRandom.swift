@@ -184,12 +184,12 @@ struct FNV1a: Sendable {
 
 /// A key that is looked up for every request or message. Its digest is mixed only once, which is much cheaper than
 /// `Hasher`.
-protocol QuicklyHashed: Hashable {
+protocol FastHashable: Hashable {
     /// A number that is equal for equal keys, and rarely equal for different keys.
     var digest: UInt64 { get }
 }
 
-extension QuicklyHashed {
+extension FastHashable {
     func hash(into hasher: inout Hasher) {
         hasher.combine(digest)
     }

@@ -58,7 +58,7 @@ public enum PathPattern: Hashable, Sendable, ExpressibleByStringLiteral {
 }
 
 extension PathPattern: JSONWritable {
-    private static let mostPatterns = 64
+    private static let maxPatterns = 64
 
     /// Reads a string, an object that names the kind of pattern, such as `{"prefix": "/v1/kv/"}`, or a list of those.
     init(json: JSONValue, at path: String) throws(SettingError) {
@@ -66,8 +66,8 @@ extension PathPattern: JSONWritable {
             self = try Self(single: json, at: path)
             return
         }
-        guard (1...Self.mostPatterns).contains(elements.count) else {
-            throw SettingError("must have 1 to \(Self.mostPatterns) paths", field: path)
+        guard (1...Self.maxPatterns).contains(elements.count) else {
+            throw SettingError("must have 1 to \(Self.maxPatterns) paths", field: path)
         }
 
         self = .anyOf(
@@ -84,7 +84,7 @@ extension PathPattern: JSONWritable {
         }
 
         guard case .object = json else {
-            throw SettingError("must be a string or an object, not \(json.shownInErrors)", field: path)
+            throw SettingError("must be a string or an object, not \(json.errorSummary)", field: path)
         }
 
         var object = try StrictObject(json, at: path)

@@ -39,24 +39,24 @@ public struct RequestMatch: Hashable, Sendable {
     /// A filter that matches every request.
     public static let all = RequestMatch()
 
-    func matches(_ facts: RequestFacts) -> Bool {
-        if let method, !method.equalsIgnoringASCIICase(facts.method) {
+    func matches(_ context: RequestContext) -> Bool {
+        if let method, !method.equalsIgnoringASCIICase(context.method) {
             return false
         }
-        if !concerns(facts.agent) {
+        if !appliesTo(context.agent) {
             return false
         }
-        if let client, !facts.isFrom(client) {
+        if let client, !context.isFrom(client) {
             return false
         }
-        if let path, !path.matches(facts.path) {
+        if let path, !path.matches(context.path) {
             return false
         }
-        if let token, !facts.token.isOf(token) {
+        if let token, !context.token.matches(token) {
             return false
         }
 
-        return query.allSatisfy { $0.holds(in: facts.query) }
+        return query.allSatisfy { $0.isSatisfied(in: context.query) }
     }
 }
 
@@ -94,7 +94,7 @@ public struct QueryCondition: Hashable, Sendable {
         QueryCondition(name, .equal(value))
     }
 
-    func holds(in query: QueryParameters) -> Bool {
+    func isSatisfied(in query: QueryParameters) -> Bool {
         switch rule {
         case .present: query.has(name)
         case .absent: !query.has(name)
@@ -104,7 +104,7 @@ public struct QueryCondition: Hashable, Sendable {
 }
 
 /// The properties of a request that a filter can check. They come from a new request, or from the journal.
-struct RequestFacts {
+struct RequestContext {
     let method: String
     let path: [UInt8]
     let query: QueryParameters
@@ -122,21 +122,21 @@ struct RequestFacts {
 enum SentToken {
     case secret(String)
     /// The fingerprint that the journal keeps instead.
-    case mark(TokenMark)
+    case fingerprint(TokenFingerprint)
 
-    func isOf(_ secret: String) -> Bool {
+    func matches(_ secret: String) -> Bool {
         switch self {
         case .secret(let own): own == secret
-        case .mark(let mark): mark == TokenMark(secret)
+        case .fingerprint(let fingerprint): fingerprint == TokenFingerprint(secret)
         }
     }
 }
 
 /// A fingerprint that distinguishes tokens: eight bytes of the token's SHA-256, or zero without a token.
-struct TokenMark: Equatable, Sendable {
+struct TokenFingerprint: Equatable, Sendable {
     private let bits: UInt64
 
-    static let none = TokenMark("")
+    static let none = TokenFingerprint("")
 
     init(_ secret: String) {
         bits = secret.isEmpty ? 0 : SHA256.hash(Array(secret.utf8)).prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
@@ -175,11 +175,11 @@ extension RequestMatch: JSONWritable {
     private static func conditions(_ parameters: StrictObject) throws(SettingError) -> [QueryCondition] {
         var parameters = parameters
         var conditions: [QueryCondition] = []
-        for name in parameters.rest {
+        for name in parameters.remainingNames {
             switch parameters.take(name) {
             case .bool(let isPresent):
                 conditions.append(QueryCondition(name, isPresent ? .present : .absent))
-            case .string(let text) where text.utf8.count <= StrictObject.longestText:
+            case .string(let text) where text.utf8.count <= StrictObject.maxStringLength:
                 conditions.append(.equal(name, text))
             case let value:
                 throw parameters.mismatch(name, "true, false or a string", value ?? .null)
@@ -236,14 +236,14 @@ extension RequestMatch: JSONWritable {
         let methods = Self.methods + (hasDNS ? ["DNS"] : [])
         let isDNS = hasDNS && method?.uppercased() == "DNS"
         if let method, !methods.contains(method.uppercased()) {
-            let hint = NearestWord.hint(for: method.uppercased(), among: methods)
+            let hint = SpellingSuggestion.hint(for: method.uppercased(), among: methods)
             throw SettingError(
                 "no request has the method \(GoQuote.quote(method))"
                     + (hint ?? "; the methods are " + methods.joined(separator: ", "))
             )
         }
 
-        if !isDNS, let path = path?.impossiblePath(besidesNames: hasDNS && method == nil) {
+        if !isDNS, let path = path?.impossiblePath(allowingDNSNames: hasDNS && method == nil) {
             throw SettingError("the path \(GoQuote.quote(path)) must begin with /")
         }
 
@@ -257,7 +257,7 @@ extension RequestMatch: JSONWritable {
 
     /// Returns true if requests to this receiver can match. A wire rule only applies to service instances that it
     /// names.
-    func concerns(_ receiver: String, isInstance: Bool = false) -> Bool {
+    func appliesTo(_ receiver: String, isInstance: Bool = false) -> Bool {
         guard let agent else { return !isInstance }
         return agent == receiver || Self.service(of: receiver).map { $0 == agent } ?? false
     }
@@ -291,7 +291,7 @@ extension PathPattern {
     /// The first pattern that cannot match any request path; nil if there is none.
     ///
     /// - Parameter allowingDNSNames: True to also accept names in DNS queries.
-    fileprivate func impossiblePath(besidesNames: Bool) -> String? {
+    fileprivate func impossiblePath(allowingDNSNames: Bool) -> String? {
         let text: String
         switch self {
         case .exact(let path):
@@ -302,10 +302,11 @@ extension PathPattern {
             }
             text = path
         case .anyOf(let patterns):
-            return patterns.lazy.compactMap { $0.impossiblePath(besidesNames: besidesNames) }.first
+            return patterns.lazy.compactMap { $0.impossiblePath(allowingDNSNames: allowingDNSNames) }.first
         }
 
-        let isPossible = text.utf8.first == UInt8(ascii: "/") || besidesNames && !text.utf8.contains(UInt8(ascii: "/"))
+        let isPossible =
+            text.utf8.first == UInt8(ascii: "/") || allowingDNSNames && !text.utf8.contains(UInt8(ascii: "/"))
         return isPossible ? nil : text
     }
 }

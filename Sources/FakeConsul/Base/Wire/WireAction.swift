@@ -10,7 +10,7 @@ public enum WireAction: Hashable, Sendable {
     case drip(bytes: Int, every: Duration)
 
     /// Sends this response, with Consul's usual headers.
-    case answer(status: Int, body: String = "", headers: [WireField] = [])
+    case respond(status: Int, body: String = "", headers: [WireHeader] = [])
     /// Sends an HTML error page, like a proxy between client and agent.
     case htmlPage(status: Int = 502)
     /// Sends `403 ACL not found`.
@@ -19,15 +19,15 @@ public enum WireAction: Hashable, Sendable {
     case rateLimit(perSecond: Int, WireRateLimit = .server)
 
     /// Ends blocking queries after this time, even if nothing has changed.
-    case answerEarly(after: Duration = .milliseconds(1))
+    case respondEarly(after: Duration = .milliseconds(1))
     /// Makes the token of a blocking query invalid after this time.
-    case tokenDies(after: Duration, WireTokenDeath = .forbidden)
+    case invalidateToken(after: Duration, WireInvalidTokenResponse = .forbidden)
 
     /// Responds to reads as if the client's token could read no nodes, services, keys, sessions, events or queries:
     /// most lists are empty, and access to single keys is denied.
     case aclFilter
     /// Repeats the first response to the same request. Blocking queries return immediately.
-    case staleAnswer
+    case staleResponse
     /// Empties lists. Key reads return 404, as if the keys did not exist. Responses that are not lists are unchanged.
     case emptyList
     /// Sets `X-Consul-Index` to 0, like old versions of Consul.
@@ -38,7 +38,7 @@ public enum WireAction: Hashable, Sendable {
     /// Removes headers by name.
     case dropHeaders([String])
     /// Adds or replaces headers.
-    case setHeaders([WireField])
+    case setHeaders([WireHeader])
     /// Truncates the body after a number of bytes, by default in the middle. `Content-Length` matches the shorter body.
     case truncateBody(afterBytes: Int? = nil)
     /// Truncates the compressed body for clients that accept gzip. Other clients get the complete response.
@@ -60,7 +60,7 @@ public enum WireAction: Hashable, Sendable {
 }
 
 /// An HTTP header.
-public struct WireField: Hashable, Sendable {
+public struct WireHeader: Hashable, Sendable {
     /// The header's name.
     public let name: String
     /// The header's value.
@@ -83,7 +83,7 @@ public enum WireRateLimit: String, Hashable, Sendable, CaseIterable {
 
     var status: HTTPStatus { self == .leader ? .serviceUnavailable : .tooManyRequests }
 
-    var words: String {
+    var message: String {
         switch self {
         case .server:
             "rate limit exceeded, try again later or against a different server"
@@ -96,7 +96,7 @@ public enum WireRateLimit: String, Hashable, Sendable, CaseIterable {
 }
 
 /// The response to a blocking query whose token has become invalid.
-public enum WireTokenDeath: String, Hashable, Sendable, CaseIterable {
+public enum WireInvalidTokenResponse: String, Hashable, Sendable, CaseIterable {
     /// `403 ACL not found`.
     case forbidden
     /// `200` and an empty list, because the token can no longer see anything (consul#20876, #22540).
@@ -105,7 +105,7 @@ public enum WireTokenDeath: String, Hashable, Sendable, CaseIterable {
 
 /// The JSON form: `"hang"`, or with options `{"reset": {"after_bytes": 10}}`.
 extension WireAction: JSONWritable {
-    var name: String { formName }
+    var name: String { kindName }
 
     init(json: JSONValue, at path: String) throws(SettingError) {
         switch json {
@@ -129,7 +129,7 @@ extension WireAction: JSONWritable {
         var object = try StrictObject(options, at: path.isEmpty ? name : path + "." + name)
         guard let action = try WireAction(name, reading: &object) else {
             throw SettingError(
-                "unknown action \(JSONValue.string(name).shownInErrors); the actions are "
+                "unknown action \(JSONValue.string(name).errorSummary); the actions are "
                     + Self.names.joined(separator: ", "),
                 field: path
             )
@@ -159,8 +159,8 @@ extension WireAction: JSONWritable {
     }
 
     static let schema = Schema.oneOf(
-        [.text(forms.filter { !$0.members.contains(where: \.isRequired) }.map(\.name))]
-            + forms.filter { !$0.members.isEmpty }.map { form in
+        [.text(codecs.filter { !$0.members.contains(where: \.isRequired) }.map(\.name))]
+            + codecs.filter { !$0.members.isEmpty }.map { form in
                 .object([.init(form.name, .object(form.members), form.summary + ".")])
             }
     )
@@ -178,15 +178,15 @@ extension Field<[String]> {
     ) { object in
         let names = try object.texts("names", upTo: 64)
         for name in names ?? [] {
-            try WireField(name, "").check(in: object)
+            try WireHeader(name, "").check(in: object)
         }
         return names
     }
 }
 
-extension Field<[WireField]> {
-    static func headers(else standard: [WireField]?) -> Self {
-        let write = { @Sendable (headers: [WireField], json: inout JSONWriter) in
+extension Field<[WireHeader]> {
+    static func headers(else standard: [WireHeader]?) -> Self {
+        let write = { @Sendable (headers: [WireHeader], json: inout JSONWriter) in
             json.object { json in
                 for header in headers {
                     json.key(header.name)
@@ -203,12 +203,12 @@ extension Field<[WireField]> {
             write: write
         ) { object in
             guard var headers = try object.object("headers") else { return nil }
-            guard headers.rest.count <= 64 else {
+            guard headers.remainingNames.count <= 64 else {
                 throw object.error("headers", "must have at most 64 headers")
             }
 
-            return try headers.rest.map { name in
-                let field = WireField(name, try headers.text(name) ?? "")
+            return try headers.remainingNames.map { name in
+                let field = WireHeader(name, try headers.text(name) ?? "")
                 try field.check(in: object)
                 return field
             }
@@ -216,12 +216,12 @@ extension Field<[WireField]> {
     }
 }
 
-extension WireField {
+extension WireHeader {
     /// Rejects a header that would make the HTTP message malformed.
     fileprivate func check(in object: StrictObject) throws(SettingError) {
         guard (1...256).contains(name.utf8.count), name.utf8.allSatisfy(\.isTokenByte) else {
             throw SettingError(
-                "\(JSONValue.string(name).shownInErrors) is not a valid header name",
+                "\(JSONValue.string(name).errorSummary) is not a valid header name",
                 field: object.path
             )
         }
@@ -247,7 +247,7 @@ public enum WireDelay: Hashable, Sendable {
     /// A random delay with a normal distribution, but never below zero.
     case normal(mean: Duration, deviation: Duration)
 
-    func draw(from random: inout SeededRandom) -> Duration {
+    func sample(from random: inout SeededRandom) -> Duration {
         switch self {
         case .fixed(let duration):
             return max(.zero, duration)
@@ -267,5 +267,5 @@ public enum WireDelay: Hashable, Sendable {
         }
     }
 
-    static let longest = Duration.seconds(86_400)
+    static let maximum = Duration.seconds(86_400)
 }

@@ -2,11 +2,11 @@
 
 /// The actions of a rule, grouped by the stage of a request that they affect. Built once per rule.
 struct WirePlan {
-    enum Start {
+    enum Handling {
         /// Consul handles the request.
         case consul
         /// This response replaces Consul's.
-        case answer(WireResponse)
+        case respond(WireResponse)
         /// This response replaces Consul's if the client is over the limit.
         case limit(perSecond: Int, WireResponse)
         case hang
@@ -17,11 +17,11 @@ struct WirePlan {
     enum Interrupt {
         /// The current data.
         case early
-        case answer(WireResponse)
+        case respond(WireResponse)
     }
 
-    enum Manner {
-        case whole
+    enum DeliveryMode {
+        case complete
         case wrongLength(by: Int)
         case reset(afterBytes: Int?)
         case emptyReply
@@ -30,23 +30,23 @@ struct WirePlan {
 
     typealias Rewrite = @Sendable (inout Response, Request) -> Void
 
-    private(set) var start = Start.consul
+    private(set) var handling = Handling.consul
     private(set) var interrupt: (after: Duration, what: Interrupt)?
     private(set) var delay: WireDelay?
     private(set) var drip: (bytes: Int, every: Duration)?
     private(set) var rewrites: [Rewrite] = []
-    private(set) var repeatsAnswers = false
+    private(set) var repeatsResponses = false
     /// True if reads run as if the token could read nothing.
     private(set) var hidesData = false
-    private(set) var manner = Manner.whole
+    private(set) var deliveryMode = DeliveryMode.complete
     /// True if Consul executes the request even if the client does not get its response.
-    let carriesOut: Bool
+    let executesRequest: Bool
 
-    static let longestBody = 1 << 20
-    private static let mostActions = 16
+    static let maxBodySize = 1 << 20
+    private static let maxActions = 16
 
     init(_ rule: WireRule) throws(SettingError) {
-        carriesOut = rule.carriesOut
+        executesRequest = rule.executesRequest
         do throws(SettingError) {
             try rule.match.check()
         } catch {
@@ -61,8 +61,8 @@ struct WirePlan {
         guard !rule.actions.isEmpty else {
             throw SettingError("must have at least one action", field: "actions")
         }
-        guard rule.actions.count <= Self.mostActions else {
-            throw SettingError("must have at most \(Self.mostActions) actions", field: "actions")
+        guard rule.actions.count <= Self.maxActions else {
+            throw SettingError("must have at most \(Self.maxActions) actions", field: "actions")
         }
 
         for (number, action) in rule.actions.enumerated() {
@@ -75,7 +75,7 @@ struct WirePlan {
             }
         }
 
-        switch start {
+        switch handling {
         case .hang, .refuse:
             guard rule.actions.count == 1 else {
                 throw SettingError(
@@ -83,11 +83,11 @@ struct WirePlan {
                     field: "actions"
                 )
             }
-        case .consul, .answer, .limit:
+        case .consul, .respond, .limit:
             break
         }
 
-        if case .refuse = start, !rule.concernsConnections {
+        if case .refuse = handling, !rule.matchesOnlyByAgent {
             throw SettingError(
                 "only works with match.agent and for: a refused connection sends no request",
                 field: "actions[0].refuse"
@@ -102,29 +102,29 @@ struct WirePlan {
             guard delay == nil else { return false }
             delay = new
         case .drip(let bytes, let every):
-            guard drip == nil, case .whole = manner else { return false }
+            guard drip == nil, case .complete = deliveryMode else { return false }
             drip = (bytes, every)
-        case .answer(let status, let body, let headers):
-            return begin(.answer(WireResponse(status, body, headers)))
+        case .respond(let status, let body, let headers):
+            return setHandling(.respond(WireResponse(status, body, headers)))
         case .htmlPage(let status):
-            return begin(.answer(.htmlPage(status)))
+            return setHandling(.respond(.htmlPage(status)))
         case .aclNotFound:
-            return begin(.answer(.aclNotFound))
+            return setHandling(.respond(.aclNotFound))
         case .rateLimit(let rate, let kind):
-            return begin(.limit(perSecond: rate, WireResponse(kind.status.code, kind.words)))
+            return setHandling(.limit(perSecond: rate, WireResponse(kind.status.code, kind.message)))
         case .hang:
-            return begin(.hang)
+            return setHandling(.hang)
         case .refuse:
-            return begin(.refuse)
-        case .answerEarly(let after):
+            return setHandling(.refuse)
+        case .respondEarly(let after):
             return interrupt(after, .early)
-        case .tokenDies(let after, .forbidden):
-            return interrupt(after, .answer(.aclNotFound))
-        case .tokenDies(let after, .emptyList):
-            return interrupt(after, .answer(.emptyArray))
-        case .staleAnswer:
-            guard !repeatsAnswers else { return false }
-            repeatsAnswers = true
+        case .invalidateToken(let after, .forbidden):
+            return interrupt(after, .respond(.aclNotFound))
+        case .invalidateToken(let after, .emptyList):
+            return interrupt(after, .respond(.emptyArray))
+        case .staleResponse:
+            guard !repeatsResponses else { return false }
+            repeatsResponses = true
         case .aclFilter:
             hidesData = true
         case .indexBack(let by):
@@ -151,33 +151,33 @@ struct WirePlan {
         case .cutGzip:
             rewrites.append { WireRewrite.cutGzip(&$0, for: $1) }
         case .wrongLength(let by):
-            return end(.wrongLength(by: by))
+            return setDeliveryMode(.wrongLength(by: by))
         case .reset(let bytes):
-            return end(.reset(afterBytes: bytes))
+            return setDeliveryMode(.reset(afterBytes: bytes))
         case .emptyReply:
-            return end(.emptyReply)
+            return setDeliveryMode(.emptyReply)
         case .garbage(let bytes):
-            return end(.garbage(bytes: bytes))
+            return setDeliveryMode(.garbage(bytes: bytes))
         }
 
         return true
     }
 
-    private mutating func begin(_ new: Start) -> Bool {
-        guard case .consul = start else { return false }
-        start = new
+    private mutating func setHandling(_ new: Handling) -> Bool {
+        guard case .consul = handling else { return false }
+        handling = new
         return true
     }
 
-    private mutating func interrupt(_ after: Duration, _ what: Interrupt) -> Bool {
+    private mutating func interrupt(_ after: Duration, _ action: Interrupt) -> Bool {
         guard interrupt == nil else { return false }
-        interrupt = (after, what)
+        interrupt = (after, action)
         return true
     }
 
-    private mutating func end(_ new: Manner) -> Bool {
-        guard case .whole = manner, drip == nil else { return false }
-        manner = new
+    private mutating func setDeliveryMode(_ new: DeliveryMode) -> Bool {
+        guard case .complete = deliveryMode, drip == nil else { return false }
+        deliveryMode = new
         return true
     }
 }
@@ -186,20 +186,20 @@ struct WirePlan {
 struct WireResponse: Sendable {
     let status: HTTPStatus
     let body: [UInt8]
-    let headers: [WireField]
+    let headers: [WireHeader]
     /// True to add Consul's usual headers.
-    let looksLikeConsul: Bool
+    let addsConsulHeaders: Bool
 
-    init(_ status: Int, _ body: String, _ headers: [WireField] = [], looksLikeConsul: Bool = true) {
+    init(_ status: Int, _ body: String, _ headers: [WireHeader] = [], addsConsulHeaders: Bool = true) {
         self.status = HTTPStatus(status)
         self.body = Array(body.utf8)
         self.headers = headers
-        self.looksLikeConsul = looksLikeConsul
+        self.addsConsulHeaders = addsConsulHeaders
     }
 
     static let aclNotFound = WireResponse(403, "ACL not found")
     /// Consul's response for a list in which the token can see nothing.
-    static let emptyArray = WireResponse(200, "[]", [WireField("Content-Type", "application/json")])
+    static let emptyArray = WireResponse(200, "[]", [WireHeader("Content-Type", "application/json")])
 
     static func htmlPage(_ status: Int) -> WireResponse {
         let title = "\(status) \(HTTPStatus(status).reason ?? "Error")"
@@ -217,8 +217,8 @@ struct WireResponse: Sendable {
         return WireResponse(
             status,
             page,
-            [WireField("Content-Type", "text/html")],
-            looksLikeConsul: false
+            [WireHeader("Content-Type", "text/html")],
+            addsConsulHeaders: false
         )
     }
 }
@@ -241,7 +241,7 @@ enum WireRewrite {
     }
 
     static func truncate(_ response: inout Response, after bytes: Int?) {
-        expand(&response)
+        decompress(&response)
         response.body = Array(response.body.prefix(bytes ?? response.body.count / 2))
     }
 
@@ -287,7 +287,7 @@ enum WireRewrite {
             return
         }
 
-        expand(&response)
+        decompress(&response)
         let end: [UInt8] = response.body.last == UInt8(ascii: "\n") ? [UInt8(ascii: "\n")] : []
         if response.body.first == UInt8(ascii: "[") {
             response.body = Array("[]".utf8) + end
@@ -306,7 +306,7 @@ enum WireRewrite {
     }
 
     /// Decompresses the body, so that rules can change it.
-    private static func expand(_ response: inout Response) {
+    private static func decompress(_ response: inout Response) {
         guard response.headers[.contentEncoding] != nil,
             let body = try? Gzip.decompress(response.body, limit: 256 << 20)
         else {

@@ -26,10 +26,10 @@ public struct WireRule: Hashable, Sendable {
     /// True if Consul still executes requests whose responses are replaced or lost.
     ///
     /// For example, this decides whether a write takes effect if its connection is reset before the response.
-    public var carriesOut: Bool
+    public var executesRequest: Bool
     /// True if the rule also applies to requests that are in flight when it is added, such as blocking queries. By
     /// default, it only applies to new requests.
-    public var alsoWaiting: Bool
+    public var includesInFlight: Bool
 
     public init(
         _ id: String = "",
@@ -39,8 +39,8 @@ public struct WireRule: Hashable, Sendable {
         after: Int = 0,
         count: Int? = nil,
         for lifetime: Duration? = nil,
-        carriesOut: Bool = false,
-        alsoWaiting: Bool = false
+        executesRequest: Bool = false,
+        includesInFlight: Bool = false
     ) {
         self.id = id
         self.match = match
@@ -49,12 +49,12 @@ public struct WireRule: Hashable, Sendable {
         self.after = after
         self.count = count
         self.lifetime = lifetime
-        self.carriesOut = carriesOut
-        self.alsoWaiting = alsoWaiting
+        self.executesRequest = executesRequest
+        self.includesInFlight = includesInFlight
     }
 
     /// True if the rule can be evaluated without a request, because it matches at most on the agent.
-    var concernsConnections: Bool {
+    var matchesOnlyByAgent: Bool {
         var others = match
         others.agent = nil
         return others == .all && probability == .always && after == 0 && count == nil
@@ -70,7 +70,7 @@ extension Field<WireRule> {
 }
 
 extension WireRule {
-    private static let mostRequests = 1_000_000_000
+    private static let maxRequests = 1_000_000_000
 
     /// Reads a rule. Every error names its field.
     package init(json body: [UInt8]) throws(SettingError) {
@@ -87,17 +87,17 @@ extension WireRule {
 
         actions = try Self.actions(&object)
         probability = try object.ratio("probability") ?? .always
-        after = try object.integer("after", in: 0...Self.mostRequests) ?? 0
-        count = try object.integer("count", in: 1...Self.mostRequests)
+        after = try object.integer("after", in: 0...Self.maxRequests) ?? 0
+        count = try object.integer("count", in: 1...Self.maxRequests)
         lifetime = try object.duration("for")
-        carriesOut = try object.bool("carried_out") ?? false
-        alsoWaiting = try object.bool("also_waiting") ?? false
+        executesRequest = try object.bool("carried_out") ?? false
+        includesInFlight = try object.bool("also_waiting") ?? false
         try object.finish()
 
         do throws(SettingError) {
             _ = try WirePlan(self)
         } catch {
-            throw SettingError(error.reason, field: object.place(of: error.field))
+            throw SettingError(error.reason, field: object.fieldPath(of: error.field))
         }
     }
 
@@ -146,10 +146,10 @@ extension WireRule {
         if let lifetime {
             json.member("for", lifetime)
         }
-        if carriesOut {
+        if executesRequest {
             json.member("carried_out", true)
         }
-        if alsoWaiting {
+        if includesInFlight {
             json.member("also_waiting", true)
         }
     }

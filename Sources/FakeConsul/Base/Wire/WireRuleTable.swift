@@ -11,15 +11,15 @@ struct WireRuleTable {
         /// The number of requests that matched, including those that were let through.
         fileprivate(set) var matched = 0
         /// The number of requests to which the rule applied.
-        fileprivate(set) var acted = 0
+        fileprivate(set) var applied = 0
         fileprivate var random: SeededRandom
         fileprivate var limiter = WireLimiter()
-        fileprivate var memory = WireMemory()
+        fileprivate var responseCache = WireResponseCache()
 
-        var isSpent: Bool { rule.count.map { acted >= $0 } ?? false }
+        var isExhausted: Bool { rule.count.map { applied >= $0 } ?? false }
 
         var refuses: Bool {
-            if case .refuse = plan.start {
+            if case .refuse = plan.handling {
                 true
             } else {
                 false
@@ -31,23 +31,23 @@ struct WireRuleTable {
                 rule.writeFields(to: &json)
                 json.member("added_at", addedAt)
                 json.member("matched", matched)
-                json.member("acted", acted)
+                json.member("acted", applied)
             }
         }
     }
 
-    struct Hit {
+    struct Match {
         let rule: String
         let serial: UInt64
         let plan: WirePlan
-        var remembered: Response?
-        var remembersAs: String?
+        var cachedResponse: Response?
+        var cacheKey: String?
     }
 
     private(set) var entries: [Entry] = []
     private let random: SeededRandom
     private var lastSerial: UInt64 = 0
-    static let mostRules = 1000
+    static let maxRules = 1000
 
     init(random: SeededRandom) {
         self.random = random
@@ -59,17 +59,17 @@ struct WireRuleTable {
     mutating func add(_ rule: WireRule, at now: Instant) throws(SettingError) -> Entry {
         var rule = rule
         let plan = try WirePlan(rule)
-        guard entries.count < Self.mostRules else {
-            throw SettingError("there are already \(Self.mostRules) rules: remove some first")
+        guard entries.count < Self.maxRules else {
+            throw SettingError("there are already \(Self.maxRules) rules: remove some first")
         }
 
         if rule.id.isEmpty {
-            rule.id = freeID()
+            rule.id = unusedID()
         }
 
         guard entry(rule.id) == nil else {
             throw SettingError(
-                "there is already a rule \(JSONValue.string(rule.id).shownInErrors)",
+                "there is already a rule \(JSONValue.string(rule.id).errorSummary)",
                 field: "id"
             )
         }
@@ -87,7 +87,7 @@ struct WireRuleTable {
         return entry
     }
 
-    private func freeID() -> String {
+    private func unusedID() -> String {
         var number = lastSerial + 1
         while entry("rule-\(number)") != nil {
             number += 1
@@ -109,20 +109,20 @@ struct WireRuleTable {
 
     /// Returns true if a rule closes the port of an agent, or of a service instance.
     func refuses(_ agent: String, isInstance: Bool = false) -> Bool {
-        entries.contains { $0.refuses && $0.rule.match.concerns(agent, isInstance: isInstance) }
+        entries.contains { $0.refuses && $0.rule.match.appliesTo(agent, isInstance: isInstance) }
     }
 
     /// Returns the rule that applies to the request, or nil.
     ///
     /// - Parameter serial: The only rule to try; nil for all.
-    mutating func hit(
+    mutating func match(
         _ request: Request,
         agent: String,
         isInstance: Bool = false,
         at now: Instant,
         only serial: UInt64? = nil
-    ) -> Hit? {
-        let facts = RequestFacts(
+    ) -> Match? {
+        let context = RequestContext(
             method: request.method.name,
             path: request.path,
             query: request.query,
@@ -131,13 +131,13 @@ struct WireRuleTable {
             token: .secret(request.sentToken)
         )
 
-        for index in entries.indices where !entries[index].refuses && !entries[index].isSpent {
+        for index in entries.indices where !entries[index].refuses && !entries[index].isExhausted {
             if let serial, entries[index].serial != serial {
                 continue
             }
 
-            guard entries[index].rule.match.concerns(agent, isInstance: isInstance),
-                entries[index].rule.match.matches(facts)
+            guard entries[index].rule.match.appliesTo(agent, isInstance: isInstance),
+                entries[index].rule.match.matches(context)
             else {
                 continue
             }
@@ -149,49 +149,49 @@ struct WireRuleTable {
                 continue
             }
 
-            return act(index, request, at: now)
+            return apply(index, request, at: now)
         }
 
         return nil
     }
 
-    private mutating func act(_ index: Int, _ request: Request, at now: Instant) -> Hit? {
+    private mutating func apply(_ index: Int, _ request: Request, at now: Instant) -> Match? {
         let plan = entries[index].plan
-        var hit = Hit(rule: entries[index].rule.id, serial: entries[index].serial, plan: plan)
-        if case .limit(let rate, _) = plan.start {
+        var match = Match(rule: entries[index].rule.id, serial: entries[index].serial, plan: plan)
+        if case .limit(let rate, _) = plan.handling {
             let client = Request.host(of: request.remoteAddress)
             if entries[index].limiter.admits(client, perSecond: rate, at: now) {
                 return nil
             }
         }
 
-        if plan.repeatsAnswers {
-            let key = WireMemory.key(of: request)
-            hit.remembered = entries[index].memory[key]
-            if hit.remembered == nil {
-                hit.remembersAs = key
+        if plan.repeatsResponses {
+            let key = WireResponseCache.key(of: request)
+            match.cachedResponse = entries[index].responseCache[key]
+            if match.cachedResponse == nil {
+                match.cacheKey = key
             }
         }
 
-        if hit.remembersAs == nil {
-            entries[index].acted += 1
+        if match.cacheKey == nil {
+            entries[index].applied += 1
         }
 
-        return hit
+        return match
     }
 
-    mutating func remember(_ response: Response, as key: String, serial: UInt64) {
+    mutating func cache(_ response: Response, as key: String, serial: UInt64) {
         guard let index = entries.firstIndex(where: { $0.serial == serial }) else { return }
-        entries[index].memory.keep(response, for: key)
+        entries[index].responseCache.store(response, for: key)
     }
 }
 
 /// The first response to each request that a rule has seen, for `staleResponse`. Bounded in count and size.
-struct WireMemory {
-    private var answers: [String: Response] = [:]
+struct WireResponseCache {
+    private var responses: [String: Response] = [:]
     private var bytes = 0
-    private static let mostAnswers = 1024
-    private static let mostBytes = 16 << 20
+    private static let maxResponses = 1024
+    private static let maxBytes = 16 << 20
 
     /// A key that is equal for requests that differ only in their blocking parameters.
     static func key(of request: Request) -> String {
@@ -199,22 +199,22 @@ struct WireMemory {
             $0.name != "index" && $0.name != "wait" && $0.name != "hash"
         }
         return request.method.name + " " + request.rawPath + "?" + QueryParameters(pairs: parameters).encoded + " "
-            + TokenMark(request.sentToken).text
+            + TokenFingerprint(request.sentToken).text
     }
 
-    subscript(key: String) -> Response? { answers[key] }
+    subscript(key: String) -> Response? { responses[key] }
 
-    mutating func keep(_ response: Response, for key: String) {
-        guard answers[key] == nil,
-            answers.count < Self.mostAnswers,
+    mutating func store(_ response: Response, for key: String) {
+        guard responses[key] == nil,
+            responses.count < Self.maxResponses,
             response.status.code < 500
         else {
             return
         }
-        guard bytes + response.body.count <= Self.mostBytes else { return }
+        guard bytes + response.body.count <= Self.maxBytes else { return }
 
         bytes += response.body.count
-        answers[key] = response
+        responses[key] = response
     }
 }
 
@@ -222,14 +222,14 @@ struct WireMemory {
 struct WireLimiter {
     private var buckets: [Substring: (left: Int64, at: Instant)] = [:]
     /// The maximum number of buckets. Beyond it, all buckets are reset, which limits the memory.
-    private static let mostClients = 4096
+    private static let maxClients = 4096
     private static let cost: Int64 = 1_000_000_000
 
     mutating func admits(_ client: Substring, perSecond rate: Int, at now: Instant) -> Bool {
         guard rate > 0 else { return false }
 
         let full = Int64(rate) * Self.cost
-        if buckets.count >= Self.mostClients, buckets[client] == nil {
+        if buckets.count >= Self.maxClients, buckets[client] == nil {
             buckets = [:]
         }
 

@@ -45,7 +45,7 @@ struct AgentIdentity: Sendable {
     }
 
     /// Gives a client agent a new, unused address.
-    mutating func move() {
+    mutating func changeAddress() {
         guard !isServer, var bytes = IPAddress(address)?.bytes else { return }
         bytes[1] &+= 1
         address = IPAddress(bytes: bytes)?.description ?? address

@@ -5,7 +5,7 @@ struct AgentLog: Sendable {
     /// A log line without its timestamp: the module that logged it, the message and its values.
     struct Line: Equatable, Sendable {
         /// The logger's name, such as `agent`, `agent.server` or `agent.anti_entropy`.
-        var part: String
+        var module: String
         var message: String
         var values: [Value] = []
         /// True if empty values are printed without quotes, as hclog does with values of another type than `string`.
@@ -15,8 +15,8 @@ struct AgentLog: Sendable {
             let name, text: String
         }
 
-        init(_ part: String, _ message: String, _ values: KeyValuePairs<String, String> = [:]) {
-            self.part = part
+        init(_ module: String, _ message: String, _ values: KeyValuePairs<String, String> = [:]) {
+            self.module = module
             self.message = message
             self.values = values.map { Value(name: $0.key, text: $0.value) }
         }
@@ -80,7 +80,7 @@ extension AgentLog.Entry {
         bytes.append(UInt8(ascii: " "))
         level.bracket.withUTF8Buffer { bytes += $0 }
         bytes.append(UInt8(ascii: " "))
-        bytes += line.part.utf8
+        bytes += line.module.utf8
         bytes += ": ".utf8
         bytes += line.message.utf8
 
@@ -106,7 +106,7 @@ extension AgentLog.Entry {
         members += [
             ("@level", level.name),
             ("@message", line.message),
-            ("@module", line.part),
+            ("@module", line.module),
             ("@timestamp", Self.microseconds(time)),
         ]
 

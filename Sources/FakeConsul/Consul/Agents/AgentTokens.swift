@@ -2,11 +2,11 @@
 
 extension AgentTokens {
     subscript(kind: Kind) -> String {
-        get { self[keyPath: kind.place] }
-        set { self[keyPath: kind.place] = newValue }
+        get { self[keyPath: kind.keyPath] }
+        set { self[keyPath: kind.keyPath] = newValue }
     }
 
-    var ofDNS: String { forDNS.isEmpty ? user : forDNS }
+    var dnsOrUser: String { forDNS.isEmpty ? user : forDNS }
 
     /// Sets a token over the API. Returns true if this changed anything.
     mutating func set(_ kind: Kind, to token: String) -> Bool {
@@ -16,7 +16,7 @@ extension AgentTokens {
 }
 
 extension AgentTokens.Kind {
-    fileprivate var place: WritableKeyPath<AgentTokens, String> {
+    fileprivate var keyPath: WritableKeyPath<AgentTokens, String> {
         switch self {
         case .user: \.user
         case .agent: \.agent

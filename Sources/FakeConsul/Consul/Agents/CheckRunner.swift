@@ -42,7 +42,7 @@ struct CheckRunner: Sendable {
         lastOutput.isEmpty ? "TTL expired" : "TTL expired (last output before timeout follows): \(lastOutput)"
     }
 
-    func cut(_ output: String) -> String {
+    func truncate(_ output: String) -> String {
         let bytes = Array(output.utf8)
         guard bytes.count > outputMaxSize else { return output }
         return
@@ -231,10 +231,10 @@ struct CheckAlias: Sendable {
             return (.critical, "Service \(serviceID) could not be found on node \(node)")
         }
 
-        return (status, Self.cut(output))
+        return (status, Self.truncate(output))
     }
 
-    private static func cut(_ output: String) -> String {
+    private static func truncate(_ output: String) -> String {
         output.utf8.count <= outputMaxSize ? output : GoText.string(Array(output.utf8.prefix(outputMaxSize)))
     }
 }

@@ -32,14 +32,14 @@ extension LocalAgent {
             throw error
         }
 
-        let refusal = state.add(
+        let message = state.add(
             check,
             token: registration.token,
             isLocallyDefined: registration.isLocallyDefined
         )
 
-        if let refusal {
-            throw .internal(refusal)
+        if let message {
+            throw .internal(message)
         }
 
         persist(registration, as: check)
@@ -47,15 +47,15 @@ extension LocalAgent {
 
     mutating func remove(check id: String, keepingFiles: Bool = false) {
         if let serviceID = state.check(id)?.serviceID, !serviceID.isEmpty {
-            state.note(.touched(service: serviceID))
+            state.record(.touched(service: serviceID))
         }
 
         stopRunners(of: id)
         state.removeCheck(id)
 
         if !keepingFiles {
-            forget(.checks, id: id)
-            forget(.checkState, id: id)
+            removeFile(.checks, id: id)
+            removeFile(.checkState, id: id)
         }
 
         log(.debug, "removed check", ["check": id])
@@ -79,7 +79,7 @@ extension LocalAgent {
 
         log(.debug, "Check status updated", ["check": id, "status": status.name])
         runner.hasClient = true
-        runner.lastOutput = runner.cut(output)
+        runner.lastOutput = runner.truncate(output)
         runners[runner.run] = runner
         state.update(check: id, status: status, output: runner.lastOutput, at: now)
         emit(.schedule(.check(runner.run), at: now + runner.type.ttl))
@@ -112,7 +112,7 @@ extension LocalAgent {
 
         guard var type = registration.type else { return }
 
-        try refuse(type, isLocallyDefined: registration.isLocallyDefined)
+        try validate(type, isLocallyDefined: registration.isLocallyDefined)
         guard let kind = type.kind else { throw .internal("Check type is not valid") }
 
         stopRunners(of: check.id, kind)
@@ -131,7 +131,7 @@ extension LocalAgent {
 
         emit(.schedule(.check(runner.run), at: now + firstDelay(of: runner)))
         if !check.serviceID.isEmpty {
-            state.note(.touched(service: check.serviceID))
+            state.record(.touched(service: check.serviceID))
         }
     }
 
@@ -148,9 +148,9 @@ extension LocalAgent {
         }
     }
 
-    private func refuse(_ type: CheckType, isLocallyDefined: Bool) throws(ConsulError) {
-        if let refusal = type.refusal {
-            throw .internal("Check is not valid: \(refusal)")
+    private func validate(_ type: CheckType, isLocallyDefined: Bool) throws(ConsulError) {
+        if let message = type.validationError {
+            throw .internal("Check is not valid: \(message)")
         }
 
         if type.isScript && isLocallyDefined && !settings.checks.enableLocalScripts {
@@ -182,7 +182,7 @@ extension LocalAgent {
         let size = settings.checks.outputMaxSize
         let limit = size == 0 ? CheckRunner.defaultOutputMaxSize : size
         return CheckRunner(
-            run: CheckRun(checkID: check.id, number: takeRunNumber()),
+            run: CheckRun(checkID: check.id, number: nextRunNumber()),
             type: type,
             kind: kind,
             serviceID: check.serviceID,
@@ -194,21 +194,21 @@ extension LocalAgent {
     }
 
     private mutating func reapAfter(_ type: CheckType, _ id: String) -> Duration? {
-        let wanted = type.deregisterCriticalServiceAfter
-        let least = settings.checks.deregisterIntervalMin
-        guard wanted > .zero else { return nil }
+        let requested = type.deregisterCriticalServiceAfter
+        let minimum = settings.checks.deregisterIntervalMin
+        guard requested > .zero else { return nil }
 
-        if wanted >= least {
-            return wanted
+        if requested >= minimum {
+            return requested
         }
 
         log(
             .warn,
             "check has deregister interval below minimum",
-            ["check": id, "minimum_interval": GoDuration.format(least)]
+            ["check": id, "minimum_interval": GoDuration.format(minimum)]
         )
 
-        return least
+        return minimum
     }
 
     /// Returns the delay before a check first runs. It is random for probes, so that they do not all run at the same

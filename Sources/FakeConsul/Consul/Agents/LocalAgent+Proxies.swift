@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 /// A local proxy or gateway that watches the configuration entries for its settings.
-struct CentralFollower: Sendable {
+struct CentralConfigWatch: Sendable {
     /// Identifies this registration, so that a late response for an earlier one is ignored.
     let run: CheckRun
     /// The service as it was registered, without settings from the entries.
@@ -29,16 +29,16 @@ extension LocalAgent {
         return try attempt(registration.service.merged(with: central.config))
     }
 
-    mutating func followCentralConfig(_ registration: ServiceRegistration) {
+    mutating func watchCentralConfig(_ registration: ServiceRegistration) {
         let service = registration.service
-        guard settings.takesCentralConfig,
+        guard settings.usesCentralConfig,
             service.takesCentralConfig
         else {
-            return centralFollowers[service.id] = nil
+            return centralConfigWatches[service.id] = nil
         }
 
-        let follower = CentralFollower(
-            run: CheckRun(checkID: service.id, number: takeRunNumber()),
+        let watch = CentralConfigWatch(
+            run: CheckRun(checkID: service.id, number: nextRunNumber()),
             service: service,
             token: registration.token,
             isLocallyDefined: registration.isLocallyDefined,
@@ -46,17 +46,17 @@ extension LocalAgent {
             config: registration.centralConfig
         )
 
-        centralFollowers[service.id] = follower
-        ask(for: follower)
+        centralConfigWatches[service.id] = watch
+        requestServiceConfig(for: watch)
     }
 
-    private mutating func ask(for follower: CentralFollower) {
+    private mutating func requestServiceConfig(for watch: CentralConfigWatch) {
         emit(
             .readServiceConfig(
-                follower.run,
-                ServiceConfig.Question(for: follower.service),
-                token: follower.token.isEmpty ? tokens.agentOrUser : follower.token,
-                minIndex: follower.config.map { max(1, $0.index) } ?? 0
+                watch.run,
+                ServiceConfig.Query(for: watch.service),
+                token: watch.token.isEmpty ? tokens.agentOrUser : watch.token,
+                minIndex: watch.config.map { max(1, $0.index) } ?? 0
             )
         )
     }
@@ -66,30 +66,30 @@ extension LocalAgent {
         _ result: Result<CentralConfig, ConsulError>,
         at now: Instant
     ) {
-        guard var follower = centralFollowers[run.checkID], follower.run == run else { return }
+        guard var watch = centralConfigWatches[run.checkID], watch.run == run else { return }
 
         switch result {
         case .success(let central):
-            let isNews = central.config != follower.config?.config
-            follower.config = central
-            centralFollowers[run.checkID] = follower
-            if isNews {
-                apply(central.config, to: follower)
+            let didChange = central.config != watch.config?.config
+            watch.config = central
+            centralConfigWatches[run.checkID] = watch
+            if didChange {
+                apply(central.config, to: watch)
             }
-            ask(for: follower)
+            requestServiceConfig(for: watch)
         case .failure:
             emit(.schedule(.serviceConfig(run), at: now + Self.centralRetryDelay))
         }
     }
 
     mutating func retryServiceConfig(_ run: CheckRun) {
-        guard let follower = centralFollowers[run.checkID], follower.run == run else { return }
-        ask(for: follower)
+        guard let watch = centralConfigWatches[run.checkID], watch.run == run else { return }
+        requestServiceConfig(for: watch)
     }
 
-    private mutating func apply(_ config: ServiceConfig, to follower: CentralFollower) {
-        guard let merged = try? follower.service.merged(with: config),
-            let stored = state.service(follower.service.id),
+    private mutating func apply(_ config: ServiceConfig, to watch: CentralConfigWatch) {
+        guard let merged = try? watch.service.merged(with: config),
+            let stored = state.service(watch.service.id),
             !stored.isSame(as: merged)
         else {
             return
@@ -97,9 +97,9 @@ extension LocalAgent {
 
         state.add(
             merged,
-            token: follower.token,
-            isLocallyDefined: follower.isLocallyDefined,
-            isSidecar: follower.isSidecar
+            token: watch.token,
+            isLocallyDefined: watch.isLocallyDefined,
+            isSidecar: watch.isSidecar
         )
 
         reroute(checksBehind: merged)

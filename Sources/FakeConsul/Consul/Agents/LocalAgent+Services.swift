@@ -40,7 +40,7 @@ extension LocalAgent {
         }
 
         persist(registration)
-        followCentralConfig(registration)
+        watchCentralConfig(registration)
 
         if registration.replacesExistingChecks {
             for id in oldChecks where !checks.contains(where: { $0.id.hasSameBytes(as: id) }) {
@@ -58,9 +58,9 @@ extension LocalAgent {
 
         guard state.removeService(id) else { return }
 
-        centralFollowers[id] = nil
+        centralConfigWatches[id] = nil
         if !keepingFiles {
-            forget(.services, id: id)
+            removeFile(.services, id: id)
         }
 
         for check in checks {
@@ -87,14 +87,14 @@ extension LocalAgent {
         )
 
         for check in checks {
-            let refusal = state.add(
+            let message = state.add(
                 check,
                 token: registration.token,
                 isLocallyDefined: registration.isLocallyDefined
             )
 
-            if let refusal {
-                throw .internal(refusal)
+            if let message {
+                throw .internal(message)
             }
         }
 
@@ -126,8 +126,8 @@ extension LocalAgent {
         }
 
         for type in registration.checks {
-            if let refusal = type.refusal {
-                throw .internal("Check is not valid: \(refusal)")
+            if let message = type.validationError {
+                throw .internal("Check is not valid: \(message)")
             }
         }
 
@@ -135,17 +135,17 @@ extension LocalAgent {
         warnAboutDNS(registration.service)
         let service = registration.service
         if settings.release.has(.meshPorts),
-            let refusal = service.meshPortsRefusal(isSidecar: registration.isSidecar)
+            let message = service.meshPortsError(isSidecar: registration.isSidecar)
         {
-            throw .internal(service.ports?.refusal ?? refusal)
+            throw .internal(service.ports?.validationError ?? message)
         }
 
         // A sidecar can have both, because it gets a port if it has none.
         if service.port != 0 && service.hasNamedPorts {
             throw .internal("Both port and ports cannot be set")
         }
-        if let refusal = Self.refusal(ofTaggedAddresses: service.taggedAddresses ?? [:]) {
-            throw .internal(refusal)
+        if let message = Self.validationError(ofTaggedAddresses: service.taggedAddresses ?? [:]) {
+            throw .internal(message)
         }
     }
 
@@ -170,7 +170,7 @@ extension LocalAgent {
         log(.warn, "\(subject) will not be discoverable via DNS due to \(reason)", [key: name])
     }
 
-    private static func refusal(ofTaggedAddresses addresses: SortedMap<ServiceAddress>) -> String? {
+    private static func validationError(ofTaggedAddresses addresses: SortedMap<ServiceAddress>) -> String? {
         for (name, wantsIPv4) in [("lan_ipv4", true), ("wan_ipv4", true), ("lan_ipv6", false)] {
             guard let tagged = addresses[name] else { continue }
             if IPAddress(tagged.address).map({ $0.v4 != nil }) != wantsIPv4 {
@@ -227,13 +227,13 @@ extension LocalAgent {
     private mutating func cleanUp(service: String?, checks: [String]) {
         if let service {
             _ = state.removeService(service)
-            forget(.services, id: service)
+            removeFile(.services, id: service)
         }
 
         for check in checks {
             stopRunners(of: check)
             state.removeCheck(check)
-            forget(.checks, id: check)
+            removeFile(.checks, id: check)
         }
     }
 

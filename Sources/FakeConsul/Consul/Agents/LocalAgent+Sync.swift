@@ -57,11 +57,11 @@ extension LocalAgent {
         }
 
         syncs.isAdvancing = false
-        if !isHeld {
+        if !isLocked {
             drainSignals(at: now)
         }
 
-        releaseFacts(at: now)
+        processQueuedInputs(at: now)
     }
 
     private mutating func beginNextSync() -> Bool {
@@ -92,7 +92,7 @@ extension LocalAgent {
         emit(.touch(service: nil))
     }
 
-    mutating func wrote(_ write: LocalWrite, _ outcome: LocalWrite.Outcome, at now: Instant) {
+    mutating func writeCompleted(_ write: LocalWrite, _ outcome: LocalWrite.Outcome, at now: Instant) {
         state.receive(outcome, of: write)
         syncs.run?.receive(outcome, of: write)
         report(write, outcome)
@@ -111,23 +111,23 @@ extension LocalAgent {
     }
 
     private mutating func report(_ write: LocalWrite, _ outcome: LocalWrite.Outcome) {
-        let words = Self.words(for: write.target)
+        let messages = Self.logMessages(for: write.target)
         switch outcome {
         case .done:
-            log(.info, words.done, words.id.isEmpty ? [:] : [words.what: words.id])
+            log(.info, messages.done, messages.id.isEmpty ? [:] : [messages.what: messages.id])
         case .denied(let accessor):
-            let id = words.id.isEmpty ? node.id : words.id
-            log(.warn, words.denied + " blocked by ACLs", [words.what: id, "accessorID": accessor])
+            let id = messages.id.isEmpty ? node.id : messages.id
+            log(.warn, messages.denied + " blocked by ACLs", [messages.what: id, "accessorID": accessor])
         case .failed(let error):
             log(
                 .warn,
-                words.failed,
-                words.id.isEmpty ? ["error": error] : [words.what: words.id, "error": error]
+                messages.failed,
+                messages.id.isEmpty ? ["error": error] : [messages.what: messages.id, "error": error]
             )
         }
     }
 
-    private static func words(
+    private static func logMessages(
         for target: LocalWrite.Target
     ) -> (what: String, id: String, done: String, denied: String, failed: String) {
         switch target {

@@ -7,7 +7,7 @@
 /// through an outage.
 struct LocalAgent: Sendable {
     /// An input for the agent. Most inputs are queued while a sync is writing.
-    enum Fact: Sendable {
+    enum Input: Sendable {
         case timer(LocalTimer)
         case probed(CheckRun, status: HealthStatus, output: String)
         case readCatalog(Result<CatalogNodeView, ConsulError>)
@@ -31,15 +31,15 @@ struct LocalAgent: Sendable {
 
     var runners = CheckRunners()
     var exposed = ExposedChecks()
-    var centralFollowers = SortedMap<CentralFollower>()
+    var centralConfigWatches = SortedMap<CentralConfigWatch>()
     /// The last reported states of TTL checks, which survive restarts.
     var persistedStates = SortedMap<PersistedCheckState>()
     /// The reason why a service or check of the configuration is invalid; nil if all are valid.
-    var refusedDefinition: String?
+    var definitionError: String?
     private var runCount: UInt64 = 0
     private var effects: [LocalEffect] = []
-    private var heldFacts: [Fact] = []
-    private var isReleasing = false
+    private var queuedInputs: [Input] = []
+    private var isProcessingQueue = false
 
     init(node: Node, settings: LocalSettings, random: SeededRandom) {
         state = LocalState(nodeName: node.name)
@@ -54,7 +54,7 @@ struct LocalAgent: Sendable {
     }
 
     /// True while a sync is writing. Nothing may read or change the local state until it ends.
-    var isHeld: Bool { syncs.isWriting }
+    var isLocked: Bool { syncs.isWriting }
 
     mutating func emit(_ effect: LocalEffect) {
         effects.append(effect)
@@ -72,7 +72,7 @@ struct LocalAgent: Sendable {
         effects.takeAll()
     }
 
-    mutating func takeRunNumber() -> UInt64 {
+    mutating func nextRunNumber() -> UInt64 {
         runCount += 1
         return runCount
     }
@@ -87,17 +87,17 @@ struct LocalAgent: Sendable {
         drainSignals(at: now)
     }
 
-    mutating func receive(_ fact: Fact, at now: Instant) {
-        if case .timer(.antiEntropy(let timer)) = fact {
+    mutating func receive(_ input: Input, at now: Instant) {
+        if case .timer(.antiEntropy(let timer)) = input {
             return perform(antiEntropy.fired(timer), at: now)
         }
-        guard !isHeld else { return heldFacts.append(fact) }
-        handle(fact, at: now)
+        guard !isLocked else { return queuedInputs.append(input) }
+        handle(input, at: now)
         drainSignals(at: now)
     }
 
-    private mutating func handle(_ fact: Fact, at now: Instant) {
-        switch fact {
+    private mutating func handle(_ input: Input, at now: Instant) {
+        switch input {
         case .timer(.check(let run)):
             checkDue(run, at: now)
         case .timer(.serviceConfig(let run)):
@@ -131,11 +131,11 @@ struct LocalAgent: Sendable {
 
     /// The maximum number of rounds in which a change propagates from alias to alias. Circular aliases could propagate
     /// it forever. Beyond this limit, they wait for their next regular evaluation.
-    private static let longestAliasChain = 64
+    private static let maxAliasRounds = 64
 
     /// Handles the local state's signals until there are none left. A sync starts last because it blocks the state.
     mutating func drainSignals(at now: Instant) {
-        var isSyncWanted = false
+        var needsSync = false
         var rounds = 0
 
         // Thousands of services may have changed, and few agents have aliases.
@@ -151,12 +151,12 @@ struct LocalAgent: Sendable {
             var notified = SortedMap<Bool>()
             for signal in signals {
                 switch signal {
-                case .syncWanted:
-                    isSyncWanted = true
+                case .syncRequested:
+                    needsSync = true
                 case .touched(let service):
                     emit(.touch(service: service))
                 case .aliasesNotified(let service):
-                    guard rounds <= Self.longestAliasChain, notified[service] == nil else { continue }
+                    guard rounds <= Self.maxAliasRounds, notified[service] == nil else { continue }
                     notified[service] = true
                     if hasAliases {
                         evaluateAliases(of: service, at: now)
@@ -173,21 +173,21 @@ struct LocalAgent: Sendable {
             }
         }
 
-        if isSyncWanted {
+        if needsSync {
             perform(antiEntropy.changed(), at: now)
         }
     }
 
-    mutating func releaseFacts(at now: Instant) {
-        guard !isReleasing else { return }
+    mutating func processQueuedInputs(at now: Instant) {
+        guard !isProcessingQueue else { return }
 
-        isReleasing = true
-        while !isHeld, !heldFacts.isEmpty {
-            handle(heldFacts.removeFirst(), at: now)
+        isProcessingQueue = true
+        while !isLocked, !queuedInputs.isEmpty {
+            handle(queuedInputs.removeFirst(), at: now)
             drainSignals(at: now)
         }
 
-        isReleasing = false
+        isProcessingQueue = false
     }
 }
 
@@ -203,7 +203,7 @@ indirect enum LocalEffect: Sendable {
     case readAlias(check: CheckRun, node: String, token: String, minIndex: UInt64)
     /// Read a proxy's settings from the configuration entries, and pass them to `readServiceConfig`. Blocks like
     /// `readAlias`.
-    case readServiceConfig(CheckRun, ServiceConfig.Question, token: String, minIndex: UInt64)
+    case readServiceConfig(CheckRun, ServiceConfig.Query, token: String, minIndex: UInt64)
     case probe(CheckRun, CheckType)
     case cancelProbe(CheckRun)
     /// Wake the blocking queries on the agent's services, and those on this service if there is one.

@@ -121,11 +121,11 @@ struct LocalAntiEntropy: Sendable {
     }
 
     /// The largest cluster size at which sync delays are not scaled up (`consul agent/ae/ae.go scaleThreshold`).
-    static let usualSize = 128
+    static let scaleThreshold = 128
 
     static func scale(nodes: Int) -> Int {
         var factor = 1
-        var threshold = usualSize
+        var threshold = scaleThreshold
         while nodes > threshold && factor < 32 {
             factor += 1
             threshold *= 2

@@ -15,7 +15,7 @@ extension LocalAgent {
     /// catalog.
     private static var writer: JSONWriter {
         var json = JSONWriter(.newest)
-        json.showsNil = true
+        json.writesNilAsNull = true
         return json
     }
 
@@ -64,7 +64,7 @@ extension LocalAgent {
         emit(.file(.write(.checkState, id: state.checkID, json.bytes)))
     }
 
-    mutating func forget(_ folder: LocalFile.Folder, id: String) {
+    mutating func removeFile(_ folder: LocalFile.Folder, id: String) {
         if folder == .checkState {
             persistedStates[id] = nil
         }
@@ -76,7 +76,7 @@ extension LocalAgent {
         guard let state = persistedStates[check.id] else { return }
         guard now.seconds < state.expires else {
             log(.debug, "check state expired, not restoring", ["check": check.id])
-            return forget(.checkState, id: check.id)
+            return removeFile(.checkState, id: check.id)
         }
 
         check.output = state.output
@@ -119,7 +119,7 @@ extension LocalAgent {
             let value = try JSONObjectReader.read(
                 JSONParser.parse(file, .whole),
                 shape,
-                refusesUnknown: false,
+                rejectsUnknown: false,
                 release: .newest,
                 fields
             )
@@ -183,7 +183,7 @@ extension LocalAgent {
         let id = registration.service.id
         if state.service(id) != nil {
             log(.debug, "service exists, not restoring from file", ["service": id, "file": path])
-            return forget(.services, id: id)
+            return removeFile(.services, id: id)
         }
 
         log(.debug, "restored service definition from file", ["service": id, "file": path])
@@ -220,14 +220,14 @@ extension LocalAgent {
         let id = registration.check.id
         if state.check(id) != nil {
             log(.debug, "check exists, not restoring from file", ["check": id, "file": path])
-            return forget(.checks, id: id)
+            return removeFile(.checks, id: id)
         }
 
         do {
             try add(registration, at: now)
         } catch {
             log(.warn, "Failed to restore check", ["check": id, "error": error.message])
-            forget(.checks, id: id)
+            removeFile(.checks, id: id)
         }
 
         log(.debug, "restored health check from file", ["check": id, "file": path])
@@ -246,7 +246,7 @@ struct LocalFiles: Sendable {
 
     var isEmpty: Bool { self[.services].isEmpty && self[.checks].isEmpty && self[.checkState].isEmpty }
 
-    mutating func carryOut(_ file: LocalFile) {
+    mutating func apply(_ file: LocalFile) {
         switch file {
         case .write(let folder, let id, let content):
             folders[folder, default: [:]][folder.fileName(of: id)] = content

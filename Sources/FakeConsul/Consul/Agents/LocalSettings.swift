@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 struct LocalSettings: Sendable {
-    var release = ConsulRelease.standard
+    var release = ConsulRelease.defaultRelease
     var checks = AgentConfiguration.Checks()
     var antiEntropyInterval = Duration.seconds(60)
     /// The ports for sidecars that are registered without one. They start at 0 if the agent assigns none.
@@ -15,7 +15,7 @@ struct LocalSettings: Sendable {
     /// True if registrations from the API survive a reload.
     var persists: Bool { !dataDirectory.isEmpty || isInSimulatedCluster }
     /// True if proxies take settings from configuration entries (`enable_central_service_config`).
-    var takesCentralConfig = true
+    var usesCentralConfig = true
 }
 
 extension LocalSettings {
@@ -25,7 +25,7 @@ extension LocalSettings {
         antiEntropyInterval = configuration.agent.antiEntropyInterval
         sidecarPorts = configuration.ports.sidecar
         exposedPorts = configuration.ports.expose
-        takesCentralConfig = configuration.agent.enableCentralServiceConfig
+        usesCentralConfig = configuration.agent.enableCentralServiceConfig
         dataDirectory = configuration.isDevMode ? "" : configuration.identity.dataDirectory
         isInSimulatedCluster = configuration.simulation.isCluster
     }
@@ -35,12 +35,14 @@ extension LocalAgent {
     /// Registers the services and checks from the configuration files. The first error is recorded in
     /// `definitionError`.
     mutating func registerDefinitions(of configuration: AgentConfiguration, at now: Instant) {
-        refusedDefinition = nil
+        definitionError = nil
         for document in configuration.services {
             do throws(ConsulError) {
                 try register(service: document, at: now)
             } catch {
-                refuse("Failed to register service \(GoQuote.quote(document.text("name"))): \(error.message)")
+                recordDefinitionError(
+                    "Failed to register service \(GoQuote.quote(document.text("name"))): \(error.message)"
+                )
             }
         }
 
@@ -48,14 +50,14 @@ extension LocalAgent {
             do throws(ConsulError) {
                 try register(check: document, at: now)
             } catch {
-                refuse("Failed to register check '\(document.text("name"))': \(error.message)")
+                recordDefinitionError("Failed to register check '\(document.text("name"))': \(error.message)")
             }
         }
     }
 
-    private mutating func refuse(_ reason: String) {
+    private mutating func recordDefinitionError(_ reason: String) {
         log(.error, reason)
-        refusedDefinition = refusedDefinition ?? reason
+        definitionError = definitionError ?? reason
     }
 
     private mutating func register(service document: JSONValue, at now: Instant) throws(ConsulError) {

@@ -3,7 +3,7 @@
 /// The services and checks of one agent, and whether they are in sync with the catalog (`consul agent/local`).
 struct LocalState: Sendable {
     enum Signal: Equatable, Sendable {
-        case syncWanted
+        case syncRequested
         /// The service with this ID or one of its checks changed. Blocking queries on it must wake.
         case touched(service: String)
         case aliasesNotified(service: String)
@@ -50,7 +50,7 @@ struct LocalState: Sendable {
         self.nodeName = nodeName
     }
 
-    mutating func note(_ signal: Signal) {
+    mutating func record(_ signal: Signal) {
         signals.append(signal)
     }
 
@@ -129,13 +129,13 @@ struct LocalState: Sendable {
         }
 
         services[service.id] = entry
-        note(.touched(service: service.id))
+        record(.touched(service: service.id))
 
         if old == nil {
-            note(.aliasesNotified(service: service.id))
+            record(.aliasesNotified(service: service.id))
         }
 
-        note(.syncWanted)
+        record(.syncRequested)
     }
 
     /// Marks a service as removed, until the catalog no longer has it. Returns false if there is none.
@@ -145,9 +145,9 @@ struct LocalState: Sendable {
         entry.isInSync = false
         entry.isDeleted = true
         services[id] = entry
-        note(.touched(service: id))
-        note(.aliasesNotified(service: id))
-        note(.syncWanted)
+        record(.touched(service: id))
+        record(.aliasesNotified(service: id))
+        record(.syncRequested)
         return true
     }
 
@@ -184,8 +184,8 @@ struct LocalState: Sendable {
         }
 
         set(check: check.id, to: entry)
-        note(.aliasesNotified(service: check.serviceID))
-        note(.syncWanted)
+        record(.aliasesNotified(service: check.serviceID))
+        record(.syncRequested)
         return nil
     }
 
@@ -202,13 +202,13 @@ struct LocalState: Sendable {
 
             if keepsStatus && checkSettings.updateInterval > .zero {
                 if !entry.hasDeferredSync {
-                    note(.syncDeferred(check: id))
+                    record(.syncDeferred(check: id))
                 }
                 entry.hasDeferredSync = true
             } else {
                 entry.isInSync = false
-                note(.aliasesNotified(service: check.serviceID))
-                note(.syncWanted)
+                record(.aliasesNotified(service: check.serviceID))
+                record(.syncRequested)
             }
 
             entry.check = check
@@ -223,7 +223,7 @@ struct LocalState: Sendable {
         entry.hasDeferredSync = false
         if !entry.isDeleted {
             entry.isInSync = false
-            note(.syncWanted)
+            record(.syncRequested)
         }
 
         checks[id] = entry
@@ -231,11 +231,11 @@ struct LocalState: Sendable {
 
     mutating func removeCheck(_ id: String) {
         guard var entry = checks[id], !entry.isDeleted else { return }
-        note(.aliasesNotified(service: entry.check?.serviceID ?? ""))
+        record(.aliasesNotified(service: entry.check?.serviceID ?? ""))
         entry.isInSync = false
         entry.isDeleted = true
         checks[id] = entry
-        note(.syncWanted)
+        record(.syncRequested)
     }
 
     // MARK: Permissions

@@ -97,14 +97,14 @@ extension LocalState {
         guard !entry.isInSync, let service = entry.service else { return nil }
 
         let token = token(entry.token, isLocallyDefined: entry.isLocallyDefined, tokens)
-        let riding = entries(ofService: id).filter {
+        let piggybackedChecks = entries(ofService: id).filter {
             !$0.isInSync && self.token($0.token, isLocallyDefined: $0.isLocallyDefined, tokens) == token
         }
         return LocalWrite(
             target: .service(id),
             token: token,
             service: service,
-            checks: riding.compactMap(\.check),
+            checks: piggybackedChecks.compactMap(\.check),
             skipsNodeUpdate: isNodeInSync
         )
     }

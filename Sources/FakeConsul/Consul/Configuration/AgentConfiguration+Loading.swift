@@ -4,7 +4,7 @@ extension AgentConfiguration {
     struct Inputs {
         let flags: AgentFlags
         let files: [ConfigurationSource]
-        let facts: ConfigurationFacts
+        let environment: ConfigurationEnvironment
         var warnings: [String] = []
     }
 
@@ -22,7 +22,7 @@ extension AgentConfiguration {
             tree.merge(try source.read(report, release))
         }
 
-        inputs.flags.values.warnOfKeysWithoutEffect(report)
+        inputs.flags.values.warnAboutIgnoredKeys(report)
         tree.merge(inputs.flags.values)
 
         for source in fragments {
@@ -37,7 +37,7 @@ extension AgentConfiguration {
 
         var configuration = inputs.flags.isDevMode ? AgentConfiguration.development : AgentConfiguration()
         configuration.settings = settings
-        configuration.facts = inputs.facts
+        configuration.environment = inputs.environment
         configuration.simulation.release = release
         configuration.simulation.shape = shape
 
@@ -46,9 +46,9 @@ extension AgentConfiguration {
         }
 
         var definitions = DefinitionReader(report: report, release: release)
-        try configuration.fill(from: StanzaReader(tree, report: report), inputs.facts, &definitions)
+        try configuration.fill(from: StanzaReader(tree, report: report), inputs.environment, &definitions)
         try configuration.checkAgentReleases()
-        try configuration.validate(inputs.facts, report, definitions.refusals)
+        try configuration.validate(inputs.environment, report, definitions.errors)
 
         if !report.withoutEffect.isEmpty {
             report.warn(ConfigurationReport.noEffect + report.withoutEffect.joined(separator: ", "))
@@ -64,14 +64,14 @@ extension AgentConfiguration {
     ) throws(FormatError) -> ConsulRelease {
         let flag = flags.values.table("simulation").string("consul_version") ?? ""
         let names = files.map(\.consulVersion) + [flag] + fragments.map(\.consulVersion)
-        guard let name = names.last(where: { !$0.isEmpty }) else { return .standard }
+        guard let name = names.last(where: { !$0.isEmpty }) else { return .defaultRelease }
 
         if let release = ConsulRelease(name) {
             return release
         }
 
-        let refusal = "simulation.consul_version: must be \(ConsulRelease.form), not \(GoQuote.quote(name))"
-        throw FormatError(GoMultiError.text([refusal]))
+        let message = "simulation.consul_version: must be \(ConsulRelease.expectedFormat), not \(GoQuote.quote(name))"
+        throw FormatError(GoMultiError.text([message]))
     }
 
     /// Switches to another release, and applies the defaults that depend on it.
@@ -82,7 +82,7 @@ extension AgentConfiguration {
     }
 
     /// Returns the error that a release would report at startup for these settings, or nil if it accepts them.
-    func refusal(by release: ConsulRelease) -> String? {
+    func validationError(by release: ConsulRelease) -> String? {
         let source = ConfigurationSource(
             name: "the configuration",
             format: .json,
@@ -137,7 +137,7 @@ extension AgentConfiguration {
 
     private mutating func fill(
         from root: StanzaReader,
-        _ facts: ConfigurationFacts,
+        _ environment: ConfigurationEnvironment,
         _ definitions: inout DefinitionReader
     ) throws(FormatError) {
         let isServer = root.tree.bool("server") ?? server.isEnabled
@@ -156,8 +156,8 @@ extension AgentConfiguration {
         services = root.tree.records("services").map { definitions.service($0) }
         try simulation.readInstances(root, &definitions)
         try ports.complete(root.stanza("ports"))
-        try addresses.read(root, ports, facts.interfaces, simulation.release)
-        try readTemplates(root, facts.interfaces)
+        try addresses.read(root, ports, environment.interfaces, simulation.release)
+        try readTemplates(root, environment.interfaces)
 
         for segment in root.tree.records("segments") where segment.int("port") ?? 0 <= 0 {
             let name = GoQuote.quote(segment.string("name") ?? "")
@@ -166,7 +166,7 @@ extension AgentConfiguration {
 
         telemetry.readFilter(root.stanza("telemetry"))
         try performance.check()
-        autoConfig.complete(root.stanza("auto_config"), environmentToken: facts.introToken)
+        autoConfig.complete(root.stanza("auto_config"), environmentToken: environment.introToken)
 
         if autoEncrypt.allowTLS || autoConfig.isEnabled {
             connect.isEnabled = true
@@ -177,7 +177,7 @@ extension AgentConfiguration {
         try configEntries.check(simulation.release)
         try join.readNetworks(root)
         ui.complete(root)
-        identity.complete(root.tree, hostName: facts.hostName)
+        identity.complete(root.tree, hostName: environment.hostName)
 
         if agent.sessionTTLMin == .zero {
             agent.sessionTTLMin = .seconds(10)
@@ -206,9 +206,9 @@ extension AgentConfiguration {
             }
         }
 
-        join.lan = expander.texts("retry_join", root.tree.strings("retry_join") ?? [])
-        join.wan = expander.texts("retry_join_wan", root.tree.strings("retry_join_wan") ?? [])
-        server.primaryGateways = expander.texts(
+        join.lan = expander.expandAll("retry_join", root.tree.strings("retry_join") ?? [])
+        join.wan = expander.expandAll("retry_join_wan", root.tree.strings("retry_join_wan") ?? [])
+        server.primaryGateways = expander.expandAll(
             "primary_gateways",
             root.tree.strings("primary_gateways") ?? []
         )
@@ -220,7 +220,7 @@ extension AgentConfiguration {
         _ tree: ConfigurationTree,
         _ report: ConfigurationReport
     ) throws(FormatError) {
-        let hasAutoCert = isGivenCertificates && tls.grpc.useAutoCert
+        let hasAutoCert = usesAutoTLS && tls.grpc.useAutoCert
         guard !tls.grpc.certFile.isEmpty || hasAutoCert,
             ports.grpc >= 0,
             !tree.table("ports").has("grpc_tls")
@@ -232,7 +232,7 @@ extension AgentConfiguration {
             "the `ports.grpc` listener no longer supports TLS. Use `ports.grpc_tls` instead. This message is appearing "
             + "because GRPC is configured to use TLS, but `ports.grpc_tls` is not defined"
         guard tree.has("cert_file") else { throw FormatError(message) }
-        report.warnOfRefusal(message)
+        report.warnThatConsulRejects(message)
     }
 
     // MARK: Reload
@@ -281,7 +281,7 @@ extension AgentConfiguration {
 }
 
 /// The properties of the machine that a configuration depends on. The shell collects them.
-struct ConfigurationFacts: Sendable {
+struct ConfigurationEnvironment: Sendable {
     let hostName: String
     let interfaces: NetworkInterfaces
     /// `CONSUL_INTRO_TOKEN`; empty for none.

@@ -6,7 +6,7 @@ extension AgentConfiguration {
     /// Throws the errors that make an agent exit before it prints its banner: an unknown log level or an invalid node
     /// ID.
     package func checkBeforeStart() throws(FormatError) {
-        try refuse(
+        try reject(
             if: log.level == nil,
             "Invalid log level: \(log.levelName). Valid log levels are: [TRACE DEBUG INFO WARN ERR ERROR]"
         )
@@ -22,15 +22,15 @@ extension AgentConfiguration {
     }
 
     /// The error that makes the agent exit right after it prints its banner, or nil.
-    var startRefusal: String? {
-        if let refusal = keyRefusal {
-            return "Failed to configure keyring: \(refusal)"
+    var startupError: String? {
+        if let message = keyError {
+            return "Failed to configure keyring: \(message)"
         }
         let role = server.isEnabled ? "server" : "client"
-        return (protocolRefusal ?? policyRefusal).map { "Failed to start Consul \(role): \($0)" }
+        return (protocolError ?? policyError).map { "Failed to start Consul \(role): \($0)" }
     }
 
-    private var keyRefusal: String? {
+    private var keyError: String? {
         guard !encryption.key.isEmpty,
             let key = try? Base64.standard.decode(encryption.key),
             ![16, 24, 32].contains(key.count)
@@ -38,11 +38,11 @@ extension AgentConfiguration {
             return nil
         }
 
-        let refusal = "key size must be 16, 24 or 32 bytes"
-        return encryption.disableKeyringFile ? refusal : "Invalid key: " + refusal
+        let message = "key size must be 16, 24 or 32 bytes"
+        return encryption.disableKeyringFile ? message : "Invalid key: " + message
     }
 
-    private var protocolRefusal: String? {
+    private var protocolError: String? {
         let version = raft.rpcProtocolVersion
         if (2...3).contains(version) {
             return nil
@@ -50,7 +50,7 @@ extension AgentConfiguration {
         return "Protocol version '\(version)' too \(version < 2 ? "low" : "high"). Must be in range: [2, 3]"
     }
 
-    private var policyRefusal: String? {
+    private var policyError: String? {
         if !["allow", "deny"].contains(acl.defaultPolicy) {
             return "Unsupported default ACL policy: \(acl.defaultPolicy)"
         }

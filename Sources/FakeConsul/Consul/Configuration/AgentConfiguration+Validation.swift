@@ -3,11 +3,11 @@
 extension AgentConfiguration {
     /// Rejects invalid settings with Consul's errors, in its order (agent/config/builder.go `validate`).
     func validate(
-        _ facts: ConfigurationFacts,
+        _ environment: ConfigurationEnvironment,
         _ report: ConfigurationReport,
-        _ refusedDefinitions: [String]
+        _ definitionErrors: [String]
     ) throws(FormatError) {
-        try refuse(
+        try reject(
             if: raft.protocolVersion != 3,
             "raft_protocol version \(raft.protocolVersion) is not supported by this version of Consul"
         )
@@ -21,27 +21,27 @@ extension AgentConfiguration {
             )
         }
 
-        try refuse(if: identity.dataDirectory.isEmpty && !isDevMode, "data_dir cannot be empty")
+        try reject(if: identity.dataDirectory.isEmpty && !isDevMode, "data_dir cannot be empty")
         try ui.validate()
-        try checkDataDirectory(facts)
+        try checkDataDirectory(environment)
         try checkNodeName(report)
         try checkInstances()
         try checkAddresses()
         try checkServerMode()
         try checkSettings()
         try checkMeshGateways()
-        try checkServerFiles(facts)
+        try checkServerFiles(environment)
         try checkUniqueAddresses()
         try report.check()
 
-        if let refusal = refusedDefinitions.first {
-            throw FormatError(refusal)
+        if let message = definitionErrors.first {
+            throw FormatError(message)
         }
 
         try connect.checkProvider()
         try checkRoles()
         warn(report)
-        try checkOpenFiles(facts)
+        try checkOpenFiles(environment)
         try checkAutoConfig(report)
 
         if checks.enableScripts && !acl.isEnabled && http.allowWriteFrom.isEmpty {
@@ -66,18 +66,18 @@ extension AgentConfiguration {
                 || byte == UInt8(ascii: "-")
         }
 
-        try refuse(
+        try reject(
             if: !isBasic,
             "\(field) can only contain lowercase alphanumeric, - or _ characters. received: \(GoQuote.quote(name))"
         )
     }
 
-    private func checkDataDirectory(_ facts: ConfigurationFacts) throws(FormatError) {
+    private func checkDataDirectory(_ environment: ConfigurationEnvironment) throws(FormatError) {
         if isDevMode {
             return
         }
 
-        switch facts.status(identity.dataDirectory) {
+        switch environment.status(identity.dataDirectory) {
         case .absent, .directory:
             return
         case .file:
@@ -89,7 +89,7 @@ extension AgentConfiguration {
 
     private func checkNodeName(_ report: ConfigurationReport) throws(FormatError) {
         let name = identity.nodeName
-        try refuse(if: name.isEmpty, "node_name cannot be empty")
+        try reject(if: name.isEmpty, "node_name cannot be empty")
         let quoted = GoQuote.quote(name)
         if !name.utf8.allSatisfy(Self.isHostNameByte) {
             report.warn(
@@ -109,97 +109,97 @@ extension AgentConfiguration {
         byte.isASCIILetter || byte.isASCIIDigit || byte == UInt8(ascii: "-") || byte == UInt8(ascii: "\\")
     }
 
-    static let segmentsRefusal = "Network segments are not supported in this version of Consul"
+    static let segmentsError = "Network segments are not supported in this version of Consul"
 
     private func checkAddresses() throws(FormatError) {
-        try refuse(
+        try reject(
             if: addresses.advertiseLAN.isUnspecified,
             "Advertise address cannot be 0.0.0.0, :: or [::]"
         )
 
-        try refuse(
+        try reject(
             if: addresses.advertiseWAN.isUnspecified,
             "Advertise WAN address cannot be 0.0.0.0, :: or [::]"
         )
 
-        try refuse(if: identity.hasSegments, Self.segmentsRefusal)
-        try refuse(if: addresses.dns.contains(where: \.isUnix), "DNS address cannot be a unix socket")
+        try reject(if: identity.hasSegments, Self.segmentsError)
+        try reject(if: addresses.dns.contains(where: \.isUnix), "DNS address cannot be a unix socket")
 
         if dns.recursors.contains(where: ["0.0.0.0", "::", "[::]"].contains) {
             throw FormatError("DNS recursor address cannot be 0.0.0.0, :: or [::]")
         }
 
         let reserved = ["service", "connect", "node", "query", "addr", identity.datacenter]
-        try refuse(
+        try reject(
             if: reserved.contains(where: { dns.alternateDomain.hasPrefix($0 + ".") }),
             "alt_domain cannot start with {service,connect,node,query,addr,\(identity.datacenter)}"
         )
     }
 
     private func checkServerMode() throws(FormatError) {
-        try refuse(
+        try reject(
             if: server.bootstrap && !server.isEnabled,
             "'bootstrap = true' requires 'server = true'"
         )
 
         let expected = server.bootstrapExpect
-        try refuse(
+        try reject(
             if: expected < 0,
             "bootstrap_expect cannot be \(expected). Must be greater than or equal to zero"
         )
 
         guard expected > 0 else { return }
 
-        try refuse(if: !server.isEnabled, "'bootstrap_expect > 0' requires 'server = true'")
-        try refuse(if: isDevMode, "'bootstrap_expect > 0' not allowed in dev mode")
-        try refuse(
+        try reject(if: !server.isEnabled, "'bootstrap_expect > 0' requires 'server = true'")
+        try reject(if: isDevMode, "'bootstrap_expect > 0' not allowed in dev mode")
+        try reject(
             if: server.bootstrap,
             "'bootstrap_expect > 0' and 'bootstrap = true' are mutually exclusive"
         )
     }
 
     private func checkSettings() throws(FormatError) {
-        try refuse(
+        try reject(
             if: checks.outputMaxSize < 1,
             "check_output_max_size must be positive, to discard check output use the discard_check_output flag"
         )
 
         try Self.checkNotNegative("autopilot.max_trailing_logs", autopilot.maxTrailingLogs)
         try Self.checkBasicName("primary_datacenter", identity.primaryDatacenter, mayBeEmpty: true)
-        try refuse(if: !isDevMode && ui.isEnabled && !ui.directory.isEmpty, UI.conflictMessage)
+        try reject(if: !isDevMode && ui.isEnabled && !ui.directory.isEmpty, UI.conflictMessage)
         try Self.checkNotNegative("dns_config.udp_answer_limit", dns.udpAnswerLimit)
         try Self.checkNotNegative("dns_config.a_record_limit", dns.aRecordLimit)
 
-        if let refusal = Metadata.refusal(ofNode: StringMap(identity.nodeMeta)) {
-            throw FormatError("node_meta invalid: \(refusal)")
+        if let message = Metadata.validationError(ofNode: StringMap(identity.nodeMeta)) {
+            throw FormatError("node_meta invalid: \(message)")
         }
 
         _ = try attempt(Base64.standard.decode(encryption.key), failure: "encrypt has invalid key")
     }
 
     private static func checkNotNegative(_ name: String, _ value: Int) throws(FormatError) {
-        try refuse(if: value < 0, "\(name) cannot be \(value). Must be greater than or equal to zero")
+        try reject(if: value < 0, "\(name) cannot be \(value). Must be greater than or equal to zero")
     }
 
     private func checkMeshGateways() throws(FormatError) {
         let setting = "'connect.enable_mesh_gateway_wan_federation = true'"
         if connect.meshGatewayWANFederation {
-            try refuse(if: !server.isEnabled, "\(setting) requires 'server = true'")
+            try reject(if: !server.isEnabled, "\(setting) requires 'server = true'")
             if identity.nodeName.utf8.contains(UInt8(ascii: "/")) {
                 throw FormatError("\(setting) requires that 'node_name' not contain '/' characters")
             }
-            try refuse(if: !join.wan.isEmpty, "'retry_join_wan' is incompatible with \(setting)")
+            try reject(if: !join.wan.isEmpty, "'retry_join_wan' is incompatible with \(setting)")
         }
 
         guard !server.primaryGateways.isEmpty else { return }
 
-        try refuse(if: !server.isEnabled, "'primary_gateways' requires 'server = true'")
+        try reject(if: !server.isEnabled, "'primary_gateways' requires 'server = true'")
         if identity.isInPrimaryDatacenter {
             throw FormatError("'primary_gateways' should only be configured in a secondary datacenter")
         }
     }
 
-    private func checkServerFiles(_ facts: ConfigurationFacts) throws(FormatError) {
+    private func checkServerFiles(_ environment: ConfigurationEnvironment) throws(FormatError) {
         guard server.isEnabled else { return }
 
         let hasDefault = simulation.release.has(.logStoreChoice)
@@ -207,7 +207,7 @@ extension AgentConfiguration {
             throw FormatError("raft_logstore.backend must be one of 'boltdb' or 'wal'")
         }
 
-        try refuse(
+        try reject(
             if: raft.logStore.walSegmentMegabytes < 1,
             "raft_logstore.wal.segment_size_mb cannot be less than 1MB"
         )
@@ -252,12 +252,12 @@ extension AgentConfiguration {
     }
 
     private func checkRoles() throws(FormatError) {
-        try refuse(
+        try reject(
             if: server.isEnabled && autoEncrypt.tls,
             "auto_encrypt.tls can only be used on a client."
         )
 
-        try refuse(
+        try reject(
             if: !server.isEnabled && autoEncrypt.allowTLS,
             "auto_encrypt.allow_tls can only be used on a server."
         )
@@ -267,9 +267,9 @@ extension AgentConfiguration {
         }
     }
 
-    private func checkOpenFiles(_ facts: ConfigurationFacts) throws(FormatError) {
+    private func checkOpenFiles(_ environment: ConfigurationEnvironment) throws(FormatError) {
         let wanted = limits.httpMaxConnectionsPerClient
-        guard wanted > 0, let limit = facts.openFileLimit, limit < UInt64(wanted) &+ 20 else { return }
+        guard wanted > 0, let limit = environment.openFileLimit, limit < UInt64(wanted) &+ 20 else { return }
         throw FormatError(
             "system allows a max of \(limit) file descriptors, but limits.http_max_conns_per_client: \(wanted) "
                 + "needs at least \(UInt64(wanted) &+ 20)"
@@ -282,12 +282,12 @@ extension AgentConfiguration {
         }
 
         if autoConfig.authorizerEnabled {
-            try refuse(
+            try reject(
                 if: !server.isEnabled,
                 "auto_config.authorization.enabled cannot be set to true for client agents"
             )
 
-            try refuse(
+            try reject(
                 if: tls.internalRPC.certFile.isEmpty,
                 "auto_config.authorization.enabled cannot be set without providing a TLS certificate for the server"
             )
@@ -295,12 +295,12 @@ extension AgentConfiguration {
 
         guard autoConfig.isEnabled else { return }
 
-        try refuse(
+        try reject(
             if: !tls.internalRPC.verifyOutgoing,
             "auto_config.enabled cannot be set without configuring TLS for server communications"
         )
 
-        try refuse(if: server.isEnabled, "auto_config.enabled cannot be set to true for server agents.")
+        try reject(if: server.isEnabled, "auto_config.enabled cannot be set to true for server agents.")
         switch (autoConfig.introToken.isEmpty, autoConfig.introTokenFile.isEmpty) {
         case (false, false):
             report.warn(
@@ -315,7 +315,7 @@ extension AgentConfiguration {
             break
         }
 
-        try refuse(
+        try reject(
             if: autoConfig.serverAddresses.isEmpty,
             "auto_config.enabled is set without providing a list of addresses"
         )
@@ -358,7 +358,7 @@ extension AgentConfiguration {
             report.warn("bootstrap_expect > 0: expecting \(expected) servers")
         }
 
-        warnOfStreaming(report)
+        warnAboutStreaming(report)
         if autoEncrypt.allowTLS && !tls.internalRPC.verifyIncoming {
             report.warn(
                 "if auto_encrypt.allow_tls is turned on, tls.internal_rpc.verify_incoming should be enabled "
@@ -369,9 +369,9 @@ extension AgentConfiguration {
     }
 
     /// True if a real agent would get its certificate from the servers.
-    var isGivenCertificates: Bool { autoEncrypt.tls || autoConfig.isEnabled }
+    var usesAutoTLS: Bool { autoEncrypt.tls || autoConfig.isEnabled }
 
-    private func warnOfStreaming(_ report: ConfigurationReport) {
+    private func warnAboutStreaming(_ report: ConfigurationReport) {
         if server.isEnabled && agent.useStreamingBackend && !server.enableStreaming {
             report.warn("use_streaming_backend = true requires rpc.enable_streaming on servers to work properly")
         }

@@ -47,7 +47,7 @@ package struct AgentConfiguration: Sendable, ConfigurationPart {
     package internal(set) var watches: [JSONValue] = []
 
     var settings = ConfigurationTree()
-    var facts = ConfigurationFacts(hostName: "", interfaces: NetworkInterfaces(addresses: []))
+    var environment = ConfigurationEnvironment(hostName: "", interfaces: NetworkInterfaces(addresses: []))
 
     init() {}
 
@@ -80,7 +80,7 @@ package struct AgentConfiguration: Sendable, ConfigurationPart {
 
     /// Keys that only Consul Enterprise uses, or whose values Consul sets itself.
     private static let otherKeys: [ConfigurationKey<Self>] =
-        unread(
+        ignored(
             .string,
             .asInConsul,
             "license_path",
@@ -96,17 +96,17 @@ package struct AgentConfiguration: Sendable, ConfigurationPart {
             "version",
             "version_prerelease",
             "version_metadata"
-        ) + unread(.int, .asInConsul, "segment_limit", "segment_name_limit") + [
-            .unread("sync_coordinate_rate_target", .float, .asInConsul),
-            .unread("snapshot_agent", .object, .asInConsul),
-            .unread("reporting", .table(.reporting), .asInConsul),
-            .unread("consul", .table(.internalTimings), .asInConsul),
-            .unread("feature_gates", .any, .missing("There are no feature gates")).since(.featureGates),
+        ) + ignored(.int, .asInConsul, "segment_limit", "segment_name_limit") + [
+            .ignored("sync_coordinate_rate_target", .float, .asInConsul),
+            .ignored("snapshot_agent", .object, .asInConsul),
+            .ignored("reporting", .table(.reporting), .asInConsul),
+            .ignored("consul", .table(.internalTimings), .asInConsul),
+            .ignored("feature_gates", .any, .notSimulated("There are no feature gates")).since(.featureGates),
         ]
 
     /// Deprecated key names. `applyDeprecatedKeys` moves their values to the new keys.
     private static let renamedKeys: [ConfigurationKey<Self>] =
-        unread(
+        ignored(
             .string,
             .renamed,
             "acl_agent_master_token",
@@ -125,7 +125,7 @@ package struct AgentConfiguration: Sendable, ConfigurationPart {
             "tls_cipher_suites",
             "tls_min_version"
         )
-        + unread(
+        + ignored(
             .bool,
             .renamed,
             "acl_enable_key_list_policy",
@@ -136,14 +136,14 @@ package struct AgentConfiguration: Sendable, ConfigurationPart {
             "verify_outgoing",
             "verify_server_hostname",
             "tls_prefer_server_cipher_suites"
-        ) + unread(.strings, .renamed, "start_join", "start_join_wan")
+        ) + ignored(.strings, .renamed, "start_join", "start_join_wan")
 
-    private static func unread(
+    private static func ignored(
         _ kind: ConfigurationField.Kind,
-        _ reason: Unread,
+        _ reason: IgnoreReason,
         _ names: String...
     ) -> [ConfigurationKey<Self>] {
-        names.map { .unread($0, kind, reason) }
+        names.map { .ignored($0, kind, reason) }
     }
 }
 
@@ -172,9 +172,9 @@ extension Stanza {
     }
 }
 
-extension Unread {
-    static let noGRPC = missing(noGRPCWords)
-    static let noGRPCWords = "There is no gRPC server, so Envoy gets no configuration"
-    static let noSockets = missing("Agents talk to each other without sockets")
-    static let noUpdateCheck = needless("Nothing is reported to HashiCorp")
+extension IgnoreReason {
+    static let noGRPC = notSimulated(noGRPCMessage)
+    static let noGRPCMessage = "There is no gRPC server, so Envoy gets no configuration"
+    static let noSockets = notSimulated("Agents talk to each other without sockets")
+    static let noUpdateCheck = unnecessary("Nothing is reported to HashiCorp")
 }

@@ -2,41 +2,41 @@
 
 /// Catalog lookups. The agent sends them to the servers like any other read.
 extension DNSResponder {
-    func look(
+    func performLookup(
         _ lookup: DNSLookup,
-        for item: PendingDNSRequest,
-        _ completed: @escaping (DNSFinding) -> Void
+        for pending: PendingDNSRequest,
+        _ completed: @escaping (DNSLookupResult) -> Void
     ) {
         switch lookup {
         case .name(let name):
-            askRecursors(name, for: item, completed)
+            queryRecursors(name, for: pending, completed)
         case .node(let name, let datacenter, let peer):
-            let place = peer.isEmpty ? datacenter : item.settings.datacenter
-            read(lookup, in: place, for: item, completed) { (view) throws(ConsulError) in
+            let targetDatacenter = peer.isEmpty ? datacenter : pending.settings.datacenter
+            read(lookup, in: targetDatacenter, for: pending, completed) { (view) throws(ConsulError) in
                 try Self.node(name, ofPeer: peer, &view)
             }
         case .service(let service):
-            let place = service.peer.isEmpty ? service.datacenter : item.settings.datacenter
-            read(lookup, in: place, for: item, completed) { (view) throws(ConsulError) in
+            let targetDatacenter = service.peer.isEmpty ? service.datacenter : pending.settings.datacenter
+            read(lookup, in: targetDatacenter, for: pending, completed) { (view) throws(ConsulError) in
                 try Self.instances(service, &view)
             }
         case .virtualIP(let service, let peer):
-            read(lookup, in: item.settings.datacenter, for: item, isFresh: true, completed) {
+            read(lookup, in: pending.settings.datacenter, for: pending, isFresh: true, completed) {
                 (view) throws(ConsulError) in
                 let authorizer = try view.authorizer()
                 guard authorizer.mayRead(service: service, ofPeer: peer) else {
                     throw authorizer.denial(.read, .service(service))
                 }
                 let address = peer.isEmpty ? view.store.virtualIP(of: service) : nil
-                return address.flatMap { IPAddress($0) }.map { .address($0) } ?? .nothing
+                return address.flatMap { IPAddress($0) }.map { .address($0) } ?? .notFound
             }
         case .preparedQuery(let name, let datacenter, let client):
-            execute(name, as: lookup, in: datacenter, client: client, for: item, completed)
+            execute(name, as: lookup, in: datacenter, client: client, for: pending, completed)
         case .nodeAt(let name):
             read(
                 lookup,
-                in: item.settings.datacenter,
-                for: item,
+                in: pending.settings.datacenter,
+                for: pending,
                 completed
             ) { (view) throws(ConsulError) in
                 try Self.node(withReverseName: name, &view)
@@ -44,8 +44,8 @@ extension DNSResponder {
         case .serviceAt(let address):
             read(
                 lookup,
-                in: item.settings.datacenter,
-                for: item,
+                in: pending.settings.datacenter,
+                for: pending,
                 completed
             ) { (view) throws(ConsulError) in
                 try Self.service(at: address, &view)
@@ -57,23 +57,23 @@ extension DNSResponder {
     private func read(
         _ lookup: DNSLookup,
         in datacenter: String,
-        for item: PendingDNSRequest,
+        for pending: PendingDNSRequest,
         isFresh: Bool = false,
-        _ completed: @escaping (DNSFinding) -> Void,
-        _ run: @escaping (inout ReadView) throws(ConsulError) -> DNSFinding
+        _ completed: @escaping (DNSLookupResult) -> Void,
+        _ run: @escaping (inout ReadView) throws(ConsulError) -> DNSLookupResult
     ) {
-        var finding = DNSFinding.nothing
+        var result = DNSLookupResult.notFound
         let read = Read(
-            options: options(in: datacenter, for: item, isFresh: isFresh),
+            options: options(in: datacenter, for: pending, isFresh: isFresh),
             showsConsistency: true
         ) { (view) throws(ConsulError) in
-            finding = try run(&view)
+            result = try run(&view)
             var reply = Reply.empty
-            reply.lookup = lookup.counted(finding)
+            reply.lookup = lookup.serviceLookup(result)
             return reply
         }
 
-        ask(read, for: lookup, of: item, completed) { finding }
+        dispatch(read, for: lookup, of: pending, completed) { result }
     }
 
     private func execute(
@@ -81,21 +81,21 @@ extension DNSResponder {
         as lookup: DNSLookup,
         in datacenter: String,
         client: String,
-        for item: PendingDNSRequest,
-        _ completed: @escaping (DNSFinding) -> Void
+        for pending: PendingDNSRequest,
+        _ completed: @escaping (DNSLookupResult) -> Void
     ) {
         let execution = PreparedQueryExecution(
             query: name,
             source: QuerySource(address: client),
-            agent: item.agent.querySource
+            agent: pending.agent.querySource
         )
 
-        var options = options(in: datacenter, for: item)
-        options.useCache = item.settings.dns.useCache
-        options.maxAge = item.settings.dns.cacheMaxAge
-        var finding = DNSFinding.nothing
+        var options = options(in: datacenter, for: pending)
+        options.useCache = pending.settings.dns.useCache
+        options.maxAge = pending.settings.dns.cacheMaxAge
+        var lookupResult = DNSLookupResult.notFound
         var read = Read.executing(execution, options) { result, _ in
-            finding = .query(
+            lookupResult = .query(
                 DNSQueryResult(
                     service: result.service,
                     datacenter: result.datacenter,
@@ -110,62 +110,63 @@ extension DNSResponder {
         // Use a separate cache entry, because HTTP responses have a different format.
         read.cacheKey = "dns \(datacenter) \(name)"
         // The cache key does not include the client.
-        let anyLookup = DNSLookup.preparedQuery(nameOrID: name, datacenter: datacenter, client: "")
-        let caller = caller(for: item)
-        if item.agent.cache.agedReply(to: read, by: caller, at: cluster.now) != nil,
-            let known = remembered.finding(of: anyLookup, at: item.agent)
+        let cacheLookup = DNSLookup.preparedQuery(nameOrID: name, datacenter: datacenter, client: "")
+        let caller = caller(for: pending)
+        if pending.agent.cache.agedReply(to: read, by: caller, at: cluster.now) != nil,
+            let cached = lookupCache.result(of: cacheLookup, at: pending.agent)
         {
-            cluster.countCached("prepared-query", isHit: true, at: item.agent)
-            return completed(known)
+            cluster.countCached("prepared-query", isHit: true, at: pending.agent)
+            return completed(cached)
         }
 
-        ask(read, for: anyLookup, of: item, completed) { finding }
+        dispatch(read, for: cacheLookup, of: pending, completed) { lookupResult }
     }
 
-    private func caller(for item: PendingDNSRequest) -> Caller {
-        Caller.itself(item.agent, id: item.id, purpose: "dns", at: cluster.now)
+    private func caller(for pending: PendingDNSRequest) -> Caller {
+        Caller.internalCaller(pending.agent, id: pending.id, purpose: "dns", at: cluster.now)
     }
 
     private func options(
         in datacenter: String,
-        for item: PendingDNSRequest,
+        for pending: PendingDNSRequest,
         isFresh: Bool = false
     ) -> QueryOptions {
         QueryOptions(
             datacenter: datacenter,
-            token: item.agent.tokens.ofDNS,
-            consistency: item.settings.dns.allowStale && !isFresh ? .stale : .default,
+            token: pending.agent.tokens.dnsOrUser,
+            consistency: pending.settings.dns.allowStale && !isFresh ? .stale : .default,
             // 0 would mean no limit.
-            maxStale: max(item.settings.dns.maxStale, .nanoseconds(1))
+            maxStale: max(pending.settings.dns.maxStale, .nanoseconds(1))
         )
     }
 
     /// Dispatches a read at the agent and passes the result to `completed`. If the read fails, falls back to a cached
     /// result.
-    private func ask(
+    private func dispatch(
         _ read: Read,
         for lookup: DNSLookup,
-        of item: PendingDNSRequest,
-        _ completed: @escaping (DNSFinding) -> Void,
-        found: @escaping () -> DNSFinding
+        of pending: PendingDNSRequest,
+        _ completed: @escaping (DNSLookupResult) -> Void,
+        found: @escaping () -> DNSLookupResult
     ) {
-        let agent = item.agent
-        let settings = item.settings
-        let replyTarget = ReplyTarget(caller: caller(for: item)) { [unowned self] outcome in
+        let agent = pending.agent
+        let settings = pending.settings
+        let replyTarget = ReplyTarget(caller: caller(for: pending)) { [unowned self] outcome in
             switch outcome {
-            case .success(let answer):
+            case .success(let success):
                 if read.options.consistency == .stale,
-                    answer.facts?.lastContact ?? .zero > Self.staleAge
+                    success.readInfo?.lastContact ?? .zero > Self.staleAge
                 {
                     agent.metrics.count(.dnsStaleQueries, at: cluster.now)
                 }
                 if settings.dns.useCache {
-                    remembered.keep(found(), of: lookup, at: agent)
+                    lookupCache.store(found(), of: lookup, at: agent)
                 }
                 completed(found())
             case .failure(let error):
-                let known = settings.dns.useCache && !read.agesInCache ? remembered.finding(of: lookup, at: agent) : nil
-                completed(known ?? .failure(error))
+                let cached =
+                    settings.dns.useCache && !read.agesInCache ? lookupCache.result(of: lookup, at: agent) : nil
+                completed(cached ?? .failure(error))
             }
         }
 
@@ -181,13 +182,13 @@ extension DNSResponder {
         _ name: String,
         ofPeer peer: String,
         _ view: inout ReadView
-    ) throws(ConsulError) -> DNSFinding {
+    ) throws(ConsulError) -> DNSLookupResult {
         let authorizer = try view.authorizer()
         let catalog = view.store.catalog(ofPeer: peer, watch: &view.watch)
         guard let found = catalog.node(nameOrID: name),
             found.isVisible(to: authorizer)
         else {
-            return .nothing
+            return .notFound
         }
 
         return .node(found)
@@ -196,7 +197,7 @@ extension DNSResponder {
     private static func instances(
         _ lookup: DNSServiceLookup,
         _ view: inout ReadView
-    ) throws(ConsulError) -> DNSFinding {
+    ) throws(ConsulError) -> DNSLookupResult {
         let authorizer = try view.authorizer()
         // To find the proxies or gateways of a service, a token must be allowed to read the service itself.
         if lookup.kind != .instances, !authorizer.allows(.read, .service(lookup.service)) {
@@ -218,14 +219,14 @@ extension DNSResponder {
     private static func node(
         withReverseName name: String,
         _ view: inout ReadView
-    ) throws(ConsulError) -> DNSFinding {
+    ) throws(ConsulError) -> DNSLookupResult {
         let authorizer = try view.authorizer()
         // Only the exact reverse name of an address is valid.
         guard let text = DNSReverse.address(of: name),
             let address = IPAddress(text),
             DNSReverse.name(of: address) == name
         else {
-            return .nothing
+            return .notFound
         }
 
         for entry in view.store.catalog.nodes {
@@ -234,13 +235,13 @@ extension DNSResponder {
             return .named(node.name, datacenter: node.datacenter)
         }
 
-        return .nothing
+        return .notFound
     }
 
     private static func service(
         at address: String,
         _ view: inout ReadView
-    ) throws(ConsulError) -> DNSFinding {
+    ) throws(ConsulError) -> DNSLookupResult {
         let authorizer = try view.authorizer()
         for entry in view.store.catalog.services {
             let record = entry.value.value
@@ -255,7 +256,7 @@ extension DNSResponder {
             return .named(record.service.name, datacenter: datacenter)
         }
 
-        return .nothing
+        return .notFound
     }
 }
 
@@ -269,8 +270,8 @@ enum DNSLookup: Hashable {
     case serviceAt(address: String)
     case name(DNSName)
 
-    func counted(_ finding: DNSFinding) -> ServiceLookup? {
-        switch (self, finding) {
+    func serviceLookup(_ result: DNSLookupResult) -> ServiceLookup? {
+        switch (self, result) {
         case (.service(let lookup), .instances(let found)):
             ServiceLookup(
                 withHealth: true,
@@ -297,8 +298,8 @@ struct DNSServiceLookup: Hashable {
     var kind = ServiceLookup.Kind.instances
 }
 
-enum DNSFinding {
-    case nothing
+enum DNSLookupResult {
+    case notFound
     case node(Node)
     case instances([InstanceHealth])
     case address(IPAddress)
@@ -314,7 +315,7 @@ struct DNSQueryResult {
     var instances: [InstanceHealth]
 }
 
-enum DNSStop: Error {
+enum DNSLookupError: Error {
     case pending
     case nameNotFound
     /// The name exists, but has no records of the type.

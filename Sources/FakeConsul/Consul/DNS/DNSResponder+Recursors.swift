@@ -3,42 +3,42 @@
 /// Requests to other resolvers (`recursors`).
 extension DNSResponder {
     /// Forwards the client's request unchanged, over the same transport (`consul agent/dns.go handleRecurse`).
-    func recurse(_ item: PendingDNSRequest) {
-        order(for: item).inTurn { [unowned self] recursor, next in
-            exchange(item.packet, with: recursor, isTCP: item.isTCP, for: item) { [unowned self] bytes in
+    func recurse(_ pending: PendingDNSRequest) {
+        orderedRecursors(for: pending).forEachSequentially { [unowned self] recursor, next in
+            exchange(pending.packet, with: recursor, isTCP: pending.isTCP, for: pending) { [unowned self] bytes in
                 guard let bytes,
-                    let reply = Self.reply(bytes, to: item.request.id),
+                    let reply = Self.reply(bytes, to: pending.request.id),
                     reply.code == .noError || reply.code == .nameError
                 else {
                     return next(false)
                 }
 
-                finish(item, bytes)
+                finish(pending, bytes)
             }
         } then: { [unowned self] in
-            respond(to: item, with: DNSAnswerer.recursionFailure(to: item.request))
+            respond(to: pending, with: DNSAnswerer.recursionFailure(to: pending.request))
         }
     }
 
     /// Queries the recursors for the addresses of a name (`resolveCNAME`).
-    func askRecursors(
+    func queryRecursors(
         _ name: DNSName,
-        for item: PendingDNSRequest,
-        _ completed: @escaping (DNSFinding) -> Void
+        for pending: PendingDNSRequest,
+        _ completed: @escaping (DNSLookupResult) -> Void
     ) {
-        var random = item.random
+        var random = pending.random
         let id = UInt16(truncatingIfNeeded: random.next())
-        guard let message = DNSEncoder.encode(DNSMessage(id: id, asking: name, .a), compresses: false) else {
-            return completed(.nothing)
+        guard let message = DNSEncoder.encode(DNSMessage(id: id, querying: name, .a), compresses: false) else {
+            return completed(.notFound)
         }
 
-        order(for: item).inTurn { [unowned self] recursor, next in
-            exchange(message, with: recursor, isTCP: false, for: item) { bytes in
+        orderedRecursors(for: pending).forEachSequentially { [unowned self] recursor, next in
+            exchange(message, with: recursor, isTCP: false, for: pending) { bytes in
                 guard let bytes, let reply = Self.reply(bytes, to: id) else { return next(false) }
                 completed(.records(reply.answers))
             }
         } then: {
-            completed(.nothing)
+            completed(.notFound)
         }
     }
 
@@ -53,10 +53,10 @@ extension DNSResponder {
         return reply
     }
 
-    private func order(for item: PendingDNSRequest) -> [String] {
-        var recursors = item.settings.recursors
-        var random = item.random
-        if item.settings.dns.recursorStrategy == .random {
+    private func orderedRecursors(for pending: PendingDNSRequest) -> [String] {
+        var recursors = pending.settings.recursors
+        var random = pending.random
+        if pending.settings.dns.recursorStrategy == .random {
             random.shuffle(&recursors)
         }
         return recursors

@@ -4,7 +4,7 @@ final class DNSResponder {
     let cluster: Cluster
     private var settings: [Int: (version: Int, settings: DNSSettings)] = [:]
     private var random: SeededRandom
-    var remembered = DNSMemory()
+    var lookupCache = DNSLookupCache()
     private var exchanges: [UInt64: ([UInt8]?) -> Void] = [:]
     private var lastExchange: UInt64 = 0
 
@@ -15,10 +15,10 @@ final class DNSResponder {
 
     /// Handles a packet that an agent received. The response is emitted as a cluster effect, now or later.
     func received(_ packet: [UInt8], id: RequestID, at agent: Agent, isTCP: Bool, client: String) {
-        let reception = DNSGate.receive(packet)
-        if case .request(let request) = reception, let question = request.questions.first {
+        let verdict = DNSRouter.receive(packet)
+        if case .request(let request) = verdict, let question = request.questions.first {
             let name = question.name.isRoot ? "." : String(question.name.text.dropLast())
-            cluster.journal.began(
+            cluster.journal.recordStart(
                 name,
                 question.type.name,
                 from: client,
@@ -29,7 +29,7 @@ final class DNSResponder {
         }
 
         let proceed = { [unowned self] in
-            take(reception, packet, id: id, at: agent, isTCP: isTCP, client: client)
+            handle(verdict, packet, id: id, at: agent, isTCP: isTCP, client: client)
         }
         switch cluster.links[agent.machine] {
         case .running: proceed()
@@ -39,23 +39,23 @@ final class DNSResponder {
         }
     }
 
-    private func take(
-        _ reception: DNSGate.Reception,
+    private func handle(
+        _ verdict: DNSRouter.Verdict,
         _ packet: [UInt8],
         id: RequestID,
         at agent: Agent,
         isTCP: Bool,
         client: String
     ) {
-        switch reception {
+        switch verdict {
         case .ignored:
             send(nil, to: id)
-        case .refused(let refusal):
-            send(DNSEncoder.encode(refusal, compresses: false), to: id)
+        case .rejected(let response):
+            send(DNSEncoder.encode(response, compresses: false), to: id)
         case .request(let request):
             cluster.requests.accept(id)
             let settings = settings(of: agent)
-            let item = PendingDNSRequest(
+            let pending = PendingDNSRequest(
                 id,
                 request,
                 packet,
@@ -67,139 +67,139 @@ final class DNSResponder {
                 at: cluster.now
             )
 
-            if let trouble = agent.faults.dns {
-                return respond(to: item, troubled: trouble)
+            if let failureMode = agent.faults.dns {
+                return respond(to: pending, failingWith: failureMode)
             }
             if let gray = agent.faults.gray {
-                return respond(to: item, gray)
+                return respond(to: pending, gray)
             }
 
-            begin(item)
+            start(pending)
         }
     }
 
-    private func respond(to item: PendingDNSRequest, _ gray: Fault.Gray) {
-        guard case .stall(let time) = gray else { return respond(to: item, troubled: .serverFailure) }
-        guard let time else { return finish(item, nil) }
+    private func respond(to pending: PendingDNSRequest, _ gray: Fault.Gray) {
+        guard case .stall(let time) = gray else { return respond(to: pending, failingWith: .serverFailure) }
+        guard let time else { return finish(pending, nil) }
 
-        cluster.requests.stall(item.id)
-        cluster.later(time, at: item.agent) { [unowned self] in
-            cluster.requests.resume(item.id)
-            begin(item)
+        cluster.requests.stall(pending.id)
+        cluster.runAfter(time, at: pending.agent) { [unowned self] in
+            cluster.requests.resume(pending.id)
+            start(pending)
         }
     }
 
-    private func begin(_ item: PendingDNSRequest) {
-        guard let question = item.question else { return respond(to: item, with: refusal(of: item)) }
+    private func start(_ pending: PendingDNSRequest) {
+        guard let question = pending.question else { return respond(to: pending, with: refusedResponse(of: pending)) }
 
-        item.route = DNSGate.route(question, item.settings)
-        switch item.route {
-        case .zone, .reverse: goOn(item)
-        case .recursors: recurse(item)
-        case .nobody: respond(to: item, with: refusal(of: item))
+        pending.route = DNSRouter.route(question, pending.settings)
+        switch pending.route {
+        case .zone, .reverse: resolve(pending)
+        case .recursors: recurse(pending)
+        case .unhandled: respond(to: pending, with: refusedResponse(of: pending))
         }
     }
 
-    private func refusal(of item: PendingDNSRequest) -> DNSMessage {
-        var refusal = DNSMessage(answering: item.request)
-        refusal.code = .refused
-        return refusal
+    private func refusedResponse(of pending: PendingDNSRequest) -> DNSMessage {
+        var refusedResponse = DNSMessage(answering: pending.request)
+        refusedResponse.code = .refused
+        return refusedResponse
     }
 
     /// Runs the answerer until it returns a response. Between runs, performs the missing lookups one at a time.
-    func goOn(_ item: PendingDNSRequest) {
-        while !item.isWaiting {
-            guard let question = item.question else { return }
+    func resolve(_ pending: PendingDNSRequest) {
+        while !pending.isWaiting {
+            guard let question = pending.question else { return }
 
-            if item.toFind.isEmpty {
-                var answerer = answerer(of: question, for: item)
-                if item.route == .reverse {
+            if pending.pendingLookups.isEmpty {
+                var answerer = answerer(of: question, for: pending)
+                if pending.route == .reverse {
                     switch answerer.answerReverse() {
-                    case .reply(let reply): return respond(to: item, with: reply)
-                    case .unknown: return recurse(item)
+                    case .reply(let reply): return respond(to: pending, with: reply)
+                    case .unknown: return recurse(pending)
                     case .pending: break
                     }
                 } else if let reply = answerer.answerInZone() {
-                    return respond(to: item, with: reply)
+                    return respond(to: pending, with: reply)
                 }
 
-                item.toFind = answerer.missing
+                pending.pendingLookups = answerer.missing
             }
 
-            findNext(of: item)
+            performNextLookup(of: pending)
         }
     }
 
-    private func answerer(of question: DNSQuestion, for item: PendingDNSRequest) -> DNSAnswerer {
+    private func answerer(of question: DNSQuestion, for pending: PendingDNSRequest) -> DNSAnswerer {
         DNSAnswerer(
-            settings: item.settings,
-            request: item.request,
+            settings: pending.settings,
+            request: pending.request,
             question: question,
             name: question.name.text,
-            isTCP: item.isTCP,
-            client: item.client,
-            clock: cluster.clock(of: item.agent).seconds,
-            findings: item.findings,
-            random: item.random
+            isTCP: pending.isTCP,
+            client: pending.client,
+            clock: cluster.clock(of: pending.agent).seconds,
+            results: pending.results,
+            random: pending.random
         )
     }
 
-    private func findNext(of item: PendingDNSRequest) {
-        let lookup = item.toFind.removeFirst()
-        item.isWaiting = true
-        var isAtOnce = true
-        look(lookup, for: item) { [unowned self] finding in
-            item.findings[lookup] = finding
-            item.isWaiting = false
-            if !isAtOnce {
-                goOn(item)
+    private func performNextLookup(of pending: PendingDNSRequest) {
+        let lookup = pending.pendingLookups.removeFirst()
+        pending.isWaiting = true
+        var isSynchronous = true
+        performLookup(lookup, for: pending) { [unowned self] result in
+            pending.results[lookup] = result
+            pending.isWaiting = false
+            if !isSynchronous {
+                resolve(pending)
             }
         }
 
-        isAtOnce = false
+        isSynchronous = false
     }
 
     // MARK: Sending
 
-    func respond(to item: PendingDNSRequest, with reply: DNSMessage) {
-        finish(item, DNSEncoder.encode(reply, compresses: item.settings.compresses))
+    func respond(to pending: PendingDNSRequest, with reply: DNSMessage) {
+        finish(pending, DNSEncoder.encode(reply, compresses: pending.settings.compresses))
     }
 
     /// Completes a request. The client gets no response if `bytes` is nil.
-    func finish(_ item: PendingDNSRequest, _ bytes: [UInt8]?) {
-        let start = item.startedAt
+    func finish(_ pending: PendingDNSRequest, _ bytes: [UInt8]?) {
+        let start = pending.startedAt
         let now = cluster.now
-        switch item.route {
-        case .zone: item.agent.metrics.measure(item.settings.domainQueryMetric, since: start, at: now)
-        case .reverse: item.agent.metrics.measure(item.settings.reverseQueryMetric, since: start, at: now)
-        case .recursors, .nobody: break
+        switch pending.route {
+        case .zone: pending.agent.metrics.measure(pending.settings.domainQueryMetric, since: start, at: now)
+        case .reverse: pending.agent.metrics.measure(pending.settings.reverseQueryMetric, since: start, at: now)
+        case .recursors, .unhandled: break
         }
 
-        if item.agent.identity.release.has(.newMetrics), let type = item.question?.type {
-            let key = MetricsKey(.dnsQuery, [item.settings.nodeName, type.name])
-            item.agent.metrics.measure(key, since: start, at: now)
+        if pending.agent.identity.release.has(.newMetrics), let type = pending.question?.type {
+            let key = MetricsKey(.dnsQuery, [pending.settings.nodeName, type.name])
+            pending.agent.metrics.measure(key, since: start, at: now)
         }
 
-        cluster.requests.close(item.id)
-        send(bytes, to: item.id)
+        cluster.requests.close(pending.id)
+        send(bytes, to: pending.id)
     }
 
     private func send(_ bytes: [UInt8]?, to id: RequestID) {
-        cluster.effects.append(.answerDNS(id, bytes))
+        cluster.effects.append(.respondDNS(id, bytes))
     }
 
-    private func respond(to item: PendingDNSRequest, troubled trouble: Fault.DNSTrouble) {
-        guard trouble != .silence, let question = item.question else { return finish(item, nil) }
+    private func respond(to pending: PendingDNSRequest, failingWith failureMode: Fault.DNSFailureMode) {
+        guard failureMode != .silence, let question = pending.question else { return finish(pending, nil) }
 
-        var reply = DNSMessage(answering: item.request)
-        switch trouble {
+        var reply = DNSMessage(answering: pending.request)
+        switch failureMode {
         case .serverFailure, .silence: reply.code = .serverFailure
-        case .nameError: reply = answerer(of: question, for: item).empty(.nameError)
-        case .empty: reply = answerer(of: question, for: item).empty(.noError)
+        case .nameError: reply = answerer(of: question, for: pending).empty(.nameError)
+        case .empty: reply = answerer(of: question, for: pending).empty(.noError)
         case .truncated: reply.flags.formUnion([.authoritative, .truncated])
         }
 
-        respond(to: item, with: reply)
+        respond(to: pending, with: reply)
     }
 
     private func settings(of agent: Agent) -> DNSSettings {
@@ -225,20 +225,20 @@ final class DNSResponder {
         _ message: [UInt8],
         with recursor: String,
         isTCP: Bool,
-        for item: PendingDNSRequest,
+        for pending: PendingDNSRequest,
         _ completed: @escaping ([UInt8]?) -> Void
     ) {
         lastExchange += 1
         let number = lastExchange
-        cluster.requests.close(item.id)
+        cluster.requests.close(pending.id)
         exchanges[number] = { [unowned self] bytes in
-            guard item.agent.incarnation == item.incarnation,
-                cluster.links[item.agent.machine] != .dead
+            guard pending.agent.incarnation == pending.incarnation,
+                cluster.links[pending.agent.machine] != .dead
             else {
-                return send(nil, to: item.id)
+                return send(nil, to: pending.id)
             }
 
-            cluster.requests.accept(item.id)
+            cluster.requests.accept(pending.id)
             completed(bytes)
         }
 
@@ -247,13 +247,13 @@ final class DNSResponder {
             resolver: recursor,
             isTCP: isTCP,
             message: message,
-            timeout: item.settings.dns.recursorTimeout
+            timeout: pending.settings.dns.recursorTimeout
         )
 
-        cluster.effects.append(.askResolver(call))
+        cluster.effects.append(.queryResolver(call))
     }
 
-    func exchanged(_ number: UInt64, _ bytes: [UInt8]?) {
+    func exchangeCompleted(_ number: UInt64, _ bytes: [UInt8]?) {
         exchanges.removeValue(forKey: number)?(bytes)
     }
 }
@@ -271,9 +271,9 @@ final class PendingDNSRequest {
     let random: SeededRandom
     let startedAt: Instant
     var question: DNSQuestion? { request.questions.first }
-    var route = DNSGate.Route.nobody
-    var findings: [DNSLookup: DNSFinding] = [:]
-    var toFind: [DNSLookup] = []
+    var route = DNSRouter.Route.unhandled
+    var results: [DNSLookup: DNSLookupResult] = [:]
+    var pendingLookups: [DNSLookup] = []
     var isWaiting = false
 
     init(
@@ -302,24 +302,24 @@ final class PendingDNSRequest {
 
 /// The last lookup results of agents with `dns_config.use_cache`. They are only used if no server responds. Otherwise
 /// the agent queries a server, because Consul's cache would be equally fresh.
-struct DNSMemory {
+struct DNSLookupCache {
     private struct Key: Hashable {
         let agent: Int
         let incarnation: Int
         let lookup: DNSLookup
     }
 
-    private var findings: [Key: DNSFinding] = [:]
+    private var results: [Key: DNSLookupResult] = [:]
     private static let capacity = 4096
 
-    mutating func keep(_ finding: DNSFinding, of lookup: DNSLookup, at agent: Agent) {
-        if findings.count >= Self.capacity {
-            findings = [:]
+    mutating func store(_ result: DNSLookupResult, of lookup: DNSLookup, at agent: Agent) {
+        if results.count >= Self.capacity {
+            results = [:]
         }
-        findings[Key(agent: agent.number, incarnation: agent.incarnation, lookup: lookup)] = finding
+        results[Key(agent: agent.number, incarnation: agent.incarnation, lookup: lookup)] = result
     }
 
-    func finding(of lookup: DNSLookup, at agent: Agent) -> DNSFinding? {
-        findings[Key(agent: agent.number, incarnation: agent.incarnation, lookup: lookup)]
+    func result(of lookup: DNSLookup, at agent: Agent) -> DNSLookupResult? {
+        results[Key(agent: agent.number, incarnation: agent.incarnation, lookup: lookup)]
     }
 }

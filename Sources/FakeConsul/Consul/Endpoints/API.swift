@@ -89,17 +89,17 @@ struct API {
         at agent: Agent,
         tailStart: Int
     ) {
-        let asksPretty = request.query.has("pretty")
-        let form = ResponseForm(
-            pretty: asksPretty || agent.requests.answersPrettily,
-            omitsNewline: !asksPretty && agent.identity.release.has(.noDevNewline),
+        let wantsPretty = request.query.has("pretty")
+        let form = ResponseFormat(
+            pretty: wantsPretty || agent.requests.prettyPrintsResponses,
+            omitsNewline: !wantsPretty && agent.identity.release.has(.noDevNewline),
             gzip: request.headers[.acceptEncoding].map(AcceptEncoding.acceptsGzip) ?? false
         )
 
         let caller = Caller(
             id: id,
             agent: agent,
-            form: form,
+            format: form,
             path: request.rawPath,
             query: request.rawQuery,
             client: Caller.Client(
@@ -111,13 +111,13 @@ struct API {
             metric: route.metric(request.method)
         )
 
-        if let refusal = gate(route, request, at: agent) {
-            return cluster.submit(.reply(refusal), from: caller)
+        if let reply = earlyReply(route, request, at: agent) {
+            return cluster.submit(.reply(reply), from: caller)
         }
 
         guard let handle = route.handler(of: request.method) else {
-            let refusal = Reply.methodNotAllowed(request.method, allowed: allowedMethods(of: route))
-            return cluster.submit(.reply(refusal), from: caller)
+            let reply = Reply.methodNotAllowed(request.method, allowed: allowedMethods(of: route))
+            return cluster.submit(.reply(reply), from: caller)
         }
 
         let call = Call(request: request, agent: agent, tail: Array(request.path[tailStart...]))
@@ -126,7 +126,7 @@ struct API {
         }
 
         do {
-            try refuseLargeBody(call, of: route)
+            try rejectLargeBody(call, of: route)
             let operation = try handle(call)
             caller.catalogCall = route.catalogCall
             cluster.submit(operation, from: caller)
@@ -138,7 +138,7 @@ struct API {
     // MARK: Before the handler
 
     /// Returns the reply to a request that must not reach a handler, or nil. The checks are in Consul's order.
-    private func gate(_ route: Route, _ request: Request, at agent: Agent) -> Reply? {
+    private func earlyReply(_ route: Route, _ request: Request, at agent: Agent) -> Reply? {
         if route.isProfilerRoute {
             return nil
         }
@@ -178,7 +178,7 @@ struct API {
 
     private static let exemptPatterns = ["/v1/kv/", "/v1/txn", "/v1/snapshot"]
 
-    private func refuseLargeBody(_ call: Call, of route: Route) throws(ConsulError) {
+    private func rejectLargeBody(_ call: Call, of route: Route) throws(ConsulError) {
         let size = max(call.request.contentLength, call.request.body.count)
         guard size > 0, call.release.has(.agentBodyLimit) else { return }
 

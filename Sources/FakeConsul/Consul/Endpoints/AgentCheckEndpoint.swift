@@ -14,27 +14,27 @@ enum AgentCheckEndpoint: Endpoint {
 
     /// Lists the checks. Consul binds the filter to the first check, so without checks any selector is accepted.
     @Sendable static func checks(_ call: Call) throws(ConsulError) -> Operation {
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         let filter = call.query["filter"] ?? ""
         return .local(as: call.token) { (view, authorizer) throws(ConsulError) in
             let checks = view.agent.local.state.allChecks
             let expression = try attempt(FilterExpression.unbound(filter))
             let compiled = checks.isEmpty ? nil : try attempt(expression?.bound(to: HealthCheck.filterSchema))
-            let seen = Visible(
+            let seen = ACLFilterResult(
                 checks,
                 view.agent.identity.release,
                 filtered: { compiled.applied(to: $0) }
             ) { all in
-                Visible(view.agent.local.state.visible(all, to: authorizer), of: all)
+                ACLFilterResult(view.agent.local.state.visible(all, to: authorizer), of: all)
             }
 
-            return .json { $0.object(of: seen.elements, named: \.id) }.filtered(!view.token.isEmpty && seen.hidesSome)
+            return .json { $0.object(of: seen.elements, named: \.id) }.filtered(!view.token.isEmpty && seen.isFiltered)
         }
     }
 
     @Sendable static func register(_ call: Call) throws(ConsulError) -> Operation {
-        try call.refuseNamespaces()
-        let definition = try call.decode(CheckDefinition.shape, orRefuse: Call.undecodable) { CheckDefinition(&$0) }
+        try call.rejectNamespaces()
+        let definition = try call.decode(CheckDefinition.shape, orReject: Call.undecodable) { CheckDefinition(&$0) }
         let type = definition.type
         if type.name.isEmpty {
             throw .badRequest("Missing check name")
@@ -45,8 +45,8 @@ enum AgentCheckEndpoint: Endpoint {
 
         let token = call.token
         let validate = { () throws(ConsulError) in
-            if let refusal = type.refusal {
-                throw .badRequest("Invalid check: \(refusal)")
+            if let message = type.validationError {
+                throw .badRequest("Invalid check: \(message)")
             }
         }
 
@@ -69,7 +69,7 @@ enum AgentCheckEndpoint: Endpoint {
     }
 
     @Sendable static func deregister(_ call: Call) throws(ConsulError) -> Operation {
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         let id = call.tailText
         return .changingLocal(as: call.token) { (view, authorizer) throws(ConsulError) in
             try view.agent.local.state.vet(updatingCheck: id, by: authorizer)
@@ -78,7 +78,7 @@ enum AgentCheckEndpoint: Endpoint {
     }
 
     @Sendable static func update(_ call: Call) throws(ConsulError) -> Operation {
-        let update = try call.decode(.plain("agent.checkUpdate"), orRefuse: Call.undecodable) { object in
+        let update = try call.decode(.plain("agent.checkUpdate"), orReject: Call.undecodable) { object in
             (status: object.string("Status"), output: object.string("Output"))
         }
         guard HealthStatus(update.status).isValid else {
@@ -97,7 +97,7 @@ enum AgentCheckEndpoint: Endpoint {
         _ output: String,
         _ call: Call
     ) throws(ConsulError) -> Operation {
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         let id = call.tailText
         return .changingLocal(as: call.token) { (view, authorizer) throws(ConsulError) in
             try view.agent.local.state.vet(updatingCheck: id, by: authorizer)
@@ -121,7 +121,7 @@ enum AgentHealthEndpoint: Endpoint {
             throw .internal("Missing serviceID")
         }
 
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         let isText = wantsText(call)
         return .local(as: call.token) { (view, authorizer) throws(ConsulError) in
             let agent = view.agent
@@ -143,9 +143,9 @@ enum AgentHealthEndpoint: Endpoint {
             throw .internal("Missing service Name")
         }
 
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         let isText = wantsText(call)
-        return .local(as: call.token, requiring: Need(.read, .service(name))) { view, _ in
+        return .local(as: call.token, requiring: RequiredPermission(.read, .service(name))) { view, _ in
             let agent = view.agent
             let found = agent.local.state.allServices
                 .filter { $0.name.hasSameBytes(as: name) }

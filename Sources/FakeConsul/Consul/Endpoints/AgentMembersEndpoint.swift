@@ -16,16 +16,16 @@ enum AgentMembersEndpoint: Endpoint {
             throw .badRequest("Cannot provide a segment with wan=true")
         }
 
-        try call.refusePartitions()
+        try call.rejectPartitions()
         let filter = call.query["filter"] ?? ""
         return .agent(as: call.token) { (view) throws(ConsulError) in
-            view.cluster.follow(view.agent)
+            view.cluster.track(view.agent)
             let found = wan ? view.cluster.wanMembers(seenBy: view.agent) : view.cluster.members(seenBy: view.agent)
             let authorizer = try view.authorizer()
             guard let found else { return .json { $0.null() } }
 
             if !wan && !segment.isEmpty && segment != "_all" {
-                throw .internal(AgentConfiguration.segmentsRefusal)
+                throw .internal(AgentConfiguration.segmentsError)
             }
 
             let compiled = try CompiledFilter.checked(filter, for: Member.filterSchema)
@@ -38,7 +38,7 @@ enum AgentMembersEndpoint: Endpoint {
         let wan = !(call.query["wan"] ?? "").isEmpty
         return .work(as: call.token) { (view, done) throws(ConsulError) in
             _ = try view.authorizer(with: .agent(.write, of: call))
-            try call.refusePartitions()
+            try call.rejectPartitions()
 
             if wan && view.agent.server == nil {
                 throw .internal("Must be a server to join WAN cluster")
@@ -58,7 +58,7 @@ enum AgentMembersEndpoint: Endpoint {
             let agent = view.agent
             cluster.leave(agent) {
                 done(.success(.empty))
-                if cluster.agents.count == 1 || cluster.requests.meetsProcesses {
+                if cluster.agents.count == 1 || cluster.requests.isMultiProcess {
                     cluster.effects.append(.stop(agent: agent.number))
                 }
             }
@@ -70,8 +70,8 @@ enum AgentMembersEndpoint: Endpoint {
         let wan = call.query.has("wan")
         let prune = call.query.has("prune")
         return .work(as: call.token) { (view, done) throws(ConsulError) in
-            _ = try view.authorizer(with: Need(.write, .operator))
-            try call.refusePartitions()
+            _ = try view.authorizer(with: RequiredPermission(.write, .operator))
+            try call.rejectPartitions()
             let agent = view.agent
             let cluster = view.cluster
 

@@ -2,18 +2,18 @@
 
 enum AgentSelfEndpoint: Endpoint {
     static let routes = [
-        Route("/v1/agent/self", (.get, itself)),
+        Route("/v1/agent/self", (.get, agentSelf)),
         Route("/v1/agent/host", (.get, host)),
         Route("/v1/agent/version", (.get, version)),
     ]
 
-    @Sendable static func itself(_ call: Call) -> Operation {
+    @Sendable static func agentSelf(_ call: Call) -> Operation {
         .local(as: call.token, requiring: .agent(.read, of: call)) { view, _ in
-            answer(view.agent, in: view.cluster)
+            reply(view.agent, in: view.cluster)
         }
     }
 
-    private static func answer(_ agent: Agent, in cluster: Cluster) -> Reply {
+    private static func reply(_ agent: Agent, in cluster: Cluster) -> Reply {
         let identity = agent.identity
         let configuration = agent.configuration
         let config = JSONValue.object(
@@ -62,7 +62,7 @@ enum AgentSelfEndpoint: Endpoint {
 
     @Sendable static func host(_ call: Call) -> Operation {
         .agent(as: call.token) { (view) throws(ConsulError) in
-            _ = try view.authorizer(with: Need(.read, .operator))
+            _ = try view.authorizer(with: RequiredPermission(.read, .operator))
             return .json(
                 AgentHostView(
                     identity: view.agent.identity,
@@ -97,7 +97,7 @@ enum AgentMaintenanceEndpoint: Endpoint {
         let enable = try call.enableFlag()
         let reason = call.query["reason"] ?? ""
         let token = call.token
-        let need = Need(.write, .node(call.agent.identity.nodeName))
+        let need = RequiredPermission(.write, .node(call.agent.identity.nodeName))
         return .changingLocal(as: token, requiring: need) { view, _ in
             view.changeLocal { $0.setMaintenance(enable, reason: reason, token: token, at: view.now) }
         }

@@ -11,7 +11,7 @@ enum AgentServiceEndpoint: Endpoint {
     ]
 
     @Sendable static func services(_ call: Call) throws(ConsulError) -> Operation {
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         let filter = call.query["filter"] ?? ""
         return .local(as: call.token) { (view, authorizer) throws(ConsulError) in
             let datacenter = view.agent.identity.datacenter
@@ -23,7 +23,7 @@ enum AgentServiceEndpoint: Endpoint {
             var reply =
                 Reply
                 .json { $0.object(of: seen.elements, named: \.service.id) }
-                .filtered(seen.hidesSome)
+                .filtered(seen.isFiltered)
 
             if !view.agent.requests.acl.isEnabled {
                 reply.version = view.agent.local.state.servicesVersion
@@ -37,7 +37,7 @@ enum AgentServiceEndpoint: Endpoint {
     @Sendable static func service(_ call: Call) throws(ConsulError) -> Operation {
         let id = call.tailText
         let wait = try call.waitOptions()
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         let hash = call.query["hash"] ?? ""
         let blockingWait: Duration? = hash.isEmpty ? nil : call.agent.configuration.queries.waitTime(wait.maxWait)
         return .agent(as: call.token, maxWait: blockingWait) { (view) throws(ConsulError) in
@@ -49,12 +49,14 @@ enum AgentServiceEndpoint: Endpoint {
 
             try authorizer.require(.read, .service(service.name))
             let identity = view.agent.identity
-            let answer = AgentServiceView(service: service, datacenter: identity.datacenter).hashed(identity.release)
-            var reply = Reply.json(answer)
-            reply.headers.add(.consulContentHash, answer.contentHash)
+            let serviceView = AgentServiceView(service: service, datacenter: identity.datacenter).hashed(
+                identity.release
+            )
+            var reply = Reply.json(serviceView)
+            reply.headers.add(.consulContentHash, serviceView.contentHash)
 
-            if answer.contentHash == hash {
-                reply.finding = .unchanged
+            if serviceView.contentHash == hash {
+                reply.changeStatus = .unchanged
             }
 
             return reply
@@ -62,7 +64,7 @@ enum AgentServiceEndpoint: Endpoint {
     }
 
     @Sendable static func deregister(_ call: Call) throws(ConsulError) -> Operation {
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         let id = call.tailText
         return .changingLocal(as: call.token) { (view, authorizer) throws(ConsulError) in
             try view.agent.local.state.vet(updatingService: id, by: authorizer)
@@ -77,7 +79,7 @@ enum AgentServiceEndpoint: Endpoint {
         }
 
         let enable = try call.enableFlag()
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         let reason = call.query["reason"] ?? ""
         let token = call.token
         return .changingLocal(as: token) { (view, authorizer) throws(ConsulError) in
@@ -89,7 +91,7 @@ enum AgentServiceEndpoint: Endpoint {
     }
 
     @Sendable static func register(_ call: Call) throws(ConsulError) -> Operation {
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         let definition = try decode(call)
         let service = definition.nodeService
         let replaces = call.query["replace-existing-checks"].map { $0.isEmpty || $0 == "true" } ?? false
@@ -123,13 +125,13 @@ enum AgentServiceEndpoint: Endpoint {
     }
 
     private static func decode(_ call: Call) throws(ConsulError) -> ServiceDefinition {
-        let definition = try call.decode(ServiceDefinition.shape, orRefuse: Call.undecodable) { ServiceDefinition(&$0) }
+        let definition = try call.decode(ServiceDefinition.shape, orReject: Call.undecodable) { ServiceDefinition(&$0) }
         if definition.service.name.isEmpty {
             throw .badRequest("Missing service name")
         }
 
         let address = definition.service.address
-        try refuse(
+        try reject(
             if: address == "[::]" || IPAddress(address)?.isUnspecified ?? false,
             .badRequest("Invalid service address")
         )
@@ -142,22 +144,22 @@ enum AgentServiceEndpoint: Endpoint {
         _ service: NodeService,
         _ release: ConsulRelease
     ) throws(ConsulError) {
-        if let refusal = service.weights?.refusal {
-            throw .badRequest("Invalid Weights: \(refusal)")
+        if let message = service.weights?.validationError {
+            throw .badRequest("Invalid Weights: \(message)")
         }
-        if let refusal = Metadata.refusal(ofService: service.meta, kind: service.kind) {
-            throw .badRequest("Invalid Service Meta: \(refusal)")
+        if let message = Metadata.validationError(ofService: service.meta, kind: service.kind) {
+            throw .badRequest("Invalid Service Meta: \(message)")
         }
 
-        let refusals = service.refusals(release)
-        if !refusals.isEmpty {
-            throw .badRequest("Validation failed: \(GoMultiError.text(refusals))")
+        let messages = service.validationErrors(release)
+        if !messages.isEmpty {
+            throw .badRequest("Validation failed: \(GoMultiError.text(messages))")
         }
-        if release.has(.meshPorts), let refusal = service.meshPortsRefusal(isSidecar: false) {
-            throw .badRequest("Validation failed: \(refusal)")
+        if release.has(.meshPorts), let message = service.meshPortsError(isSidecar: false) {
+            throw .badRequest("Validation failed: \(message)")
         }
-        if let refusal = definition.checksRefusal {
-            throw .badRequest("Invalid check: \(refusal)")
+        if let message = definition.checksError {
+            throw .badRequest("Invalid check: \(message)")
         }
 
         try validateStatuses(definition)
@@ -166,15 +168,15 @@ enum AgentServiceEndpoint: Endpoint {
         if service.hasNamedPorts {
             throw .badRequest("MultiPort cannot be used with Consul Connect.")
         }
-        if let refusal = sidecar.checksRefusal {
-            throw .badRequest("Invalid check in sidecar_service: \(refusal)")
+        if let message = sidecar.checksError {
+            throw .badRequest("Invalid check in sidecar_service: \(message)")
         }
 
         try validateStatuses(sidecar)
     }
 
     private static func validateStatuses(_ definition: ServiceDefinition) throws(ConsulError) {
-        try refuse(
+        try reject(
             if: !definition.hasValidStatuses,
             .badRequest("Status for checks must 'passing', 'warning', 'critical'")
         )
@@ -186,9 +188,9 @@ enum AgentServiceEndpoint: Endpoint {
         _ release: ConsulRelease
     ) throws(ConsulError) -> ServiceDefinition? {
         guard let sidecar = try definition.sidecarRegistration(token: token, release) else { return nil }
-        let refusals = sidecar.service.refusalsForAgent(release)
-        if !refusals.isEmpty {
-            throw .badRequest("Failed Validation: \(GoMultiError.text(refusals))")
+        let messages = sidecar.service.validationErrorsForAgent(release)
+        if !messages.isEmpty {
+            throw .badRequest("Failed Validation: \(GoMultiError.text(messages))")
         }
         return sidecar
     }

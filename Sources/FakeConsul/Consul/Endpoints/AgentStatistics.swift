@@ -80,7 +80,7 @@ struct AgentStatistics {
         let group = raft.membership.latest
         let voters = group.servers.filter { $0.suffrage == .voter }
         let peers = voters.contains { $0.id == raft.id } ? voters.count - 1 : 0
-        let contact = raft.silence(at: now).map { $0 == .zero ? "0" : GoDuration.format($0) } ?? "never"
+        let contact = raft.timeSinceLastContact(at: now).map { $0 == .zero ? "0" : GoDuration.format($0) } ?? "never"
         return [
             "applied_index": String(applied),
             "commit_index": String(raft.commitIndex),

@@ -13,25 +13,25 @@ extension Call {
     /// Returns the options and any parse error's message, for handlers that respond despite the error (`/v1/peerings`).
     func optionsAndError() -> (options: QueryOptions, refusal: String) {
         var options = QueryOptions(token: token)
-        let refusal = refusal { () throws(ConsulError) in
+        let message = errorMessage { () throws(ConsulError) in
             try parseConsistency(into: &options)
             try parseCacheControl(into: &options)
             try parseWait(into: &options)
         }
 
-        return (options, refusal)
+        return (options, message)
     }
 
     /// Like `optionsAndError`, but for `/v1/catalog/datacenters`, which only parses the consistency and cache
     /// parameters.
     func cacheOptionsAndErrors() -> (options: QueryOptions, refusals: String) {
         var options = QueryOptions(token: token)
-        let first = refusal { () throws(ConsulError) in try parseConsistency(into: &options) }
-        let second = refusal { () throws(ConsulError) in try parseCacheControl(into: &options) }
+        let first = errorMessage { () throws(ConsulError) in try parseConsistency(into: &options) }
+        let second = errorMessage { () throws(ConsulError) in try parseCacheControl(into: &options) }
         return (options, first + second)
     }
 
-    private func refusal(_ parse: () throws(ConsulError) -> Void) -> String {
+    private func errorMessage(_ parse: () throws(ConsulError) -> Void) -> String {
         do {
             try parse()
         } catch {
@@ -50,7 +50,7 @@ extension Call {
     /// The first of `?token`, `X-Consul-Token`, `Authorization: Bearer`, and the agent's default token.
     var token: String {
         let token = nonEmpty(request.sentToken) ?? agent.tokens.user
-        return request.hidesData ? "\(Authorizer.blindMark)\(token)" : token
+        return request.hidesData ? "\(Authorizer.denyReadsPrefix)\(token)" : token
     }
 
     private func parseConsistency(into options: inout QueryOptions) throws(ConsulError) {
@@ -203,11 +203,11 @@ extension Call {
 
     func write(
         _ metric: Metric.Event? = nil,
-        _ words: [String] = [],
+        _ labels: [String] = [],
         in datacenter: String? = nil,
         _ prepare: @escaping Write.Preparation
     ) -> Operation {
-        let series = metric.map { MetricsKey($0, words) }
+        let series = metric.map { MetricsKey($0, labels) }
         return .write(
             Write(
                 datacenter: datacenter ?? self.datacenter,
@@ -218,18 +218,18 @@ extension Call {
         )
     }
 
-    func name(orRefuse refusal: String) throws(ConsulError) -> String {
-        guard !tail.isEmpty else { throw .badRequest(refusal) }
+    func name(orReject message: String) throws(ConsulError) -> String {
+        guard !tail.isEmpty else { throw .badRequest(message) }
         return tailText
     }
 
     /// Decodes the body (`decodeBody`).
     func decode<Value>(
         _ shape: JSONStruct,
-        orRefuse refuse: (String) -> ConsulError = { undecodable(reworded($0)) },
+        orReject makeError: (String) -> ConsulError = { undecodable(reworded($0)) },
         _ fields: (inout JSONObjectReader) -> Value
     ) throws(ConsulError) -> Value {
-        try attempt(JSONObjectReader.read(request.body, shape, release: release, fields), refuse)
+        try attempt(JSONObjectReader.read(request.body, shape, release: release, fields), makeError)
     }
 
     static func undecodable(_ message: String) -> ConsulError {
@@ -246,30 +246,30 @@ extension Call {
     // MARK: Consul Enterprise
 
     /// Rejects `?ns`, `?partition` and the equivalent headers (`parseEntMeta`).
-    func refuseNamespaces() throws(ConsulError) {
-        try refuseFeature(.consulNamespace, "ns", of: "Namespaces")
-        try refusePartitions()
+    func rejectNamespaces() throws(ConsulError) {
+        try rejectFeature(.consulNamespace, "ns", of: "Namespaces")
+        try rejectPartitions()
     }
 
     /// Rejects `?partition` and the equivalent header (`parseEntMetaPartition`).
-    func refusePartitions() throws(ConsulError) {
-        try refuseFeature(.consulPartition, "partition", of: "Partitions")
+    func rejectPartitions() throws(ConsulError) {
+        try rejectFeature(.consulPartition, "partition", of: "Partitions")
     }
 
-    private func refuseFeature(
+    private func rejectFeature(
         _ header: HTTPHeader,
         _ parameter: String,
         of feature: String
     ) throws(ConsulError) {
-        func refusal(_ place: String, _ name: String) -> ConsulError {
-            .badRequest("Invalid \(place): \"\(name)\" - \(feature) are a Consul Enterprise feature")
+        func enterpriseError(_ location: String, _ name: String) -> ConsulError {
+            .badRequest("Invalid \(location): \"\(name)\" - \(feature) are a Consul Enterprise feature")
         }
 
         if nonEmpty(request.headers[header]) != nil {
-            throw refusal("header", header.name)
+            throw enterpriseError("header", header.name)
         }
         if nonEmpty(query[parameter]) != nil {
-            throw refusal("query parameter", parameter)
+            throw enterpriseError("query parameter", parameter)
         }
     }
 }

@@ -51,7 +51,7 @@ enum CatalogEndpoint: Endpoint {
                 options: options,
                 showsConsistency: true,
                 hasStableBody: true,
-                stampsErrors: true,
+                addsMetadataToErrors: true,
                 cacheType: cacheType,
                 cacheKey: cacheKey,
                 staysInCache: staysInCache,
@@ -63,12 +63,12 @@ enum CatalogEndpoint: Endpoint {
     // MARK: Lists
 
     private static func datacenters(_ call: Call) throws(ConsulError) -> Operation {
-        let (options, refusals) = call.cacheOptionsAndErrors()
+        let (options, messages) = call.cacheOptionsAndErrors()
         guard options.useCache else {
             let own = QueryOptions(datacenter: call.agent.identity.datacenter)
-            return .read(Read(options: own, needsNoLeader: true, isPlain: true)) { view in
+            return .read(Read(options: own, needsNoLeader: true, omitsIndexHeaders: true)) { view in
                 let datacenters = view.datacenters
-                return Reply.json(datacenters).after(refusals)
+                return Reply.json(datacenters).after(messages)
             }
         }
 
@@ -76,19 +76,19 @@ enum CatalogEndpoint: Endpoint {
             let server = try view.cluster.nearestServer(of: view.agent)
             let datacenters = view.cluster.datacenters(knownTo: server)
             var reply = Reply.json(datacenters)
-            let facts = view.agent.cache.touchUnrefreshed("catalog-datacenters", options: options, at: view.now)
-            reply.headers.add(.cache, facts.isHit ? "HIT" : "MISS")
+            let cacheStatus = view.agent.cache.touchUnrefreshed("catalog-datacenters", options: options, at: view.now)
+            reply.headers.add(.cache, cacheStatus.isHit ? "HIT" : "MISS")
 
-            if facts.isHit {
-                reply.headers.add(.age, String(facts.age.nanoseconds / 1_000_000_000))
+            if cacheStatus.isHit {
+                reply.headers.add(.age, String(cacheStatus.age.nanoseconds / 1_000_000_000))
             }
 
-            return reply.after(refusals)
+            return reply.after(messages)
         }
     }
 
     private static func nodes(_ call: Call) throws(ConsulError) -> Operation {
-        try call.refusePartitions()
+        try call.rejectPartitions()
         let meta = call.nodeMeta
         let source = call.source
         let options = try call.queryOptions()
@@ -101,7 +101,7 @@ enum CatalogEndpoint: Endpoint {
     }
 
     private static func services(_ call: Call) throws(ConsulError) -> Operation {
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         let meta = call.nodeMeta
         let options = try call.queryOptions()
         let type = "catalog-list-services"
@@ -126,7 +126,7 @@ enum CatalogEndpoint: Endpoint {
             }
 
             return .json(index: found.index) { ServiceTags(of: visible.elements.map(\.record)).write(to: &$0) }
-                .filtered(visible.hidesSome)
+                .filtered(visible.isFiltered)
         }
     }
 
@@ -136,19 +136,19 @@ enum CatalogEndpoint: Endpoint {
         _ call: Call,
         connect: Bool = false
     ) throws(ConsulError) -> Operation {
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         let meta = call.nodeMeta
         let options = try call.queryOptions()
         let tags = call.tags
         let merges = call.query.has("merge-central-config")
         let source = call.source
         let peer = call.release.has(.catalogOfPeers) ? call.query["peer"] ?? "" : ""
-        let name = try call.name(orRefuse: "Missing service name")
-        let earlier = EarlierResult<[UInt8]>([])
+        let name = try call.name(orReject: "Missing service name")
+        let previous = PreviousResult<[UInt8]>([])
         return read(options, cacheType: "catalog-services") { (view) throws(ConsulError) in
             let authorizer = try view.initialAuthorizer()
             if connect && !authorizer.mayRead(service: name, ofPeer: peer) {
-                return .json([ServiceNode](), finding: .stateUnread)
+                return .json([ServiceNode](), changeStatus: .stateUnread)
             }
 
             let filter = try CompiledFilter.compile(options, for: ServiceNode.self)
@@ -164,7 +164,7 @@ enum CatalogEndpoint: Endpoint {
                 nodes[position].service = try view.merged(nodes[position].service, &index)
             }
 
-            let finding = merges ? view.finding(ofMerged: nodes, after: earlier) : .changed
+            let finding = merges ? view.finding(ofMerged: nodes, after: previous) : .changed
             if !meta.isEmpty {
                 nodes = nodes.filter { $0.node.meta?.satisfies(meta) ?? false }
             }
@@ -175,7 +175,7 @@ enum CatalogEndpoint: Endpoint {
                 index: index
             )
 
-            reply.finding = finding
+            reply.changeStatus = finding
             reply.lookup = ServiceLookup(
                 withHealth: false,
                 kind: connect ? .connect : .instances,
@@ -191,9 +191,9 @@ enum CatalogEndpoint: Endpoint {
     // MARK: One node
 
     private static func nodeServices(_ call: Call) throws(ConsulError) -> Operation {
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         let options = try call.queryOptions()
-        let name = try call.name(orRefuse: "Missing node name")
+        let name = try call.name(orReject: "Missing node name")
         return read(options) { (view) throws(ConsulError) in
             let filter = try CompiledFilter.compile(options, for: NodeService.self)
             _ = try view.initialAuthorizer()
@@ -213,17 +213,17 @@ enum CatalogEndpoint: Endpoint {
                     json.key("Services")
                     json.object(of: seen.services.sorted { $0.id.precedesInBytes($1.id) }, named: \.id)
                 }
-            }.filtered(seen.hidesSome)
+            }.filtered(seen.isFiltered)
         }
     }
 
     /// Returns a node with its services as a list. If the node doesn't exist, both fields are null.
     private static func nodeServiceList(_ call: Call) throws(ConsulError) -> Operation {
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         let options = try call.queryOptions()
-        let name = try call.name(orRefuse: "Missing node name")
+        let name = try call.name(orReject: "Missing node name")
         let merges = call.query.has("merge-central-config")
-        let earlier = EarlierResult<[UInt8]>([])
+        let previous = PreviousResult<[UInt8]>([])
         return read(options) { (view) throws(ConsulError) in
             let filter = try CompiledFilter.compile(options, for: NodeService.self)
             _ = try view.initialAuthorizer()
@@ -256,25 +256,25 @@ enum CatalogEndpoint: Endpoint {
                 ? view.finding(
                     ofMerged: services ?? [],
                     on: found.value?.node.value,
-                    after: earlier
+                    after: previous
                 )
                 : .changed
 
-            return .json(index: index, finding: finding) { json in
+            return .json(index: index, changeStatus: finding) { json in
                 json.object { json in
                     json.member("Node", seen.node)
                     json.member("Services", isList ? seen.services : nil)
                 }
-            }.filtered(seen.hidesSome)
+            }.filtered(seen.isFiltered)
         }
     }
 
     // MARK: Gateways
 
     private static func gatewayServices(_ call: Call) throws(ConsulError) -> Operation {
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         let options = try call.queryOptions()
-        let gateway = try call.name(orRefuse: "Missing gateway name")
+        let gateway = try call.name(orReject: "Missing gateway name")
         return read(options) { (view) throws(ConsulError) in
             try view.initialAuthorizer().require(.read, .service(gateway))
             let found = view.store.gatewayServices(of: gateway, watch: &view.watch)
@@ -283,10 +283,10 @@ enum CatalogEndpoint: Endpoint {
     }
 }
 
-struct VisibleNode {
+struct ACLFilteredNode {
     var node: Node?
     var services: [NodeService] = []
-    var hidesSome = false
+    var isFiltered = false
 }
 
 extension ReadView {
@@ -296,20 +296,20 @@ extension ReadView {
         of node: Node?,
         named name: (NodeService) -> String,
         _ filter: CompiledFilter?
-    ) throws(ConsulError) -> VisibleNode {
+    ) throws(ConsulError) -> ACLFilteredNode {
         let authorizer = try authorizer()
-        guard let node else { return VisibleNode() }
+        guard let node else { return ACLFilteredNode() }
         guard authorizer.allows(.read, .node(node.name)) else {
-            return VisibleNode(hidesSome: mentionsHidden)
+            return ACLFilteredNode(isFiltered: revealsFiltering)
         }
 
-        let seen = Visible(services, store.release, filtered: { filter.applied(to: $0) }) { all in
-            Visible(all.filter { authorizer.mayRead(service: name($0)) }, of: all)
+        let seen = ACLFilterResult(services, store.release, filtered: { filter.applied(to: $0) }) { all in
+            ACLFilterResult(all.filter { authorizer.mayRead(service: name($0)) }, of: all)
         }
-        return VisibleNode(
+        return ACLFilteredNode(
             node: node,
             services: seen.elements,
-            hidesSome: mentionsHidden && seen.hidesSome
+            isFiltered: revealsFiltering && seen.isFiltered
         )
     }
 }

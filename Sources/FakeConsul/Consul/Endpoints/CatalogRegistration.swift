@@ -3,7 +3,7 @@
 /// Registration and deregistration in the catalog (`consul agent/consul/catalog_endpoint.go Register`, `Deregister`).
 enum CatalogRegistration {
     static func register(_ call: Call) throws(ConsulError) -> Operation {
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         let request = try call.decode(.plain("structs.RegisterRequest")) { RegisterRequest(&$0) }
         if request.panics {
             return .hangUp
@@ -19,7 +19,7 @@ enum CatalogRegistration {
     }
 
     static func deregister(_ call: Call) throws(ConsulError) -> Operation {
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         let request = try call.decode(.aliased("structs.DeregisterRequest", adding: ["Address string"])) {
             DeregisterRequest(&$0)
         }
@@ -41,7 +41,7 @@ enum CatalogRegistration {
     }
 
     private static func render(_ result: CommandResult) throws(ConsulError) -> Reply {
-        try result.throwRefusal()
+        try result.throwIfRejected()
         return .bool(true)
     }
 }
@@ -124,11 +124,11 @@ private struct RegisterRequest {
         if namesPeer {
             throw .internal("cannot register requests with PeerName in them")
         }
-        if let refusal = CatalogRules.refusal(ofNode: node.name, id: node.id) {
-            throw .internal(refusal)
+        if let message = CatalogRules.validationError(ofNode: node.name, id: node.id) {
+            throw .internal(message)
         }
 
-        try refuse(
+        try reject(
             if: node.address.isEmpty && !skipNodeUpdate,
             .internal("Must provide address if SkipNodeUpdate is not set")
         )
@@ -137,8 +137,8 @@ private struct RegisterRequest {
         command.node.datacenter = datacenter
 
         if var service {
-            if let refusal = CatalogRules.settle(&service, release) {
-                throw .internal(refusal)
+            if let message = CatalogRules.normalizeAndValidate(&service, release) {
+                throw .internal(message)
             }
             try authorizer.vet(service)
             command.service = service
@@ -166,7 +166,7 @@ private struct RegisterRequest {
 
 /// Server-side validation of nodes and services (`consul agent/consul/catalog_endpoint.go`, `nodePreApply`).
 enum CatalogRules {
-    static func refusal(ofNode name: String, id: String) -> String? {
+    static func validationError(ofNode name: String, id: String) -> String? {
         guard !name.isEmpty else { return "Must provide node" }
         guard !id.isEmpty else { return nil }
 
@@ -179,10 +179,10 @@ enum CatalogRules {
     }
 
     /// Fills in a missing ID. Returns Consul's error for the service, or nil if it is valid.
-    static func settle(_ service: inout NodeService, _ release: ConsulRelease) -> String? {
-        let refusals = service.refusals(release)
-        if !refusals.isEmpty {
-            return GoMultiError.text(refusals)
+    static func normalizeAndValidate(_ service: inout NodeService, _ release: ConsulRelease) -> String? {
+        let messages = service.validationErrors(release)
+        if !messages.isEmpty {
+            return GoMultiError.text(messages)
         }
 
         if service.id.isEmpty, service.name.isEmpty, release.has(.serviceNameRequired) {

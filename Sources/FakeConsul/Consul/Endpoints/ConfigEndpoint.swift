@@ -17,7 +17,7 @@ enum ConfigEndpoint: Endpoint {
             omittingEmptySubsequences: false
         ).map(String.init)
 
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         return parts.count == 2 ? entry(kind: parts[0], name: parts[1], options) : list(kind: parts[0], options)
     }
 
@@ -43,12 +43,12 @@ enum ConfigEndpoint: Endpoint {
             }
 
             let text = "Config entry not found for \(GoQuote.quote(name)) / \(GoQuote.quote(entryName))"
-            return Reply(.notFound, body: .text(text), index: index, finding: .notFound)
+            return Reply(.notFound, body: .text(text), index: index, changeStatus: .notFound)
         }
     }
 
     private static func list(kind name: String, _ options: QueryOptions) -> Operation {
-        let earlier = EarlierResult<[EntryVersion]>([])
+        let previous = PreviousResult<[EntryVersion]>([])
         return .read(
             Read(
                 options: options,
@@ -61,14 +61,14 @@ enum ConfigEndpoint: Endpoint {
             let all = view.store.configEntries.list(kind, watch: &view.watch)
             let readable = all.filter { $0.isReadable(by: authorizer) }
             let shown = readable.filter { filter?.matches(ConfigEntryRow(entry: $0)) ?? true }
-            let isSame = earlier.replace(
+            let isSame = previous.replace(
                 by: readable.map(EntryVersion.init),
                 isFirst: view.earlierRuns == 0
             )
 
-            let finding: Reply.Finding = isSame ? .unchanged : shown.isEmpty ? .notFound : .changed
-            return .json(shown, index: view.store.configEntries.index, finding: finding).filtered(
-                readable.count < all.count && view.mentionsHidden
+            let finding: Reply.ChangeStatus = isSame ? .unchanged : shown.isEmpty ? .notFound : .changed
+            return .json(shown, index: view.store.configEntries.index, changeStatus: finding).filtered(
+                readable.count < all.count && view.revealsFiltering
             )
         }
     }
@@ -88,7 +88,7 @@ enum ConfigEndpoint: Endpoint {
 
     private static func apply(_ call: Call) throws(ConsulError) -> Operation {
         var entry = try decode(call)
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         let cas = try call.cas()
         if let cas {
             entry.indexes.modify = cas
@@ -135,12 +135,12 @@ enum ConfigEndpoint: Endpoint {
         guard parts.count == 2 else { throw .notFound("Must provide both a kind and name to delete") }
 
         let kind = try attempt(ConfigKind.named(parts[0], call.release)) { .badRequest($0) }
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         let cas = try call.cas()
-        let asked = ConfigEntry(kind, name: parts[1])
+        let requested = ConfigEntry(kind, name: parts[1])
         let isConnectEnabled = call.agent.configuration.connect.isEnabled
         return call.write(.configEntry, ["delete"], in: call.primaryDatacenter) { (view) throws(ConsulError) in
-            var entry = asked
+            var entry = requested
             let authorizer = try view.authorizer()
             try requireConnect(for: kind, isConnectEnabled)
             try attempt(entry.normalize(view.store.release))
@@ -163,7 +163,7 @@ enum ConfigEndpoint: Endpoint {
     }
 
     private static func isAccepted(_ result: CommandResult) throws(ConsulError) -> Bool {
-        try result.throwRefusal()
+        try result.throwIfRejected()
         return result.isAccepted
     }
 
@@ -177,7 +177,7 @@ enum ConfigEndpoint: Endpoint {
     private static func requirePrimaryForExports(_ kind: ConfigKind, _ call: Call) throws(ConsulError) {
         guard kind == .exportedServices else { return }
 
-        try refuse(
+        try reject(
             if: call.datacenter != call.primaryDatacenter,
             .internal(
                 call.query.has("dc") || call.query.has("datacenter")

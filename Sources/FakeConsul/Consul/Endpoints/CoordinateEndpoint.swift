@@ -10,23 +10,23 @@ enum CoordinateEndpoint: Endpoint {
     ]
 
     private static func datacenters(_ call: Call) throws(ConsulError) -> Operation {
-        try refuseDisabled(call)
+        try requireCoordinates(call)
         let options = QueryOptions(datacenter: call.agent.identity.datacenter)
-        return .read(Read(options: options, needsNoLeader: true, isPlain: true)) { view in
+        return .read(Read(options: options, needsNoLeader: true, omitsIndexHeaders: true)) { view in
             .json(view.cluster.datacenterMaps(knownTo: view.agent))
         }
     }
 
     private static func nodes(_ call: Call) throws(ConsulError) -> Operation {
-        try refuseDisabled(call)
+        try requireCoordinates(call)
         let options = try call.queryOptions()
-        try call.refusePartitions()
+        try call.rejectPartitions()
         let segment = call.query["segment"]
-        return .read(Read(options: options, stampsErrors: true)) { (view) throws(ConsulError) in
+        return .read(Read(options: options, addsMetadataToErrors: true)) { (view) throws(ConsulError) in
             let seen = try view.visible(view.store.coordinates.list(watch: &view.watch))
-            let narrowed = Visible(
+            let narrowed = ACLFilterResult(
                 elements: narrowed(seen.elements, to: segment),
-                hidesSome: seen.hidesSome
+                isFiltered: seen.isFiltered
             )
             return .json(narrowed, index: view.store.coordinates.index)
         }
@@ -34,12 +34,12 @@ enum CoordinateEndpoint: Endpoint {
 
     /// Returns a node's coordinates. The response uses the node name as spelled in the request.
     private static func node(_ call: Call) throws(ConsulError) -> Operation {
-        try refuseDisabled(call)
+        try requireCoordinates(call)
         let options = try call.queryOptions()
-        try call.refusePartitions()
+        try call.rejectPartitions()
         let name = call.tailText
         let segment = call.query["segment"]
-        return .read(Read(options: options, stampsErrors: true)) { (view) throws(ConsulError) in
+        return .read(Read(options: options, addsMetadataToErrors: true)) { (view) throws(ConsulError) in
             try view.initialAuthorizer().require(.read, .node(name))
             let found = narrowed(view.store.coordinates.get(name, watch: &view.watch), to: segment)
             let index = view.store.coordinates.index
@@ -65,7 +65,7 @@ enum CoordinateEndpoint: Endpoint {
     /// Updates a node's coordinate. If the request has none, Consul's handler panics, and the connection closes without
     /// a response.
     private static func update(_ call: Call) throws(ConsulError) -> Operation {
-        try refuseDisabled(call)
+        try requireCoordinates(call)
         var coordinate: Coordinate?
         var datacenter = ""
         let update = try call.decode(.plain("structs.CoordinateUpdateRequest")) { object in
@@ -79,7 +79,7 @@ enum CoordinateEndpoint: Endpoint {
             )
         }
 
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         guard coordinate != nil else { return .hangUp }
 
         return call.write(in: call.datacenter(or: datacenter)) { (view) throws(ConsulError) in
@@ -87,7 +87,7 @@ enum CoordinateEndpoint: Endpoint {
         }
     }
 
-    private static func refuseDisabled(_ call: Call) throws(ConsulError) {
+    private static func requireCoordinates(_ call: Call) throws(ConsulError) {
         if call.agent.configuration.agent.disableCoordinates {
             throw ConsulError(.unauthorized, "Coordinate support disabled")
         }

@@ -53,7 +53,7 @@ extension DebugConfiguration {
         let autoEncrypt = configuration.autoEncrypt
         return [
             "TLS": [
-                "AutoTLS": configuration.isGivenCertificates,
+                "AutoTLS": configuration.usesAutoTLS,
                 "Domain": configuration.dns.domain,
                 "EnableAgentTLSForChecks": configuration.agent.enableAgentTLSForChecks,
                 "GRPC": Self.members(tls.grpc),
@@ -295,7 +295,7 @@ extension DebugConfiguration {
     }
 
     /// Redacts the credentials in a `retry_join` entry for cloud auto-join.
-    static func hidingCredentials(_ entry: String) -> String {
+    static func redactingCredentials(_ entry: String) -> String {
         let fields = entry.split(whereSeparator: \.isWhitespace).map { field in
             isSecret(field) ? String(field.prefix { $0 != "=" }) + "=hidden" : String(field)
         }
@@ -305,7 +305,7 @@ extension DebugConfiguration {
 
 extension JSONValue {
     /// A copy of this map of strings or string lists, with the values redacted whose keys suggest a secret.
-    var hidingSecrets: JSONValue {
+    var redactingSecrets: JSONValue {
         .object(
             members.map { member in
                 guard DebugConfiguration.isSecret(member.name) else { return member }

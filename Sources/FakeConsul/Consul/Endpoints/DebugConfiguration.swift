@@ -8,13 +8,16 @@ struct DebugConfiguration {
     var members: [(name: String, value: JSONValue)] {
         let gossip = [gossip("LAN", configuration.gossipLAN), gossip("WAN", configuration.gossipWAN)]
         let parts = [
-            itself, network, listeners, acl, behavior, interfaces, cluster, others, security, mesh, rates, fixed,
+            identitySettings, network, listeners, acl, behavior, interfaces, cluster, others, security, mesh, rates,
+            fixed,
             definitions,
         ]
-        return (parts + gossip + newer).flatMap { $0.map { (name: $0.key, value: $0.value.document) } }
+        return (parts + gossip + releaseSpecificSettings).flatMap {
+            $0.map { (name: $0.key, value: $0.value.document) }
+        }
     }
 
-    private var newer: [JSONMembers] {
+    private var releaseSpecificSettings: [JSONMembers] {
         let release = identity.release
         let connect = configuration.connect
         let timeouts = configuration.readTimeouts
@@ -52,13 +55,13 @@ struct DebugConfiguration {
         ]
     }
 
-    private var itself: JSONMembers {
+    private var identitySettings: JSONMembers {
         [
             "Datacenter": identity.datacenter,
             "PrimaryDatacenter": configuration.identity.primaryDatacenter,
             "NodeName": identity.nodeName,
             "NodeID": identity.nodeID,
-            "NodeMeta": configuration.identity.nodeMeta.document.hidingSecrets,
+            "NodeMeta": configuration.identity.nodeMeta.document.redactingSecrets,
             "DataDir": configuration.identity.dataDirectory,
             "PidFile": configuration.identity.pidFile,
             "DisableHostNodeID": configuration.identity.disableHostNodeID,
@@ -86,7 +89,7 @@ struct DebugConfiguration {
             "SerfAdvertiseAddrWAN": "tcp://\(addresses.advertiseWAN.description(port: identity.serfWANPort))",
             "SerfBindAddrLAN": "tcp://\(addresses.serfLAN.description(port: identity.serfLANPort))",
             "SerfBindAddrWAN": "tcp://\(addresses.serfWAN.description(port: identity.serfWANPort))",
-            "TaggedAddresses": addresses.tagged.document.hidingSecrets,
+            "TaggedAddresses": addresses.tagged.document.redactingSecrets,
             "TranslateWANAddrs": addresses.translateWAN,
             "UnixSocketGroup": addresses.unixSocket.group,
             "UnixSocketMode": addresses.unixSocket.mode,
@@ -200,7 +203,7 @@ struct DebugConfiguration {
             "DisableHTTPUnprintableCharFilter": http.disableUnprintableFilter,
             "HTTPBlockEndpoints": http.blockEndpoints,
             "HTTPMaxHeaderBytes": http.maxHeaderBytes,
-            "HTTPResponseHeaders": http.responseHeaders.document.hidingSecrets,
+            "HTTPResponseHeaders": http.responseHeaders.document.redactingSecrets,
             "HTTPUseCache": http.useCache,
             "HTTPMaxConnsPerClient": limits.httpMaxConnectionsPerClient,
             "HTTPSHandshakeTimeout": limits.httpsHandshakeTimeout,
@@ -230,10 +233,10 @@ struct DebugConfiguration {
         let server = configuration.server
         let autopilot = configuration.autopilot
         let raft = configuration.raft
-        let slowness = configuration.performance.raftMultiplier
+        let multiplier = configuration.performance.raftMultiplier
         return [
-            "RetryJoinLAN": join.lan.map(Self.hidingCredentials),
-            "RetryJoinWAN": join.wan.map(Self.hidingCredentials),
+            "RetryJoinLAN": join.lan.map(Self.redactingCredentials),
+            "RetryJoinWAN": join.wan.map(Self.redactingCredentials),
             "RetryJoinIntervalLAN": join.lanInterval,
             "RetryJoinIntervalWAN": join.wanInterval,
             "RetryJoinMaxAttemptsLAN": join.lanMaxAttempts,
@@ -259,9 +262,9 @@ struct DebugConfiguration {
             "AutopilotServerStabilizationTime": autopilot.serverStabilizationTime,
             "AutopilotUpgradeVersionTag": autopilot.upgradeVersionTag,
             "ConsulServerHealthInterval": autopilot.serverHealthInterval,
-            "ConsulRaftHeartbeatTimeout": raft.heartbeatTimeout * slowness,
-            "ConsulRaftElectionTimeout": raft.electionTimeout * slowness,
-            "ConsulRaftLeaderLeaseTimeout": raft.leaderLeaseTimeout * slowness,
+            "ConsulRaftHeartbeatTimeout": raft.heartbeatTimeout * multiplier,
+            "ConsulRaftElectionTimeout": raft.electionTimeout * multiplier,
+            "ConsulRaftLeaderLeaseTimeout": raft.leaderLeaseTimeout * multiplier,
             "RaftProtocol": raft.protocolVersion,
             "RaftSnapshotInterval": raft.snapshotInterval,
             "RaftSnapshotThreshold": raft.snapshotThreshold,
@@ -301,7 +304,7 @@ struct DebugConfiguration {
                 "MetricsProviderFiles": ui.metricsProviderFiles,
                 "MetricsProviderOptionsJSON": ui.metricsProviderOptionsJSON,
                 "MetricsProxy": metricsProxy,
-                "DashboardURLTemplates": ui.dashboardURLTemplates.document.hidingSecrets,
+                "DashboardURLTemplates": ui.dashboardURLTemplates.document.redactingSecrets,
             ] as JSONMembers,
             "Reporting": JSONValue.object(
                 merging: ["License": ["Enabled": false] as JSONMembers],

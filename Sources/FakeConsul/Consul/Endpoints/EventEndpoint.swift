@@ -15,12 +15,12 @@ enum EventEndpoint: Endpoint {
         event.tagFilter = call.query["tag"] ?? ""
         event.payload = try payload(of: call)
 
-        if let refusal = event.refusal {
-            throw .internal(refusal)
+        if let message = event.validationError {
+            throw .internal(message)
         }
 
         let options = QueryOptions(datacenter: call.datacenter, token: call.token)
-        return .read(Read(options: options, needsNoLeader: true, isPlain: true, rewords: reworded)) {
+        return .read(Read(options: options, needsNoLeader: true, omitsIndexHeaders: true, mapError: reworded)) {
             [event] (view) throws(ConsulError) in
             try view.authorizer().require(.write, .event(event.name))
             return .json(try view.cluster.fire(event, from: view.server))
@@ -60,12 +60,12 @@ enum EventEndpoint: Endpoint {
     @Sendable static func list(_ call: Call) throws(ConsulError) -> Operation {
         let options = try call.waitOptions()
         let name = call.query["name"] ?? ""
-        var standing: Authorizer?
+        var cachedAuthorizer: Authorizer?
         let limits = call.agent.configuration.queries
         let wait = options.maxWait == .zero ? limits.maxTime : limits.waitTime(options.maxWait)
         return .agent(as: call.token, maxWait: options.blocks ? wait : nil) { (view) throws(ConsulError) in
-            let authorizer = if let standing { standing } else { try view.authorizer() }
-            standing = authorizer
+            let authorizer = if let cachedAuthorizer { cachedAuthorizer } else { try view.authorizer() }
+            cachedAuthorizer = authorizer
             view.watch.insert(.events(agent: view.agent.number))
             let events = view.agent.events.entries().filter {
                 name.isEmpty || $0.name.hasSameBytes(as: name)
@@ -76,7 +76,7 @@ enum EventEndpoint: Endpoint {
             reply.headers.add(.consulIndex, String(max(1, index)))
 
             if index == options.minIndex {
-                reply.finding = .unchanged
+                reply.changeStatus = .unchanged
             }
 
             return reply

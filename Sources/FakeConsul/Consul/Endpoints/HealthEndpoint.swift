@@ -46,16 +46,16 @@ enum HealthEndpoint: Endpoint {
         of subject: String,
         _ find: @escaping (inout ReadView, String, [(key: String, value: String)]) -> Catalog.Checks
     ) throws(ConsulError) -> Operation {
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         let meta = call.nodeMeta
         let options = try call.queryOptions()
-        let name = try call.name(orRefuse: "Missing \(subject)")
+        let name = try call.name(orReject: "Missing \(subject)")
         return .read(
             Read(
                 options: options,
                 showsConsistency: true,
                 hasStableBody: true,
-                stampsErrors: true
+                addsMetadataToErrors: true
             )
         ) { (view) throws(ConsulError) in
             let filter = try CompiledFilter.compile(options, for: HealthCheck.self)
@@ -70,9 +70,9 @@ enum HealthEndpoint: Endpoint {
 
     private static func serviceNodes(
         _ call: Call,
-        _ which: ServiceLookup.Kind
+        _ kind: ServiceLookup.Kind
     ) throws(ConsulError) -> Operation {
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         let meta = call.nodeMeta
         let options = try call.queryOptions()
         let tags = call.tags
@@ -85,7 +85,7 @@ enum HealthEndpoint: Endpoint {
             throw .badRequest("peer-name and sameness-group are mutually exclusive")
         }
 
-        let name = try call.name(orRefuse: "Missing service name")
+        let name = try call.name(orReject: "Missing service name")
         if passing == .invalid && call.release.has(.passingAtServers) {
             throw .badRequest(invalidPassing)
         }
@@ -99,37 +99,37 @@ enum HealthEndpoint: Endpoint {
         )
 
         if options.blocks || options.useCache,
-            which != .ingress,
+            kind != .ingress,
             !call.isNearNode,
             !merges,
             !namesGroup,
             call.agent.configuration.agent.useStreamingBackend
         {
-            var parameters = [which.rawValue, name.lowercased(), peer, options.filter, passing.rawValue]
+            var parameters = [kind.rawValue, name.lowercased(), peer, options.filter, passing.rawValue]
             parameters += tags?.sorted().map { "tag=" + $0 } ?? []
             parameters += meta.map { "meta=\($0.key):\($0.value)" }.sorted()
-            let empty = reply(Visible(elements: [], hidesSome: false), passing, index: 0)
+            let empty = reply(ACLFilterResult(elements: [], isFiltered: false), passing, index: 0)
             read.streaming = Read.Streaming(parameters: parameters, emptyReply: empty) { () throws(ConsulError) in
                 _ = try filters(options, meta, isStreamed: true)
             }
         }
 
-        let earlier = EarlierResult<[UInt8]>([])
+        let previous = PreviousResult<[UInt8]>([])
         return .read(read) { (view) throws(ConsulError) in
             // When it looks up a service's proxies or gateways, Consul's streaming backend does not check whether the
             // token may read that service.
             let authorizer = try view.initialAuthorizer()
-            guard which == .instances || view.isStreamed || authorizer.mayRead(service: name, ofPeer: peer) else {
+            guard kind == .instances || view.isStreamed || authorizer.mayRead(service: name, ofPeer: peer) else {
                 throw .permissionDenied
             }
 
             let filters = try filters(options, meta, isStreamed: view.isStreamed)
-            if namesGroup, view.understands(.samenessGroups) {
+            if namesGroup, view.supports(.samenessGroups) {
                 throw .internal("sameness groups are not supported in consul CE")
             }
 
             var found = view.store.instances(
-                which,
+                kind,
                 of: name,
                 ofPeer: peer,
                 tags: tags,
@@ -160,12 +160,12 @@ enum HealthEndpoint: Endpoint {
             let seen = view.sorted(visible, byDistanceFrom: source) { $0.node.value.name }
             var reply = Self.reply(seen, passing, index: found.index)
             if merges {
-                reply.finding = view.finding(ofMerged: found.value, after: earlier)
+                reply.changeStatus = view.finding(ofMerged: found.value, after: previous)
             }
 
             reply.lookup = ServiceLookup(
                 withHealth: true,
-                kind: which,
+                kind: kind,
                 service: name,
                 tags: tags ?? [],
                 isFound: !seen.elements.isEmpty
@@ -194,7 +194,7 @@ enum HealthEndpoint: Endpoint {
     }
 
     private static func reply(
-        _ seen: Visible<InstanceHealth>,
+        _ seen: ACLFilterResult<InstanceHealth>,
         _ passing: Passing,
         index: UInt64
     ) -> Reply {
@@ -202,7 +202,7 @@ enum HealthEndpoint: Endpoint {
         case .all:
             .json(seen, index: index)
         case .passing:
-            .json(Visible(elements: passingOnly(seen.elements), hidesSome: seen.hidesSome), index: index)
+            .json(ACLFilterResult(elements: passingOnly(seen.elements), isFiltered: seen.isFiltered), index: index)
         case .invalid:
             Reply(.badRequest, body: .text(invalidPassing), index: index)
         }

@@ -11,18 +11,18 @@ enum KVEndpoint: Endpoint {
     ) -> Route.Handler {
         { (call) throws(ConsulError) in
             let options = try call.queryOptions()
-            let isTidy = !call.release.has(.keysTidied) || GoPath.isClean(call.request.path)
-            let key = isTidy ? call.tail : GoPath.tidied(call.tail)
-            guard !key.isEmpty, let refusal = KVKeyRules.refusal(of: key, at: call.agent) else {
+            let isClean = !call.release.has(.keysTidied) || GoPath.isClean(call.request.path)
+            let key = isClean ? call.tail : GoPath.cleanRelative(call.tail)
+            guard !key.isEmpty, let message = KVKeyRules.validationError(of: key, at: call.agent) else {
                 return try handle(call, KVKey(key), options)
             }
 
             if !call.agent.configuration.http.disableKVKeyValidation {
-                throw .internal(refusal)
+                throw .internal(message)
             }
 
             let advice = "Consider enabling key validation for security."
-            return .warned("KV key validation bypassed: \(refusal). \(advice)") { () throws(ConsulError) in
+            return .warned("KV key validation bypassed: \(message). \(advice)") { () throws(ConsulError) in
                 try handle(call, KVKey(key), options)
             }
         }
@@ -36,18 +36,18 @@ enum KVEndpoint: Endpoint {
         _ options: QueryOptions
     ) throws(ConsulError) -> Operation {
         if call.query.has("keys") {
-            try call.refuseNamespaces()
+            try call.rejectNamespaces()
             return .read(keys(below: key, separator: separator(call), options))
         }
 
         if call.query.has("recurse") {
-            try call.refuseNamespaces()
+            try call.rejectNamespaces()
             return .read(list(key, options))
         }
 
         guard !key.isEmpty else { throw .missingKeyName }
 
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         let plainText = call.release.has(.charset) ? "text/plain; charset=utf-8" : "text/plain"
         return .read(get(key, rawAs: call.query.has("raw") ? plainText : nil, options))
     }
@@ -58,7 +58,7 @@ enum KVEndpoint: Endpoint {
             let found = view.store.kv.get(key, watch: &view.watch)
             try authorizer.require(.read, .key(key))
             guard let pair = found else {
-                return Reply(.notFound, index: view.store.kv.maxIndex, finding: .notFound)
+                return Reply(.notFound, index: view.store.kv.maxIndex, changeStatus: .notFound)
             }
 
             if let contentType {
@@ -87,7 +87,7 @@ enum KVEndpoint: Endpoint {
             guard isAll else {
                 let found = try view.visibleFromStart(pairs.entries(withPrefix: prefix).map(\.value))
                 if found.elements.isEmpty {
-                    return Reply(.notFound, index: index).filtered(found.hidesSome)
+                    return Reply(.notFound, index: index).filtered(found.isFiltered)
                 }
                 return .json(found, index: index)
             }
@@ -111,12 +111,12 @@ enum KVEndpoint: Endpoint {
             guard isAll else {
                 let found = try view.visibleFromStart(kv.pairs.entries(withPrefix: prefix).map(\.value))
                 if found.elements.isEmpty && !prefix.isEmpty {
-                    return Reply(.notFound, index: index).filtered(found.hidesSome)
+                    return Reply(.notFound, index: index).filtered(found.isFiltered)
                 }
 
                 let names = KVTable.names(
                     of: found.elements.map(\.key),
-                    behind: prefix,
+                    withPrefix: prefix,
                     separator: separator
                 )
 
@@ -126,7 +126,7 @@ enum KVEndpoint: Endpoint {
                             json.string(utf8: name.bytes)
                         }
                     }
-                }.filtered(found.hidesSome)
+                }.filtered(found.isFiltered)
             }
             guard prefix.isEmpty || kv.pairs.containsKey(withPrefix: prefix) else {
                 return Reply(.notFound, index: index)
@@ -163,14 +163,14 @@ enum KVEndpoint: Endpoint {
         _ key: KVKey,
         _ options: QueryOptions
     ) throws(ConsulError) -> Operation {
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         guard !key.isEmpty else { throw .missingKeyName }
 
-        try refuseConflict(of: ["cas", "acquire", "release"], in: call)
+        try rejectConflict(of: ["cas", "acquire", "release"], in: call)
         var pair = KVPair(key: key)
         pair.flags = try call.unsigned("flags") ?? 0
         let modifyIndex = try call.unsigned("cas")
-        try refuseLargeBody(call)
+        try rejectLargeBody(call)
         pair.value = call.request.body
 
         if let session = call.query["release"] {
@@ -194,8 +194,8 @@ enum KVEndpoint: Endpoint {
         _ key: KVKey,
         _ options: QueryOptions
     ) throws(ConsulError) -> Operation {
-        try call.refuseNamespaces()
-        try refuseConflict(of: ["recurse", "cas"], in: call)
+        try call.rejectNamespaces()
+        try rejectConflict(of: ["recurse", "cas"], in: call)
 
         if call.query.has("recurse") {
             return write("delete-tree", KVPair(key: key), call)
@@ -219,7 +219,7 @@ enum KVEndpoint: Endpoint {
             }
 
             return .propose(.kv(verb, pair)) { (result) throws(ConsulError) in
-                try result.throwRefusal("raft apply failed: ")
+                try result.throwIfRejected("raft apply failed: ")
                 return .bool(result.isAccepted)
             }
         }
@@ -227,16 +227,16 @@ enum KVEndpoint: Endpoint {
 
     // MARK: Validation
 
-    private static func refuseConflict(of names: [String], in call: Call) throws(ConsulError) {
+    private static func rejectConflict(of names: [String], in call: Call) throws(ConsulError) {
         guard names.filter(call.query.has).count > 1 else { return }
         let end = call.release.has(.newlineAfterConflict) ? "\n" : ""
         throw .badRequest("Conflicting flags: \(call.query.encoded)\(end)")
     }
 
-    private static func refuseLargeBody(_ call: Call) throws(ConsulError) {
+    private static func rejectLargeBody(_ call: Call) throws(ConsulError) {
         let limit = call.agent.configuration.limits.kvMaxValueSize
         let length = call.request.contentLength
-        try refuse(
+        try reject(
             if: length > limit,
             .bodyTooLarge(length: length, limit: limit, setting: "kv_max_value_size", call.release)
         )
@@ -245,8 +245,8 @@ enum KVEndpoint: Endpoint {
         if call.request.body.count > limit + 1 && call.release.has(.chunkedLimits) {
             throw .bodyTooLarge(limit: limit)
         }
-        if let fault = call.request.bodyFault {
-            throw .internal(fault.goText)
+        if let fault = call.request.bodyError {
+            throw .internal(fault.goMessage)
         }
     }
 }
@@ -260,7 +260,7 @@ extension ConsulError {
         setting: String,
         _ release: ConsulRelease
     ) -> ConsulError {
-        let page = page(ofSetting: setting, release)
+        let page = documentationURL(ofSetting: setting, release)
         return ConsulError(
             .payloadTooLarge,
             "Request body(\(length) bytes) too large, max size: \(limit) bytes. See \(page)."
@@ -272,7 +272,7 @@ extension ConsulError {
         ConsulError(.payloadTooLarge, "Request body too large. Max allowed is \(limit) bytes.")
     }
 
-    static func page(ofSetting setting: String, _ release: ConsulRelease) -> String {
+    static func documentationURL(ofSetting setting: String, _ release: ConsulRelease) -> String {
         let site = release.has(.developerLinks) ? "developer.hashicorp.com" : "www.consul.io"
         return "https://\(site)/docs/agent/config/config-files#\(setting)"
     }
@@ -280,10 +280,10 @@ extension ConsulError {
 
 /// Consul's rules for the keys of the KV store (`consul agent/kvs_endpoint.go validateKVKey`).
 enum KVKeyRules {
-    static func refusal(of key: [UInt8], at agent: Agent) -> String? {
+    static func validationError(of key: [UInt8], at agent: Agent) -> String? {
         let release = agent.identity.release
         if release.has(.keyChecks) {
-            return refusal(of: key, release)
+            return validationError(of: key, release)
         }
 
         guard release.has(.keyFormat), !agent.requests.disablesUnprintableFilter else { return nil }
@@ -295,7 +295,7 @@ enum KVKeyRules {
         return #"invalid key name, keys should respect the "^[a-zA-Z0-9,_./\\-?&=]+$" format"#
     }
 
-    static func refusal(of key: [UInt8], _ release: ConsulRelease) -> String? {
+    static func validationError(of key: [UInt8], _ release: ConsulRelease) -> String? {
         let space = UInt8(ascii: " ")
         let slash = UInt8(ascii: "/")
         let spaces = "invalid key name, leading/trailing spaces are not allowed"

@@ -4,11 +4,11 @@ extension Operation {
     /// Reads the agent's services and checks. The permission is checked before any wait.
     static func local(
         as token: String,
-        requiring need: Need? = nil,
+        requiring permission: RequiredPermission? = nil,
         _ run: @escaping (AgentView, Authorizer) throws(ConsulError) -> Reply
     ) -> Operation {
         .local(as: token, isRead: true) { (view) throws(ConsulError) in
-            let authorizer = try view.authorizer(with: need)
+            let authorizer = try view.authorizer(with: permission)
             return { (view) throws(ConsulError) in (try run(view, authorizer), nil) }
         }
     }
@@ -16,12 +16,12 @@ extension Operation {
     /// Changes the agent's services and checks. Responds after the sync with the catalog, even if the sync failed.
     static func changingLocal(
         as token: String,
-        requiring need: Need? = nil,
+        requiring permission: RequiredPermission? = nil,
         validating validate: @escaping () throws(ConsulError) -> Void = {},
         _ change: @escaping (AgentView, Authorizer) throws(ConsulError) -> Void
     ) -> Operation {
         .local(as: token, isRead: false) { (view) throws(ConsulError) in
-            let authorizer = try view.authorizer(with: need)
+            let authorizer = try view.authorizer(with: permission)
             try validate()
             return { (view) throws(ConsulError) in
                 try change(view, authorizer)
@@ -31,7 +31,7 @@ extension Operation {
     }
 }
 
-struct Need {
+struct RequiredPermission {
     let access: ACLAccess
     let resource: ACLResource
 
@@ -40,16 +40,16 @@ struct Need {
         self.resource = resource
     }
 
-    static func agent(_ access: ACLAccess, of call: Call) -> Need {
-        Need(access, .agent(call.agent.identity.nodeName))
+    static func agent(_ access: ACLAccess, of call: Call) -> RequiredPermission {
+        RequiredPermission(access, .agent(call.agent.identity.nodeName))
     }
 }
 
 extension AgentView {
-    func authorizer(with need: Need?) throws(ConsulError) -> Authorizer {
+    func authorizer(with permission: RequiredPermission?) throws(ConsulError) -> Authorizer {
         let authorizer = try authorizer()
-        if let need {
-            try authorizer.require(need.access, need.resource)
+        if let permission {
+            try authorizer.require(permission.access, permission.resource)
         }
         return authorizer
     }

@@ -136,14 +136,14 @@ enum OperatorEndpoint: Endpoint {
 
     /// Returns a read that requires the permission `operator:read`. It does not block, and its response has no index.
     private static func read(_ call: Call, _ run: @escaping Read.Run) throws(ConsulError) -> Operation {
-        let asked = try call.queryOptions()
+        let requested = try call.queryOptions()
         let options = QueryOptions(
-            datacenter: asked.datacenter,
-            token: asked.token,
-            consistency: asked.consistency == .stale ? .stale : .default
+            datacenter: requested.datacenter,
+            token: requested.token,
+            consistency: requested.consistency == .stale ? .stale : .default
         )
 
-        return .read(Read(options: options, isPlain: true)) { (view) throws(ConsulError) in
+        return .read(Read(options: options, omitsIndexHeaders: true)) { (view) throws(ConsulError) in
             try view.authorizer().require(.read, .operator)
             return try run(&view)
         }
@@ -194,13 +194,13 @@ enum OperatorUsageEndpoint: Endpoint {
     static let routes = [Route("/v1/operator/usage", countedAs: "operator_usage", (.get, usage))]
 
     @Sendable private static func usage(_ call: Call) throws(ConsulError) -> Operation {
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         var options = try call.queryOptions()
         options.datacenter = call.agent.identity.datacenter
         var read = Read(
             options: options,
             showsConsistency: true,
-            stampsErrors: true,
+            addsMetadataToErrors: true,
             needsNoLeader: true
         ) { [options] (view) throws(ConsulError) in
             try view.initialAuthorizer().require(.read, .operator)
@@ -211,10 +211,13 @@ enum OperatorUsageEndpoint: Endpoint {
             read.perform = { [options] view, done in
                 var found: SortedMap<ServiceUsage> = [:]
                 // Datacenters that do not respond are omitted.
-                Array(view.cluster.datacenters(knownTo: view.agent).dropFirst()).inTurn { datacenter, next in
+                Array(view.cluster.datacenters(knownTo: view.agent).dropFirst()).forEachSequentially {
+                    datacenter,
+                    next in
                     var usage: ServiceUsage?
-                    let asked = QueryOptions(datacenter: datacenter, token: options.token)
-                    let read = Read(options: asked, needsNoLeader: true, isPlain: true) { (view) throws(ConsulError) in
+                    let requested = QueryOptions(datacenter: datacenter, token: options.token)
+                    let read = Read(options: requested, needsNoLeader: true, omitsIndexHeaders: true) {
+                        (view) throws(ConsulError) in
                         try view.authorizer().require(.read, .operator)
                         usage = view.store.catalog.usage(watch: &view.watch).value
                         return .empty
@@ -273,26 +276,26 @@ enum StatusEndpoint: Endpoint {
     ]
 
     private static func leader(_ call: Call) throws(ConsulError) -> Operation {
-        try ask(call) { raft in
+        try readRaft(call) { raft in
             let address = raft.leader.flatMap { raft.membership.latest.server($0)?.address } ?? ""
             return .json { $0.string(address) }
         }
     }
 
     private static func peers(_ call: Call) throws(ConsulError) -> Operation {
-        try ask(call) { raft in
+        try readRaft(call) { raft in
             let addresses = raft.membership.latest.servers.map(\.address)
             return .json(addresses)
         }
     }
 
-    private static func ask(
+    private static func readRaft(
         _ call: Call,
-        _ answer: @escaping (RaftNode<Command>) -> Reply
+        _ render: @escaping (RaftNode<Command>) -> Reply
     ) throws(ConsulError) -> Operation {
         let options = QueryOptions(datacenter: try call.queryOptions().datacenter)
-        return .read(Read(options: options, needsNoLeader: true, isPlain: true)) { view in
-            answer(view.server.raft)
+        return .read(Read(options: options, needsNoLeader: true, omitsIndexHeaders: true)) { view in
+            render(view.server.raft)
         }
     }
 }

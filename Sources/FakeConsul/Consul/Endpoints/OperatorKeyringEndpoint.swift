@@ -15,7 +15,7 @@ enum OperatorKeyringEndpoint: Endpoint {
     @Sendable private static func list(_ call: Call) throws(ConsulError) -> Operation {
         try checkParameters(of: call)
         let isLocal = try localOnly(call)
-        return ask(call, onlyLocal: isLocal) { .list }
+        return send(call, onlyLocal: isLocal) { .list }
     }
 
     private static func change(
@@ -33,7 +33,7 @@ enum OperatorKeyringEndpoint: Endpoint {
             throw .badRequest("Invalid use of local-only: local-only can only be set for list requests")
         }
 
-        return ask(call, onlyLocal: false) { () throws(FormatError) -> KeyringOperation in
+        return send(call, onlyLocal: false) { () throws(FormatError) -> KeyringOperation in
             let bytes = try Base64.standard.decode(key)
             return operation(bytes)
         }
@@ -42,7 +42,7 @@ enum OperatorKeyringEndpoint: Endpoint {
     private static func checkParameters(of call: Call) throws(ConsulError) {
         guard let text = call.nonEmpty(call.query["relay-factor"]) else { return }
         let factor = try attempt(GoNumber.atoi(text)) { .badRequest("Error parsing relay factor: " + $0) }
-        try refuse(
+        try reject(
             if: !(0...5).contains(factor),
             .badRequest("Invalid relay-factor: Relay factor must be in range: [0, 5]")
         )
@@ -54,19 +54,19 @@ enum OperatorKeyringEndpoint: Endpoint {
     }
 
     /// Runs the operation on a server's own gossip pools, then on the LAN pool of each other datacenter.
-    private static func ask(
+    private static func send(
         _ call: Call,
         onlyLocal: Bool,
         _ operation: @escaping () throws(FormatError) -> KeyringOperation
     ) -> Operation {
         let isList = call.request.method == .get
         let options = QueryOptions(datacenter: call.agent.identity.datacenter, token: call.token)
-        var read = Read(options: options, needsNoLeader: true, isPlain: true)
+        var read = Read(options: options, needsNoLeader: true, omitsIndexHeaders: true)
         read.perform = { [options] (view, done) throws(ConsulError) in
-            let asking = Asking(operation: operation, token: options.token, isList: isList)
+            let query = KeyringQuery(operation: operation, token: options.token, isList: isList)
             let others = onlyLocal ? [] : Array(view.cluster.datacenters(knownTo: view.agent).dropFirst())
-            try asking.ask(view, onlyLAN: onlyLocal) { own in
-                asking.askOthers(others, from: view, own) { outcome in
+            try query.send(view, onlyLAN: onlyLocal) { own in
+                query.sendToDatacenters(others, from: view, own) { outcome in
                     done(outcome.flatMap { reply($0, isList: isList) })
                 }
             }
@@ -79,20 +79,20 @@ enum OperatorKeyringEndpoint: Endpoint {
         _ responses: [KeyringResponse],
         isList: Bool
     ) -> Result<Reply, ConsulError> {
-        let problems = responses.flatMap(\.problems)
+        let problems = responses.flatMap(\.errorMessages)
         guard problems.isEmpty else { return .failure(.internal(GoMultiError.text(problems))) }
         return .success(isList ? .json(responses) : .empty)
     }
 }
 
-private struct Asking {
+private struct KeyringQuery {
     let operation: () throws(FormatError) -> KeyringOperation
     let token: String
     let isList: Bool
 
     typealias Outcome = Result<[KeyringResponse], ConsulError>
 
-    func ask(
+    func send(
         _ view: ReadView,
         onlyLAN: Bool,
         then proceed: @escaping ([KeyringResponse]) -> Void
@@ -101,8 +101,8 @@ private struct Asking {
         try view.authorizer().require(isList ? .read : .write, .keyring)
 
         do throws(FormatError) {
-            let asked = try operation()
-            view.cluster.askKeyrings(asked, by: view.agent, onlyLAN: onlyLAN, then: proceed)
+            let requested = try operation()
+            view.cluster.performOnKeyrings(requested, by: view.agent, onlyLAN: onlyLAN, then: proceed)
         } catch {
             var lan = KeyringResponse(datacenter: view.agent.identity.datacenter)
             lan.error = error.message
@@ -112,26 +112,26 @@ private struct Asking {
         }
     }
 
-    func askOthers(
+    func sendToDatacenters(
         _ datacenters: [String],
         from view: ReadView,
         _ own: [KeyringResponse],
         then proceed: @escaping (Outcome) -> Void
     ) {
         var outcome = Outcome.success(own)
-        datacenters.inTurn { datacenter, next in
+        datacenters.forEachSequentially { datacenter, next in
             var theirs: [KeyringResponse] = []
             let options = QueryOptions(datacenter: datacenter, token: token)
-            var read = Read(options: options, needsNoLeader: true, isPlain: true)
+            var read = Read(options: options, needsNoLeader: true, omitsIndexHeaders: true)
             read.perform = { (view, done) throws(ConsulError) in
-                try ask(view, onlyLAN: true) { responses in
+                try send(view, onlyLAN: true) { responses in
                     theirs = responses
                     done(.success(.empty))
                 }
             }
 
-            view.cluster.request(.read(read), from: view.agent, "keyring") { answer in
-                outcome = outcome.flatMap { found in answer.map { _ in found + theirs } }
+            view.cluster.request(.read(read), from: view.agent, "keyring") { result in
+                outcome = outcome.flatMap { found in result.map { _ in found + theirs } }
                 if case .failure = outcome {
                     next(true)
                 } else {

@@ -13,10 +13,10 @@ enum PreparedQueryChange {
 
             var query = query
             query.id = view.newID { (try? $0.preparedQueries.get($1)) != nil }
-            try allow(query, try view.authorizer())
+            try authorize(query, try view.authorizer())
             try PreparedQueryRules.check(query)
             return .propose(.preparedQuery(.set(query))) { [id = query.id] (result) throws(ConsulError) in
-                try result.throwRefusal(refusalPrefix)
+                try result.throwIfRejected(errorPrefix)
                 return .id(id)
             }
         }
@@ -27,8 +27,8 @@ enum PreparedQueryChange {
         query.id = id
         return call.write(.preparedQuery, ["apply"]) { [query] (view) throws(ConsulError) in
             let authorizer = try view.authorizer()
-            try allow(query, authorizer)
-            try allow(try existing(id, view), authorizer)
+            try authorize(query, authorizer)
+            try authorize(try existing(id, view), authorizer)
             try PreparedQueryRules.check(query)
             return .propose(.preparedQuery(.set(query)), render: render)
         }
@@ -37,14 +37,14 @@ enum PreparedQueryChange {
     static func delete(_ call: Call, _ id: String) throws(ConsulError) -> Operation {
         call.write(.preparedQuery, ["apply"]) { (view) throws(ConsulError) in
             let authorizer = try view.authorizer()
-            try allow(try existing(id, view), authorizer)
+            try authorize(try existing(id, view), authorizer)
             return .propose(.preparedQuery(.delete(id: id)), render: render)
         }
     }
 
     private static func decode(_ call: Call) throws(ConsulError) -> PreparedQuery? {
-        if let fault = call.request.bodyFault {
-            throw Call.undecodable(fault.goText)
+        if let fault = call.request.bodyError {
+            throw Call.undecodable(fault.goMessage)
         }
         if let document = try? JSONParser.parse(call.request.body), case .null = document {
             return nil
@@ -53,7 +53,7 @@ enum PreparedQueryChange {
         return try call.decode(PreparedQuery.shape) { PreparedQuery(&$0) }
     }
 
-    private static func allow(_ query: PreparedQuery, _ authorizer: Authorizer) throws(ConsulError) {
+    private static func authorize(_ query: PreparedQuery, _ authorizer: Authorizer) throws(ConsulError) {
         if let name = query.aclName {
             try authorizer.require(.write, .query(name))
         }
@@ -68,22 +68,22 @@ enum PreparedQueryChange {
     }
 
     private static func render(_ result: CommandResult) throws(ConsulError) -> Reply {
-        try result.throwRefusal(refusalPrefix)
+        try result.throwIfRejected(errorPrefix)
         return .empty
     }
 
-    private static let refusalPrefix = "raft apply failed: "
+    private static let errorPrefix = "raft apply failed: "
 }
 
 enum PreparedQueryRules {
     /// Throws if a query is invalid. The errors and their order match Consul's (`parseQuery`).
     static func check(_ query: PreparedQuery) throws(ConsulError) {
-        if let refusal = refusal(of: query) {
-            throw .internal("Invalid prepared query: " + refusal)
+        if let message = validationError(of: query) {
+            throw .internal("Invalid prepared query: " + message)
         }
     }
 
-    private static func refusal(of query: PreparedQuery) -> String? {
+    private static func validationError(of query: PreparedQuery) -> String? {
         if query.name.isEmpty && !query.isTemplate && query.session.isEmpty {
             return "Must be bound to a session"
         }
@@ -91,10 +91,10 @@ enum PreparedQueryRules {
             return "Bad Token '\(query.token)', it looks like a query definition with a redacted token was submitted"
         }
 
-        return refusal(of: query.service) ?? refusal(ofTTL: query.dnsTTL)
+        return validationError(of: query.service) ?? validationError(ofTTL: query.dnsTTL)
     }
 
-    private static func refusal(of service: ServiceQuery) -> String? {
+    private static func validationError(of service: ServiceQuery) -> String? {
         if service.service.isEmpty {
             return "Must provide a Service name to query"
         }
@@ -108,14 +108,14 @@ enum PreparedQueryRules {
         if namesDatacenters, failover.targets?.isEmpty == false {
             return "Targets cannot be populated with NearestN or Datacenters"
         }
-        if let refusal = Metadata.refusal(ofNode: service.nodeMeta, allowsReserved: true) {
-            return refusal
+        if let validationError = Metadata.validationError(ofNode: service.nodeMeta, allowsReserved: true) {
+            return validationError
         }
 
         return service.samenessGroup.isEmpty ? nil : "sameness-groups are an enterprise-only feature"
     }
 
-    private static func refusal(ofTTL text: String) -> String? {
+    private static func validationError(ofTTL text: String) -> String? {
         guard !text.isEmpty else { return nil }
 
         do {
@@ -130,7 +130,7 @@ enum PreparedQueryRules {
 
     /// Returns the queries that a token may see. With the permission `acl:write`, these are all queries, including the
     /// tokens in them. Hidden queries without a name do not count as filtered.
-    static func seen(
+    static func visible(
         _ queries: [PreparedQuery],
         by authorizer: Authorizer
     ) -> (queries: [PreparedQuery], isFiltered: Bool) {
@@ -139,7 +139,7 @@ enum PreparedQueryRules {
         }
 
         var isFiltered = false
-        let seen = queries.filter { query in
+        let visible = queries.filter { query in
             guard let name = query.aclName else { return false }
             if authorizer.allows(.read, .query(name)) {
                 return true
@@ -148,7 +148,7 @@ enum PreparedQueryRules {
             return false
         }
 
-        return (seen.map { redacted($0, for: authorizer) }, isFiltered)
+        return (visible.map { redacted($0, for: authorizer) }, isFiltered)
     }
 
     static func redacted(_ query: PreparedQuery, for authorizer: Authorizer) -> PreparedQuery {

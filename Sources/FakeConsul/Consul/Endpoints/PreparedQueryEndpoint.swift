@@ -4,10 +4,10 @@
 enum PreparedQueryEndpoint: Endpoint {
     static let routes = [
         Route("/v1/query", (.get, list), (.post, PreparedQueryChange.create)),
-        Route("/v1/query/", any: one),
+        Route("/v1/query/", any: handleSingleQuery),
     ]
 
-    private static func one(_ call: Call) throws(ConsulError) -> Operation {
+    private static func handleSingleQuery(_ call: Call) throws(ConsulError) -> Operation {
         let path = call.tailText
         if path.hasBytesSuffix("/execute") || path == "execute" {
             return try handle(call, path.droppingSuffix("/execute"), [(.get, execute)])
@@ -46,13 +46,13 @@ enum PreparedQueryEndpoint: Endpoint {
             Read(
                 options: options,
                 showsConsistency: true,
-                stampsErrors: true
+                addsMetadataToErrors: true
             )
         ) { (view) throws(ConsulError) in
             let queries = view.store.preparedQueries.list(watch: &view.watch)
-            let seen = PreparedQueryRules.seen(queries, by: try view.authorizer())
+            let seen = PreparedQueryRules.visible(queries, by: try view.authorizer())
             return .json(seen.queries, index: view.store.preparedQueries.index).filtered(
-                seen.isFiltered && view.mentionsHidden
+                seen.isFiltered && view.revealsFiltering
             )
         }
     }
@@ -64,7 +64,7 @@ enum PreparedQueryEndpoint: Endpoint {
             Read(
                 options: options,
                 showsConsistency: true,
-                stampsErrors: true
+                addsMetadataToErrors: true
             )
         ) { (view) throws(ConsulError) in
             guard let query = try attempt(view.store.preparedQueries.get(id, watch: &view.watch)) else {
@@ -77,7 +77,7 @@ enum PreparedQueryEndpoint: Endpoint {
                 return .json([PreparedQueryRules.redacted(query, for: authorizer)], index: index)
             }
 
-            let seen = PreparedQueryRules.seen([query], by: authorizer).queries
+            let seen = PreparedQueryRules.visible([query], by: authorizer).queries
             if seen.isEmpty {
                 throw .permissionDenied
             }
@@ -95,13 +95,13 @@ enum PreparedQueryEndpoint: Endpoint {
             Read(
                 options: options,
                 showsConsistency: true,
-                stampsErrors: true,
+                addsMetadataToErrors: true,
                 metric: MetricsKey(.preparedQuery, ["explain"]),
                 countsAsQuery: false
             )
         ) { [options] (view) throws(ConsulError) in
-            let query = try view.query(name, askedBy: agent)
-            guard let seen = PreparedQueryRules.seen([query], by: try view.authorizer()).queries.first else {
+            let query = try view.query(name, requestedBy: agent)
+            guard let seen = PreparedQueryRules.visible([query], by: try view.authorizer()).queries.first else {
                 throw .permissionDenied
             }
 
@@ -134,13 +134,13 @@ enum PreparedQueryEndpoint: Endpoint {
 
         var read = Read.executing(execution, options) { result, view in
             let consistency = options.consistency.name
-            let meta = queryMeta(view.contact, consistency: consistency, hidesSome: result.filteredByACLs)
+            let meta = queryMeta(view.contact, consistency: consistency, isFiltered: result.filteredByACLs)
             return .json(index: 1) { write(result, meta, to: &$0) }.filtered(result.filteredByACLs)
         }
 
         // Consul does not recognize the "not found" error when it comes from the agent's cache.
         if options.useCache {
-            read.rewords = { $0 == .queryNotFound ? .internal($0.message) : $0 }
+            read.mapError = { $0 == .queryNotFound ? .internal($0.message) : $0 }
         }
 
         return .read(read)

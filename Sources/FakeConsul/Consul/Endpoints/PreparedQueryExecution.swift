@@ -46,7 +46,7 @@ extension Read {
         var read = Read(
             options: options,
             showsConsistency: true,
-            stampsErrors: true,
+            addsMetadataToErrors: true,
             cacheType: "prepared-query",
             metric: MetricsKey(.preparedQuery, ["execute"])
         )
@@ -62,7 +62,7 @@ extension Read {
 
 /// Executing prepared queries (`consul agent/consul/prepared_query_endpoint.go`).
 extension ReadView {
-    func query(_ idOrName: String, askedBy agent: QuerySource) throws(ConsulError) -> PreparedQuery {
+    func query(_ idOrName: String, requestedBy agent: QuerySource) throws(ConsulError) -> PreparedQuery {
         let query = try attempt(store.preparedQueries.resolve(idOrName, segment: agent.segment))
         guard let query else { throw .queryNotFound }
         return query
@@ -73,7 +73,7 @@ extension ReadView {
         _ options: QueryOptions,
         then proceed: @escaping (PreparedQueryResult) -> Void
     ) throws(ConsulError) {
-        let query = try query(execution.query, askedBy: execution.agent)
+        let query = try query(execution.query, requestedBy: execution.agent)
         var result = try instances(of: query, connect: execution.connect, token: options.token)
         let source = source(for: query, execution)
         result.instances = nearestFirst(result, source)
@@ -104,17 +104,17 @@ extension ReadView {
         _ query: PreparedQuery,
         _ execution: PreparedQueryExecution,
         _ options: QueryOptions,
-        _ nothing: PreparedQueryResult,
+        _ emptyResult: PreparedQueryResult,
         then proceed: @escaping (PreparedQueryResult) -> Void
     ) {
-        var result = nothing
+        var result = emptyResult
         let others = Array(cluster.datacenters(knownTo: agent).dropFirst())
-        query.service.failover.targets(nearest: others).inTurn { target, next in
+        query.service.failover.targets(nearest: others).forEachSequentially { target, next in
             result.failovers += 1
             let tries = result.failovers
             var query = query
             query.service.peer = target.peer
-            let asked = QueryOptions(
+            let requested = QueryOptions(
                 datacenter: target.peer.isEmpty ? target.datacenter : agent.identity.datacenter,
                 token: options.token,
                 consistency: options.consistency
@@ -122,7 +122,8 @@ extension ReadView {
 
             var found: PreparedQueryResult?
             let metric = MetricsKey(.preparedQuery, ["execute_remote"])
-            let read = Read(options: asked, isPlain: true, metric: metric) { [query] (view) throws(ConsulError) in
+            let read = Read(options: requested, omitsIndexHeaders: true, metric: metric) {
+                [query] (view) throws(ConsulError) in
                 found = try view.executeForFailover(query, execution, token: options.token)
                 return .empty
             }
@@ -149,10 +150,10 @@ extension ReadView {
         let service = query.service
         let token = query.token.isEmpty ? token : query.token
         let authorizer = try cluster.authorizer(for: token, on: agent, store)
-        let passing = found(service, connect: connect).filter { service.takes($0) }
+        let passing = lookUp(service, connect: connect).filter { service.matches($0) }
         let visible = authorizer.visible(passing)
         var seen = visible.elements
-        let isFiltered = visible.hidesSome && store.mentionsHidden(to: token)
+        let isFiltered = visible.isFiltered && store.revealsFiltering(to: token)
         cluster.random.preparedQueries.shuffle(&seen)
         return PreparedQueryResult(
             service: service.service,
@@ -164,7 +165,7 @@ extension ReadView {
         )
     }
 
-    private func found(_ service: ServiceQuery, connect: Bool) -> [InstanceHealth] {
+    private func lookUp(_ service: ServiceQuery, connect: Bool) -> [InstanceHealth] {
         var watch = WatchSet(isRecording: false)
         let kind = connect || service.connect ? ServiceLookup.Kind.connect : .instances
         return store.instances(kind, of: service.service, ofPeer: service.peer, watch: &watch).value
@@ -187,8 +188,8 @@ extension ReadView {
             source.node = execution.agent.node
         } else if source.node == "_ip" {
             let address = source.address
-            let known = address.isEmpty ? nil : store.catalog.nodes.first { $0.value.value.address == address }
-            source.node = known?.value.value.name ?? ""
+            let existing = address.isEmpty ? nil : store.catalog.nodes.first { $0.value.value.address == address }
+            source.node = existing?.value.value.name ?? ""
         }
 
         return source
@@ -213,7 +214,7 @@ extension ReadView {
 }
 
 extension ServiceQuery {
-    fileprivate func takes(_ instance: InstanceHealth) -> Bool {
+    fileprivate func matches(_ instance: InstanceHealth) -> Bool {
         let ignored = ignoredCheckIDs ?? []
         for check in instance.checks.map(\.value) where !ignored.contains(where: { $0.hasSameBytes(as: check.id) }) {
             if check.status == .critical || (onlyPassing && check.status != .passing) {
@@ -230,10 +231,10 @@ extension ServiceQuery {
             return false
         }
 
-        return takesTags(service)
+        return matchesTags(service)
     }
 
-    private func takesTags(_ service: NodeService) -> Bool {
+    private func matchesTags(_ service: NodeService) -> Bool {
         (tags ?? []).allSatisfy { tag in
             guard tag.utf8.first == UInt8(ascii: "!") else { return service.hasTags([tag]) }
             return !service.hasTags([String(tag.dropFirst())])

@@ -25,13 +25,13 @@ extension ReadView {
     }
 
     func sorted<Value>(
-        _ seen: Visible<Value>,
+        _ seen: ACLFilterResult<Value>,
         byDistanceFrom source: QuerySource,
         node: (Value) -> String
-    ) -> Visible<Value> {
-        Visible(
+    ) -> ACLFilterResult<Value> {
+        ACLFilterResult(
             elements: sorted(seen.elements, byDistanceFrom: source, node: node),
-            hidesSome: seen.hidesSome
+            isFiltered: seen.isFiltered
         )
     }
 }
@@ -74,11 +74,11 @@ extension ReadView {
     func finding(
         ofMerged instances: [some JSONWritable],
         on node: Node? = nil,
-        after earlier: EarlierResult<[UInt8]>
-    ) -> Reply.Finding {
+        after previous: PreviousResult<[UInt8]>
+    ) -> Reply.ChangeStatus {
         guard watch.isRecording else { return .changed }
 
-        let content = JSONWriter.body(ResponseForm(), store.release) { json in
+        let content = JSONWriter.body(ResponseFormat(), store.release) { json in
             json.array { json in
                 node?.write(to: &json)
                 for instance in instances {
@@ -87,7 +87,7 @@ extension ReadView {
             }
         }
 
-        return earlier.replace(by: content, isFirst: earlierRuns == 0) ? .unchanged : .changed
+        return previous.replace(by: content, isFirst: earlierRuns == 0) ? .unchanged : .changed
     }
 
     mutating func merged(_ health: Catalog.Health) throws(ConsulError) -> Catalog.Health {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MIT
 
 extension Reply {
-    func filtered(_ hidesSome: Bool) -> Reply {
+    func filtered(_ isFiltered: Bool) -> Reply {
         var reply = self
-        reply.filteredByACLs = hidesSome
+        reply.filteredByACLs = isFiltered
         return reply
     }
 
@@ -50,7 +50,7 @@ extension CommandResult {
 }
 
 /// The result of a query's last run, to detect changes. Consul compares hashes instead.
-final class EarlierResult<Value: Equatable> {
+final class PreviousResult<Value: Equatable> {
     private var value: Value
 
     init(_ initial: Value) {
@@ -68,7 +68,7 @@ func queryMeta(
     _ contact: Reply.Contact,
     index: UInt64 = 1,
     consistency: String = "",
-    hidesSome: Bool = false
+    isFiltered: Bool = false
 ) -> JSONMembers {
     [
         "Index": index,
@@ -77,7 +77,7 @@ func queryMeta(
         "ConsistencyLevel": consistency,
         "NotModified": false,
         "Backend": 0,
-        "ResultsFilteredByACLs": hidesSome,
+        "ResultsFilteredByACLs": isFiltered,
     ]
 }
 

@@ -58,7 +58,7 @@ struct Router {
         }
     }
 
-    func match(_ path: [UInt8], _ release: ConsulRelease = .standard) -> Match {
+    func match(_ path: [UInt8], _ release: ConsulRelease = .defaultRelease) -> Match {
         func isKnown(_ route: Route) -> Bool {
             release.has(since: route.change)
         }

@@ -12,18 +12,18 @@ enum SessionEndpoint: Endpoint {
     ]
 
     private static func create(_ call: Call) throws(ConsulError) -> Operation {
-        try call.refuseNamespaces()
-        let asked = try SessionRequest(call)
+        try call.rejectNamespaces()
+        let requested = try SessionRequest(call)
         let configuration = call.agent.configuration
         if call.datacenter != call.agent.identity.datacenter, !call.agent.identity.isServer {
             throw .internal("cross datacenter lock must be created at server agent")
         }
 
         return call.write(.sessionApply) { (view) throws(ConsulError) in
-            let leastTTL = configuration.agent.sessionTTLMin
-            var session = try asked.checked(
+            let minTTL = configuration.agent.sessionTTLMin
+            var session = try requested.checked(
                 by: { () throws(ConsulError) in try view.authorizer() },
-                leastTTL: leastTTL
+                minTTL: minTTL
             )
 
             session.id = view.newID { $0.sessions[$1] != nil }
@@ -34,8 +34,8 @@ enum SessionEndpoint: Endpoint {
     }
 
     private static func destroy(_ call: Call) throws(ConsulError) -> Operation {
-        try call.refuseNamespaces()
-        let id = try call.name(orRefuse: "Missing session")
+        try call.rejectNamespaces()
+        let id = try call.name(orReject: "Missing session")
         return call.write(.sessionApply) { (view) throws(ConsulError) in
             let authorizer = try view.authorizer()
             guard let session = view.store.sessions[id] else { return .reply(.bool(true)) }
@@ -51,8 +51,8 @@ enum SessionEndpoint: Endpoint {
     /// Resets the session's TTL timer. Only the leader tracks it, so nothing is written to the Raft log.
     private static func renew(_ call: Call) throws(ConsulError) -> Operation {
         _ = try call.queryOptions()
-        try call.refuseNamespaces()
-        let id = try call.name(orRefuse: "Missing session")
+        try call.rejectNamespaces()
+        let id = try call.name(orReject: "Missing session")
         return call.write(.sessionRenew) { (view) throws(ConsulError) in
             let authorizer = try view.authorizer()
             guard let session = view.store.sessions[id] else {
@@ -66,28 +66,28 @@ enum SessionEndpoint: Endpoint {
     }
 
     private static func applied(_ result: CommandResult) throws(ConsulError) -> String {
-        try result.throwRefusal("apply failed: ")
+        try result.throwIfRejected("apply failed: ")
         return if case .id(let id) = result { id } else { "" }
     }
 
     private static func info(_ call: Call) throws(ConsulError) -> Operation {
         let options = try call.queryOptions()
-        try call.refuseNamespaces()
-        let id = try call.name(orRefuse: "Missing session")
-        return .read(Read(options: options, stampsErrors: true)) { (view) throws(ConsulError) in
+        try call.rejectNamespaces()
+        let id = try call.name(orReject: "Missing session")
+        return .read(Read(options: options, addsMetadataToErrors: true)) { (view) throws(ConsulError) in
             let session = view.store.sessions.get(id, watch: &view.watch)
             return .json(
                 try view.visibleFromStart(session.map { [$0] } ?? []),
                 index: view.store.sessions.index,
-                finding: session == nil ? .notFound : .changed
+                changeStatus: session == nil ? .notFound : .changed
             )
         }
     }
 
     private static func list(_ call: Call) throws(ConsulError) -> Operation {
         let options = try call.queryOptions()
-        try call.refuseNamespaces()
-        return .read(Read(options: options, stampsErrors: true)) { (view) throws(ConsulError) in
+        try call.rejectNamespaces()
+        return .read(Read(options: options, addsMetadataToErrors: true)) { (view) throws(ConsulError) in
             let found = view.store.sessions.list(watch: &view.watch)
             return .json(try view.visibleFromStart(found), index: view.store.sessions.index)
         }
@@ -95,9 +95,9 @@ enum SessionEndpoint: Endpoint {
 
     private static func node(_ call: Call) throws(ConsulError) -> Operation {
         let options = try call.queryOptions()
-        try call.refuseNamespaces()
-        let node = try call.name(orRefuse: "Missing node name")
-        return .read(Read(options: options, stampsErrors: true)) { (view) throws(ConsulError) in
+        try call.rejectNamespaces()
+        let node = try call.name(orReject: "Missing node name")
+        return .read(Read(options: options, addsMetadataToErrors: true)) { (view) throws(ConsulError) in
             let found = view.store.sessions.list(onNode: node, watch: &view.watch)
             return .json(try view.visibleFromStart(found), index: view.store.sessions.index)
         }
@@ -119,8 +119,8 @@ struct SessionRequest: Sendable {
         )
 
         if call.request.contentLength > 0 {
-            if let fault = call.request.bodyFault {
-                throw Call.undecodable(fault.goText)
+            if let fault = call.request.bodyError {
+                throw Call.undecodable(fault.goMessage)
             }
             try decode(call.request.body, call.release)
         }
@@ -133,7 +133,7 @@ struct SessionRequest: Sendable {
     /// Returns the session if the leader accepts it (`consul agent/consul/session_endpoint.go Apply`).
     func checked(
         by authorizer: () throws(ConsulError) -> Authorizer,
-        leastTTL: Duration
+        minTTL: Duration
     ) throws(ConsulError) -> Session {
         guard !session.node.isEmpty else { throw .internal("Must provide Node") }
 
@@ -151,8 +151,8 @@ struct SessionRequest: Sendable {
         let ttl = try attempt(GoDuration.parse(session.ttl)) {
             .internal("Session TTL '\(session.ttl)' invalid: \($0)")
         }
-        guard ttl == .zero || (ttl >= leastTTL && ttl <= Session.maxTTL) else {
-            let bounds = GoDuration.format(leastTTL) + "=" + GoDuration.format(Session.maxTTL)
+        guard ttl == .zero || (ttl >= minTTL && ttl <= Session.maxTTL) else {
+            let bounds = GoDuration.format(minTTL) + "=" + GoDuration.format(Session.maxTTL)
             throw .internal("Invalid Session TTL '\(ttl.nanoseconds)', must be between [\(bounds)]")
         }
 
@@ -232,7 +232,7 @@ struct SessionRequest: Sendable {
             do {
                 nanoseconds = try GoDuration.nanoseconds(text)
             } catch {
-                object.refuse(error.message)
+                object.reject(error.message)
             }
         case .number(let text):
             let number = Double(text) ?? 0

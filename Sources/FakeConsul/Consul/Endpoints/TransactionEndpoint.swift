@@ -29,7 +29,7 @@ enum TransactionEndpoint: Endpoint {
             var result = view.store.transact(operations, index: 0)
             let visible = try view.visible(result.items)
             result.items = visible.elements
-            return reply(result, contact: view.contact, index: 1, hidesSome: visible.hidesSome)
+            return reply(result, contact: view.contact, index: 1, isFiltered: visible.isFiltered)
         }
     }
 
@@ -61,11 +61,11 @@ enum TransactionEndpoint: Endpoint {
         _ result: TransactionResult,
         contact: Reply.Contact,
         index: UInt64,
-        hidesSome: Bool = false
+        isFiltered: Bool = false
     ) -> Reply {
         var reply = Reply(result.failures.isEmpty ? .ok : .conflict)
         reply.contact = contact
-        let meta = queryMeta(contact, index: index, hidesSome: hidesSome)
+        let meta = queryMeta(contact, index: index, isFiltered: isFiltered)
         reply.body = .json { json in
             json.object { json in
                 write(result, to: &json)
@@ -143,7 +143,7 @@ struct TransactionRequest: Sendable {
     init(_ call: Call) throws(ConsulError) {
         let configuration = call.agent.configuration
         let limit = max(configuration.limits.txnMaxRequestLength, configuration.limits.kvMaxValueSize)
-        try Self.refuseLargeBody(call, limit: limit)
+        try Self.rejectLargeBody(call, limit: limit)
         let datacenter = call.agent.identity.datacenter
         let read: [TransactionOperation?]
         let firstNull: Int?
@@ -161,7 +161,7 @@ struct TransactionRequest: Sendable {
             throw .badRequest("Failed to parse body: " + error.message)
         }
 
-        try refuse(
+        try reject(
             if: read.count > Self.maxOperations,
             ConsulError(
                 .payloadTooLarge,
@@ -174,41 +174,41 @@ struct TransactionRequest: Sendable {
 
         for case .kv(_, let pair) in operations {
             if call.release.has(.keysWithoutSlash) {
-                try Self.refuseInvalidKey(pair.key, call.release)
+                try Self.rejectInvalidKey(pair.key, call.release)
             }
-            try Self.refuseLargeValue(of: pair, limit: configuration.limits.kvMaxValueSize)
+            try Self.rejectLargeValue(of: pair, limit: configuration.limits.kvMaxValueSize)
         }
     }
 
-    private static func refuseInvalidKey(_ key: KVKey, _ release: ConsulRelease) throws(ConsulError) {
-        let refusal = key.isEmpty ? "empty key name is not allowed" : KVKeyRules.refusal(of: key.bytes, release)
-        if let refusal {
-            throw .badRequest("Invalid key in transaction: \(refusal)")
+    private static func rejectInvalidKey(_ key: KVKey, _ release: ConsulRelease) throws(ConsulError) {
+        let message = key.isEmpty ? "empty key name is not allowed" : KVKeyRules.validationError(of: key.bytes, release)
+        if let message {
+            throw .badRequest("Invalid key in transaction: \(message)")
         }
     }
 
-    private static func refuseLargeBody(_ call: Call, limit: Int) throws(ConsulError) {
+    private static func rejectLargeBody(_ call: Call, limit: Int) throws(ConsulError) {
         let length = call.request.contentLength
         let setting = "txn_max_req_len"
         if length > limit {
             throw .bodyTooLarge(length: length, limit: limit, setting: setting, call.release)
         }
 
-        try refuse(
-            if: call.request.body.count > limit || call.request.bodyFault == .tooLong,
+        try reject(
+            if: call.request.body.count > limit || call.request.bodyError == .tooLong,
             ConsulError(
                 .payloadTooLarge,
                 "Request body too large, max size: \(limit) bytes. "
-                    + "See \(ConsulError.page(ofSetting: setting, call.release))."
+                    + "See \(ConsulError.documentationURL(ofSetting: setting, call.release))."
             )
         )
 
-        if let fault = call.request.bodyFault {
-            throw .badRequest("Failed to parse body: " + fault.goText)
+        if let fault = call.request.bodyError {
+            throw .badRequest("Failed to parse body: " + fault.goMessage)
         }
     }
 
-    private static func refuseLargeValue(of pair: KVPair, limit: Int) throws(ConsulError) {
+    private static func rejectLargeValue(of pair: KVPair, limit: Int) throws(ConsulError) {
         guard pair.value.count > limit else { return }
         let sizes = "(\(pair.value.count) > \(limit) bytes)"
         throw ConsulError(
@@ -251,9 +251,9 @@ struct TransactionRequest: Sendable {
     ) -> (operations: [TransactionOperation], failures: [TransactionResult.Failure]) {
         var checked = operations
         var failures: [TransactionResult.Failure] = []
-        for place in checked.indices {
-            if let message = Self.check(&checked[place], in: store, by: authorizer, at: now) {
-                failures.append(TransactionResult.Failure(operation: place, message: message))
+        for position in checked.indices {
+            if let message = Self.check(&checked[position], in: store, by: authorizer, at: now) {
+                failures.append(TransactionResult.Failure(operation: position, message: message))
             }
         }
 
@@ -266,11 +266,11 @@ struct TransactionRequest: Sendable {
         by authorizer: Authorizer,
         at now: Instant
     ) -> String? {
-        if store.release.has(.unknownVerbs), let refusal = refusal(ofVerbIn: operation) {
-            return refusal
+        if store.release.has(.unknownVerbs), let message = validationError(ofVerbIn: operation) {
+            return message
         }
-        if let refusal = settle(&operation, store.release) {
-            return refusal
+        if let message = normalizeAndValidate(&operation, store.release) {
+            return message
         }
 
         do {
@@ -301,24 +301,24 @@ struct TransactionRequest: Sendable {
     ) throws(ConsulError) -> TransactionOperation {
         switch operation {
         case .service(let verb, let service, let node) where verb != "get":
-            let known = store.catalog.service(service.id, onNode: node)?.value.service
-            if known?.name.hasSameBytes(as: service.name) ?? true {
+            let existing = store.catalog.service(service.id, onNode: node)?.value.service
+            if existing?.name.hasSameBytes(as: service.name) ?? true {
                 return operation
             }
             throw .internal(
                 "service name does not match existing service name for service ID \(GoQuote.quote(service.id)) on node "
                     + GoQuote.quote(node)
             )
-        case .check(let verb, let asked) where verb != "get":
-            if asked.node.isEmpty || asked.id.isEmpty {
-                throw .internal("check lookup failed: failed check lookup: \(StateRefusal.missingValue)")
+        case .check(let verb, let requested) where verb != "get":
+            if requested.node.isEmpty || requested.id.isEmpty {
+                throw .internal("check lookup failed: failed check lookup: \(StateError.missingValue)")
             }
 
-            var check = store.catalog.check(asked.id, onNode: asked.node)?.value ?? asked
-            if let known = store.catalog.service(check.serviceID, onNode: check.node),
+            var check = store.catalog.check(requested.id, onNode: requested.node)?.value ?? requested
+            if let existing = store.catalog.service(check.serviceID, onNode: check.node),
                 !check.serviceID.isEmpty
             {
-                check.serviceName = known.value.service.name
+                check.serviceName = existing.value.service.name
             } else if !check.serviceID.isEmpty && check.serviceName.isEmpty {
                 throw .internal(
                     "unknown service ID \(GoQuote.quote(check.serviceID)) for check ID \(GoQuote.quote(check.id))"
@@ -332,7 +332,7 @@ struct TransactionRequest: Sendable {
     }
 
     /// Returns the error for an unknown verb. Older releases only detect it when they run the operation.
-    private static func refusal(ofVerbIn operation: TransactionOperation) -> String? {
+    private static func validationError(ofVerbIn operation: TransactionOperation) -> String? {
         let (kind, verb) =
             switch operation {
             case .kv(let verb, let pair):
@@ -354,7 +354,7 @@ struct TransactionRequest: Sendable {
         "get-tree", "get-or-empty", "delete-tree", "lock", "unlock", "check-session", "check-index", "check-not-exists",
     ]
 
-    private static func settle(
+    private static func normalizeAndValidate(
         _ operation: inout TransactionOperation,
         _ release: ConsulRelease
     ) -> String? {
@@ -362,12 +362,12 @@ struct TransactionRequest: Sendable {
         case .kv(let verb, let pair):
             return pair.key.isEmpty && verb != "delete-tree" ? "Must provide key" : nil
         case .node(let verb, let node):
-            return verb == "get" ? nil : CatalogRules.refusal(ofNode: node.name, id: node.id)
+            return verb == "get" ? nil : CatalogRules.validationError(ofNode: node.name, id: node.id)
         case .service("get", _, _), .check("get", _):
             return nil
         case .service(let verb, var service, let node):
             defer { operation = .service(verb: verb, service, node: node) }
-            return CatalogRules.settle(&service, release)
+            return CatalogRules.normalizeAndValidate(&service, release)
         case .check(let verb, var check):
             if check.id.isEmpty {
                 check.id = check.name

@@ -10,18 +10,18 @@ enum UIEndpoint: Endpoint {
     ]
 
     static func read(_ options: QueryOptions, _ run: @escaping Read.Run) -> Operation {
-        .read(Read(options: options, stampsErrors: true, fallsBackToStale: true, run: run))
+        .read(Read(options: options, addsMetadataToErrors: true, fallsBackToStale: true, run: run))
     }
 
     private static func nodes(_ call: Call) throws(ConsulError) -> Operation {
         let options = try call.queryOptions()
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         return read(options) { (view) throws(ConsulError) in
             _ = try view.initialAuthorizer()
             let filter = try CompiledFilter.compile(options, for: NodeInfo.self)
             let found = view.store.allNodeInfos(watch: &view.watch)
             let authorizer = try view.authorizer()
-            let seen = Visible(
+            let seen = ACLFilterResult(
                 found.own + found.imported,
                 view.store.release,
                 filtered: { filter.applied(to: $0) },
@@ -29,15 +29,15 @@ enum UIEndpoint: Endpoint {
             )
 
             return .json(versioned(seen.elements, by: call.agent, in: view), index: found.index).filtered(
-                seen.hidesSome && view.mentionsHidden
+                seen.isFiltered && view.revealsFiltering
             )
         }
     }
 
     private static func node(_ call: Call) throws(ConsulError) -> Operation {
         let options = try call.queryOptions()
-        try call.refuseNamespaces()
-        let name = try call.name(orRefuse: "Missing node name")
+        try call.rejectNamespaces()
+        let name = try call.name(orReject: "Missing node name")
         let peer = call.query["peer"] ?? ""
         return read(options) { (view) throws(ConsulError) in
             _ = try view.initialAuthorizer()
@@ -45,7 +45,7 @@ enum UIEndpoint: Endpoint {
             let seen = try view.authorizer().visible([found.value].compactMap { $0 })
             let info = versioned(seen.elements, by: call.agent, in: view).first
             let reply = info.map { .json($0, index: found.index) } ?? Reply(.notFound, index: found.index).with(.late)
-            return reply.filtered(seen.hidesSome && view.mentionsHidden)
+            return reply.filtered(seen.isFiltered && view.revealsFiltering)
         }
     }
 
@@ -69,7 +69,7 @@ enum UIEndpoint: Endpoint {
     private static func services(_ call: Call) throws(ConsulError) -> Operation {
         let options = try call.queryOptions()
         let peer = call.query["peer"] ?? ""
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         return read(options) { (view) throws(ConsulError) in
             _ = try view.initialAuthorizer()
             let filter = try CompiledFilter.compile(options, for: CheckServiceNode.self)
@@ -83,7 +83,7 @@ enum UIEndpoint: Endpoint {
             return .json(
                 listings(of: instances.elements, links: links.elements),
                 index: max(all.index, gateways.index)
-            ).filtered(instances.hidesSome || links.hidesSome)
+            ).filtered(instances.isFiltered || links.isFiltered)
         }
     }
 
@@ -114,7 +114,7 @@ enum UIEndpoint: Endpoint {
     private static func overview(_ call: Call) throws(ConsulError) -> Operation {
         var options = try call.queryOptions()
         options.minIndex = 0
-        return .read(Read(options: options, isPlain: true)) { (view) throws(ConsulError) in
+        return .read(Read(options: options, omitsIndexHeaders: true)) { (view) throws(ConsulError) in
             // Consul's permission error does not identify the token here.
             guard try view.authorizer().allows(.read, .operator) else {
                 throw Authorizer(accessorID: "", fallback: .deny).denial(.read, .operator)
@@ -127,14 +127,14 @@ enum UIEndpoint: Endpoint {
 
 /// Forwards the web UI's queries to a metrics server (`ui_config.metrics_proxy`).
 enum UIMetricsEndpoint: Endpoint {
-    static let routes = [Route("/v1/internal/ui/metrics-proxy/", (.get, pass))]
+    static let routes = [Route("/v1/internal/ui/metrics-proxy/", (.get, forward))]
 
-    private static func pass(_ call: Call) throws(ConsulError) -> Operation {
+    private static func forward(_ call: Call) throws(ConsulError) -> Operation {
         let ui = call.agent.configuration.ui
         guard ui.isEnabled else { throw .notFound("UI is not enabled") }
         guard !ui.metricsProxy.baseURL.isEmpty else { throw .notFound("Metrics proxy is not enabled") }
 
-        try call.refusePartitions()
+        try call.rejectPartitions()
         let request = call.request
         return .relay(as: call.headerToken) { (view) throws(ConsulError) in
             let authorizer = try view.authorizer()
@@ -146,7 +146,7 @@ enum UIMetricsEndpoint: Endpoint {
                 return .reply(Reply(.forbidden))
             }
             guard target.path.starts(with: target.basePath) else { throw invalidPath }
-            return .pass(passedOn(request, to: target.url, adding: ui.metricsProxy.addHeaders))
+            return .pass(relayRequest(request, to: target.url, adding: ui.metricsProxy.addHeaders))
         }
     }
 
@@ -165,8 +165,8 @@ enum UIMetricsEndpoint: Endpoint {
     ) throws(ConsulError) -> Target {
         do throws(FormatError) {
             let base = try ClientURL(parsing: proxy.baseURL)
-            let asked = try ClientURL(parsing: "\(proxy.baseURL)/\(call.tailText)")
-            let path = GoPath.clean(PercentEncoding.decodePath(asked.path.utf8) ?? [])
+            let requested = try ClientURL(parsing: "\(proxy.baseURL)/\(call.tailText)")
+            let path = GoPath.clean(PercentEncoding.decodePath(requested.path.utf8) ?? [])
             let query = call.request.rawQuery
             return Target(
                 url: base.with(
@@ -182,12 +182,12 @@ enum UIMetricsEndpoint: Endpoint {
     }
 
     /// Returns the request to forward, like Go's `httputil.ReverseProxy`. It does not include the client's ACL token.
-    private static func passedOn(
+    private static func relayRequest(
         _ request: Request,
         to url: ClientURL,
         adding added: [AgentConfiguration.UI.Header]
     ) -> RelayRequest {
-        var headers = request.headers.passedOn
+        var headers = request.headers.forwardable
         for name in [HTTPHeader.host, .consulToken, .authorization] {
             headers[name] = nil
         }

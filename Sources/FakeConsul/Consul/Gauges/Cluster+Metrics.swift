@@ -31,8 +31,8 @@ extension Cluster {
     }
 
     func prometheusText(of agent: Agent) -> String? {
-        let isShown = { [shownMetrics] (metric: Metric) in
-            shownMetrics?.contains { $0 === metric } ?? true
+        let isShown = { [exposedMetrics] (metric: Metric) in
+            exposedMetrics?.contains { $0 === metric } ?? true
         }
         let telemetry = agent.configuration.telemetry
         let retention = telemetry.prometheusRetentionTime
@@ -46,8 +46,8 @@ extension Cluster {
             metric.name == "agent.tls.cert.expiry" ? agent.certificateLabels : []
         }
 
-        for metric in shownMetrics ?? Metric.all
-        where metric.isDeclared(onServer: isServer) && agent.metrics.knows(metric) {
+        for metric in exposedMetrics ?? Metric.all
+        where metric.isDeclared(onServer: isServer) && agent.metrics.exists(metric) {
             prometheus.declare(metric, labels: declared(metric))
         }
 
@@ -86,7 +86,7 @@ extension Cluster {
         where isWanted: (Metric) -> Bool = { _ in true }
     ) -> [(metric: Metric, reading: Gauge.Reading)] {
         let hostname = gaugeHostname(of: source.agent)
-        let known = Gauge.ofConsul.filter { isWanted($0.metric) && source.agent.metrics.knows($0.metric) }
+        let known = Gauge.ofConsul.filter { isWanted($0.metric) && source.agent.metrics.exists($0.metric) }
         return known.flatMap { gauge in
             gauge.read(source).compactMap { reading in
                 let name = MetricsKey(gauge.metric, reading.values).name
@@ -97,7 +97,7 @@ extension Cluster {
     }
 
     private func gaugeSource(of agent: Agent) -> GaugeSource {
-        takeUsage(of: agent)
+        sampleUsage(of: agent)
         return GaugeSource(
             cluster: self,
             agent: agent,
@@ -141,7 +141,7 @@ extension Cluster {
 
             for peer in work.isForEachPeer ? others : [ServerID?.none] {
                 let key = MetricsKey(work.event, work.values + (peer.map { [$0.name] } ?? []))
-                let value = work.value ?? work.event.metric.work + delay(of: work, to: peer, at: agent)
+                let value = work.value ?? work.event.metric.typicalMilliseconds + delay(of: work, to: peer, at: agent)
                 for time in times + [now] where time <= now {
                     agent.metrics.raise(
                         key,
@@ -155,7 +155,7 @@ extension Cluster {
     }
 
     private func total(of work: PeriodicWork, at agent: Agent, by time: Instant) -> Int {
-        switch work.pace {
+        switch work.frequency {
         case .every(let interval, let activity):
             let duration = agent.metrics.duration(of: activity, at: time)
             // The first run is immediate, when the agent meets another member.
@@ -167,19 +167,19 @@ extension Cluster {
             guard let raft = agent.server?.raft, raft.isLeader else { return 0 }
             return max(0, Int(raft.log.lastIndex(by: time)) - Int(raft.firstOwnIndex) + 1)
         case .entryRead:
-            return agent.server?.entriesRead(checkedAt: lastCheck(of: agent, before: time)) ?? 0
-        case .collection:
+            return agent.server?.entriesRead(checkedAt: lastVerification(of: agent, before: time)) ?? 0
+        case .garbageCollection:
             return runtimeGauges(of: agent).collections
         }
     }
 
     /// Returns the time at which a server last verified its log; nil if it has not. Consul enables verification when it
     /// selects the WAL format by default.
-    private func lastCheck(of agent: Agent, before time: Instant) -> Instant? {
+    private func lastVerification(of agent: Agent, before time: Instant) -> Instant? {
         guard logFormat(of: agent) == .wal else { return nil }
         let duration = agent.metrics.duration(of: .replicating, at: time)
-        guard duration >= PeriodicWork.verification else { return nil }
-        return time - .nanoseconds(duration.nanoseconds % PeriodicWork.verification.nanoseconds)
+        guard duration >= PeriodicWork.verificationInterval else { return nil }
+        return time - .nanoseconds(duration.nanoseconds % PeriodicWork.verificationInterval.nanoseconds)
     }
 
     /// Returns the milliseconds that network latency adds to periodic work.
@@ -187,7 +187,7 @@ extension Cluster {
         var delay = Duration.zero
         if work.event == .raftLastContact {
             for follower in agent.server?.raft.followers ?? [] {
-                let silence = follower.isResting ? .milliseconds(30) : now - follower.lastContact
+                let silence = follower.isQuiescent ? .milliseconds(30) : now - follower.lastContact
                 delay = max(delay, silence + roundTrip(from: agent, to: follower.id))
             }
         } else if let peer {

@@ -92,18 +92,18 @@ from: .serverStart
 "leader.replication.*.index",
 "Index up to which a secondary datacenter has copied",
 of: .leader,
-words: replicated
+wildcardValues: replicated
 ) { _, server in
-server.copied.map { Reading(values: [$0.kind], value: Double($0.index)) }
+server.replicatedIndexes.map { Reading(values: [$0.kind], value: Double($0.index)) }
 },
 .server(
 "leader.replication.*.status",
 "1 while copying from the primary datacenter works",
 of: .leader,
-words: replicated
+wildcardValues: replicated
 ) { _, server in
             let works = server.leadership?.aclReplicator?.status.lastErrorMessage.isEmpty ?? true
-            return server.copied.map { Reading(values: [$0.kind], value: works ? 1 : 0) }
+            return server.replicatedIndexes.map { Reading(values: [$0.kind], value: works ? 1 : 0) }
         },
 .server(
 "mesh.active-root-ca.expiry",

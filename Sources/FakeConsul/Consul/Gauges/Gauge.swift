@@ -12,7 +12,7 @@ struct Gauge: Sendable {
         _ help: String,
         _ kind: Metric.Kind = .gauge,
         labels: [String] = [],
-        from beginning: Metric.Beginning = .start,
+        from firstReported: Metric.FirstReported = .start,
         old: Bool = false,
         _ read: @escaping @Sendable (GaugeSource) -> [Reading]
     ) -> Gauge {
@@ -22,8 +22,8 @@ struct Gauge: Sendable {
             help,
             labels: labels,
             of: .agents,
-            from: beginning,
-            words: [],
+            from: firstReported,
+            wildcardValues: [],
             old: old
         )
 
@@ -36,8 +36,8 @@ struct Gauge: Sendable {
         _ help: String,
         labels: [String] = [],
         of scope: Metric.Scope = .servers,
-        from beginning: Metric.Beginning = .start,
-        words: [String] = [],
+        from firstReported: Metric.FirstReported = .start,
+        wildcardValues: [String] = [],
         old: Bool = false,
         _ read: @escaping @Sendable (GaugeSource, Server) -> [Reading]
     ) -> Gauge {
@@ -47,8 +47,8 @@ struct Gauge: Sendable {
             help,
             labels: labels,
             of: scope,
-            from: beginning,
-            words: words,
+            from: firstReported,
+            wildcardValues: wildcardValues,
             old: old
         )
 
@@ -68,7 +68,7 @@ extension Metric {
         let filter = MetricsFilter(missing: missing)
         var metrics: [String: Metric] = [:]
 
-        for metric in all where !metric.isOfProcess && filter.knows(metric.name) {
+        for metric in all where !metric.isProcessMetric && filter.exists(metric.name) {
             for name in metric.prometheusNames() {
                 metrics[name] = metric
             }
@@ -134,7 +134,7 @@ struct GaugeSource {
     /// The seconds until the agent's TLS certificate for connections to other agents expires. The agent checks once an
     /// hour.
     var secondsLeftOfCertificate: [Gauge.Reading] {
-        guard watchesCertificates, let end = agent.configuration.tls.certificateEnd else { return [] }
+        guard watchesCertificates, let end = agent.configuration.tls.certificateExpiry else { return [] }
         return [secondsLeft(until: end, checkedSince: agent.startedAt, agent.certificateLabels)]
     }
 
@@ -214,7 +214,7 @@ extension Agent {
 
 extension Server {
     /// The indexes up to which the leader of a secondary datacenter has replicated, by kind.
-    var copied: [(kind: String, index: UInt64)] {
+    var replicatedIndexes: [(kind: String, index: UInt64)] {
         guard let status = leadership?.aclReplicator?.status, status.isRunning else { return [] }
         let policies = [("acl-policies", status.policyIndex), ("acl-roles", status.roleIndex)]
         return policies + (status.includesTokens ? [("acl-tokens", status.tokenIndex)] : [])

@@ -2,37 +2,37 @@
 
 extension GossipPool {
     /// Returns true if two members can exchange messages, directly or through other members.
-    func canTalk(_ a: Int, _ b: Int) -> Bool {
+    func canCommunicate(_ a: Int, _ b: Int) -> Bool {
         isGossiping(a) && isGossiping(b) && participants[a].component == participants[b].component
     }
 
     /// Computes the connected components of the member graph. Two members are linked if gossip passes between them and
     /// at least one knows the other. Reachability is transitive, because members probe indirectly and relay gossip.
-    mutating func formComponents() {
-        passes += 1
-        for id in circles.keys {
-            guard let members = circles[id]?.members else { continue }
+    mutating func computeComponents() {
+        fullScanCount += 1
+        for id in groups.keys {
+            guard let members = groups[id]?.members else { continue }
 
-            var rest: [Int] = []
+            var remaining: [Int] = []
             for member in members {
                 if isGossiping(member) {
-                    rest.append(member)
+                    remaining.append(member)
                 } else {
                     participants[member].component = -1 - member
                 }
             }
 
-            let isWhole = connect(rest)
-            circles[id]?.isWhole = isWhole
+            let isConnected = connect(remaining)
+            groups[id]?.isConnected = isConnected
         }
     }
 
     /// Updates the components after a member has come back. An aggregated client takes a peer's component until the
     /// next round.
-    mutating func formComponents(after member: Int) {
-        guard participants[member].isInCrowd else { return formComponents() }
-        let peer = circle(of: member).members.first { other in
-            other != member && isGossiping(other) && participants[other].knowsCircle && areLinked(member, other)
+    mutating func computeComponents(after member: Int) {
+        guard participants[member].isAggregated else { return computeComponents() }
+        let peer = group(of: member).members.first { other in
+            other != member && isGossiping(other) && participants[other].hasJoinedGroup && areLinked(member, other)
         }
         participants[member].component = peer.map { participants[$0].component } ?? member
     }
@@ -40,24 +40,24 @@ extension GossipPool {
     /// Assigns components to the members of one group. Returns true if there is only one component.
     private mutating func connect(_ members: [Int]) -> Bool {
         // Restarted members that have not rejoined yet have no links to each other.
-        var rest = [true, false].map { knows in
-            members.filter { participants[$0].knowsCircle == knows }[...]
+        var remaining = [true, false].map { knows in
+            members.filter { participants[$0].hasJoinedGroup == knows }[...]
         }
-        while let first = rest.compactMap(\.first).min() {
-            rest[participants[first].knowsCircle ? 0 : 1].removeFirst()
+        while let first = remaining.compactMap(\.first).min() {
+            remaining[participants[first].hasJoinedGroup ? 0 : 1].removeFirst()
             participants[first].component = first
             var open = [first]
             var searched: Set<Int> = []
 
-            while let member = open.popLast(), !rest[0].isEmpty || !rest[1].isEmpty {
+            while let member = open.popLast(), !remaining[0].isEmpty || !remaining[1].isEmpty {
                 // Members of the same zone that know all others reach the same members, so one search per zone is
                 // enough.
-                if knowsAll(member), !searched.insert(silence.zone(of: member)).inserted {
+                if knowsAll(member), !searched.insert(brokenLinks.zone(of: member)).inserted {
                     continue
                 }
 
-                for kind in 0..<(participants[member].knowsCircle ? 2 : 1) {
-                    rest[kind].removeAll { other in
+                for kind in 0..<(participants[member].hasJoinedGroup ? 2 : 1) {
+                    remaining[kind].removeAll { other in
                         guard areLinked(member, other) else { return false }
                         participants[other].component = first
                         open.append(other)
@@ -71,32 +71,32 @@ extension GossipPool {
     }
 
     private func areLinked(_ a: Int, _ b: Int) -> Bool {
-        !silence.contains(a, b) && (knows(b, a) || knows(a, b))
+        !brokenLinks.contains(a, b) && (knows(b, a) || knows(a, b))
     }
 
     private func knowsAll(_ member: Int) -> Bool {
-        participants[member].knowsCircle && strangers.isEmpty
+        participants[member].hasJoinedGroup && ignoredMembers.isEmpty
             && !participants[member].views.values.contains { $0.status == .none }
     }
 
     private func knows(_ subject: Int, _ observer: Int) -> Bool {
-        participants[observer].knowsCircle && participants[observer].views[subject]?.status != Member.Status.none
+        participants[observer].hasJoinedGroup && participants[observer].views[subject]?.status != Member.Status.none
             && !ignores(subject, observer)
     }
 
     /// Updates the views after connectivity has changed: schedules failure detection for unreachable members, and the
     /// return of members that are reachable again.
     mutating func reconcile(at now: Instant) {
-        formComponents()
+        computeComponents()
         spreadTags()
 
         for members in components() {
             for member in members where resumedMembers.contains(member) {
                 catchUp(member, with: members, at: now)
             }
-            scheduleReunions(among: members, at: now)
-            scheduleEntries(among: members, at: now)
-            detectMissing(by: members.filter { participants[$0].knowsCircle }, at: now)
+            scheduleReconnects(among: members, at: now)
+            scheduleRejoins(among: members, at: now)
+            detectMissing(by: members.filter { participants[$0].hasJoinedGroup }, at: now)
         }
 
         resumedMembers = []
@@ -106,7 +106,7 @@ extension GossipPool {
     /// Reconciles after a change to one member. Changes to aggregated clients are batched until the next round, so that
     /// thousands of them cost no more than one.
     mutating func reconcile(after member: Int, at now: Instant) {
-        guard participants[member].isInCrowd else { return reconcile(at: now) }
+        guard participants[member].isAggregated else { return reconcile(at: now) }
         if !needsRound {
             queue.schedule(at: now + Self.roundInterval, .round)
         }
@@ -118,13 +118,13 @@ extension GossipPool {
 
     private func components() -> [[Int]] {
         var groups: [[Int]] = []
-        var places: [Int: Int] = [:]
+        var positions: [Int: Int] = [:]
         for member in participants.indices where isGossiping(member) {
             let component = participants[member].component
-            if let place = places[component] {
-                groups[place].append(member)
+            if let position = positions[component] {
+                groups[position].append(member)
             } else {
-                places[component] = groups.count
+                positions[component] = groups.count
                 groups.append([member])
             }
         }
@@ -133,57 +133,58 @@ extension GossipPool {
     }
 
     private mutating func catchUp(_ member: Int, with members: [Int], at now: Instant) {
-        guard participants[member].knowsCircle,
-            let other = members.first(where: { $0 != member && participants[$0].knowsCircle })
+        guard participants[member].hasJoinedGroup,
+            let other = members.first(where: { $0 != member && participants[$0].hasJoinedGroup })
         else {
             return
         }
 
-        for subject in watchers(of: member, in: circle(of: member)) where subject != member && !canTalk(subject, member)
-        {
-            let news = status(of: subject, seenBy: other)
-            guard news != .alive, news != status(of: subject, seenBy: member) else { continue }
+        for subject in simulatedObservers(of: member, in: group(of: member))
+        where subject != member && !canCommunicate(subject, member) {
+            let newStatus = status(of: subject, seenBy: other)
+            guard newStatus != .alive, newStatus != status(of: subject, seenBy: member) else { continue }
             let due = now + GossipDelay.resume.draw(&random)
-            schedule(news, of: subject, seenBy: member, at: due, because: .word, now: now)
+            schedule(newStatus, of: subject, seenBy: member, at: due, because: .gossip, now: now)
         }
     }
 
     private typealias LostMember = (observer: Int, subject: Int, view: View)
 
-    private mutating func scheduleReunions(among members: [Int], at now: Instant) {
+    private mutating func scheduleReconnects(among members: [Int], at now: Instant) {
         var lost: [LostMember] = []
-        for observer in members where participants[observer].knowsCircle && !participants[observer].views.isEmpty {
+        for observer in members where participants[observer].hasJoinedGroup && !participants[observer].views.isEmpty {
             for subject in participants[observer].views.keys.sorted() where subject != observer {
                 guard let view = participants[observer].views[subject] else { continue }
-                guard canTalk(observer, subject) else {
+                guard canCommunicate(observer, subject) else {
                     // The two were about to reconnect, but have lost contact again.
-                    if case .contact? = view.step?.cause {
-                        cancelStep(of: observer, about: subject)
+                    if case .contact? = view.transition?.cause {
+                        cancelTransition(of: observer, about: subject)
                     }
                     continue
                 }
 
-                if case .suspicion? = view.step?.cause {
-                    cancelStep(of: observer, about: subject)
+                if case .suspicion? = view.transition?.cause {
+                    cancelTransition(of: observer, about: subject)
                 }
 
                 guard view.status != .alive, !participants[subject].isLeaving else { continue }
-                guard participants[observer].views[subject]?.step == nil else { continue }
+                guard participants[observer].views[subject]?.transition == nil else { continue }
                 lost.append((observer, subject, view))
             }
         }
 
         guard !lost.isEmpty else { return }
 
-        let reunion = now + delayOfReunion(lost, at: now)
+        let reconnectTime = now + reconnectDelay(lost, at: now)
         for (observer, subject, _) in lost {
             let isResumed = resumedMembers.contains(observer) || resumedMembers.contains(subject)
             let due =
-                isResumed ? now + GossipDelay.resume.draw(&random) : reunion + random.duration(upTo: .milliseconds(400))
+                isResumed
+                ? now + GossipDelay.resume.draw(&random) : reconnectTime + random.duration(upTo: .milliseconds(400))
             schedule(.alive, of: subject, seenBy: observer, at: due, because: .contact, now: now)
         }
 
-        spreadDepartures(among: members, at: reunion, now: now)
+        spreadDepartures(among: members, at: reconnectTime, now: now)
     }
 
     /// Returns the delay until partitioned members reconnect. Members that failed recently still receive gossip. The
@@ -191,18 +192,18 @@ extension GossipPool {
     ///
     /// A single isolated member often misses that gossip, and then also has to wait for the next reconnect attempt. The
     /// probability is fitted to measurements: at least 6 of 23 such members needed 13 to 32 seconds.
-    private mutating func delayOfReunion(_ lost: [LostMember], at now: Instant) -> Duration {
-        let areTold = lost.contains {
+    private mutating func reconnectDelay(_ lost: [LostMember], at now: Instant) -> Duration {
+        let receiveGossip = lost.contains {
             $0.view.status != .none && now - $0.view.since < timings.gossipToTheDead
         }
-        if areTold {
+        if receiveGossip {
             let wasAlone = [lost[0].observer, lost[0].subject].contains { member in
                 !resumedMembers.contains(member) && lost.allSatisfy { $0.observer == member || $0.subject == member }
             }
-            guard wasAlone else { return GossipDelay.groupReunion.draw(&random) }
+            guard wasAlone else { return GossipDelay.groupReconnect.draw(&random) }
 
             if random.chance(Ratio(1, in: 2)) {
-                return GossipDelay.reunion.draw(&random)
+                return GossipDelay.reconnect.draw(&random)
             }
         }
 
@@ -210,9 +211,9 @@ extension GossipPool {
     }
 
     private mutating func spreadDepartures(among members: [Int], at due: Instant, now: Instant) {
-        let circle = circle(of: members[0])
-        for subject in circle.members where !canTalk(subject, members[0]) {
-            let observers = watchers(of: subject, in: circle).filter { canTalk($0, members[0]) }
+        let group = group(of: members[0])
+        for subject in group.members where !canCommunicate(subject, members[0]) {
+            let observers = simulatedObservers(of: subject, in: group).filter { canCommunicate($0, members[0]) }
             guard observers.contains(where: { status(of: subject, seenBy: $0) == .left }) else {
                 continue
             }
@@ -222,7 +223,7 @@ extension GossipPool {
                 case .none, .left:
                     continue
                 case .alive, .leaving, .failed:
-                    schedule(.left, of: subject, seenBy: observer, at: due, because: .word, now: now)
+                    schedule(.left, of: subject, seenBy: observer, at: due, because: .gossip, now: now)
                 }
             }
         }
@@ -230,11 +231,11 @@ extension GossipPool {
 
     /// Schedules the return of restarted members that have not joined any peer. Members that still know them reconnect
     /// to them.
-    private mutating func scheduleEntries(among members: [Int], at now: Instant) {
+    private mutating func scheduleRejoins(among members: [Int], at now: Instant) {
         guard members.count > 1 else { return }
-        for member in members where !participants[member].knowsCircle && participants[member].entry == nil {
+        for member in members where !participants[member].hasJoinedGroup && participants[member].pendingJoin == nil {
             let due = now + random.duration(upTo: timings.reconnectInterval) + GossipDelay.afterReconnect.draw(&random)
-            participants[member].entry = queue.schedule(at: due, .entry(member))
+            participants[member].pendingJoin = queue.schedule(at: due, .rejoin(member))
         }
     }
 
@@ -244,28 +245,28 @@ extension GossipPool {
     mutating func detectMissing(by observers: [Int], at now: Instant) {
         guard let first = observers.first else { return }
 
-        let followed = observers.filter { !participants[$0].isInCrowd }
-        var censuses: [Int: Census] = [:]
-        for subject in circle(of: first).members where !canTalk(first, subject) {
-            let isInCrowd = participants[subject].isInCrowd
-            let searching = (isInCrowd ? followed : observers).filter {
+        let tracked = observers.filter { !participants[$0].isAggregated }
+        var counts: [Int: MemberCounts] = [:]
+        for subject in group(of: first).members where !canCommunicate(first, subject) {
+            let isAggregated = participants[subject].isAggregated
+            let searching = (isAggregated ? tracked : observers).filter {
                 needsDetection(subject, by: $0, at: now)
             }
             guard !searching.isEmpty, !isDetecting(of: subject, by: searching) else { continue }
 
-            for observer in searching where censuses[observer] == nil {
-                censuses[observer] = census(by: observer, at: now)
+            for observer in searching where counts[observer] == nil {
+                counts[observer] = memberCounts(by: observer, at: now)
             }
 
-            let crowd = isInCrowd ? observers.count - followed.count : 0
-            detect(subject, by: searching, searching.compactMap { censuses[$0] }, and: crowd, at: now)
+            let aggregatedCount = isAggregated ? observers.count - tracked.count : 0
+            detect(subject, by: searching, searching.compactMap { counts[$0] }, and: aggregatedCount, at: now)
         }
     }
 
     private func needsDetection(_ subject: Int, by observer: Int, at now: Instant) -> Bool {
         guard [.alive, .leaving].contains(status(of: subject, seenBy: observer)) else { return false }
-        guard let view = participants[observer].views[subject], let step = view.step else { return true }
-        guard case .suspicion(let begin, _) = step.cause else { return false }
+        guard let view = participants[observer].views[subject], let transition = view.transition else { return true }
+        guard case .suspicion(let begin, _) = transition.cause else { return false }
         // Each new detection draws a later first probe. A series of failures must not postpone that probe forever.
         return now < begin && now < view.since + timings.longestFirstProbe + timings.probeInterval
     }
@@ -273,7 +274,7 @@ extension GossipPool {
     /// Returns true if these same observers already suspect the subject. If some are gone, the rest need longer.
     private func isDetecting(of subject: Int, by observers: [Int]) -> Bool {
         observers.allSatisfy { observer in
-            guard case .suspicion(_, let count)? = participants[observer].views[subject]?.step?.cause else {
+            guard case .suspicion(_, let count)? = participants[observer].views[subject]?.transition?.cause else {
                 return false
             }
             return count == observers.count
@@ -286,30 +287,30 @@ extension GossipPool {
     private mutating func detect(
         _ subject: Int,
         by observers: [Int],
-        _ censuses: [Census],
-        and crowd: Int,
+        _ counts: [MemberCounts],
+        and aggregatedCount: Int,
         at now: Instant
     ) {
-        let cycles = censuses.map { timings.probeInterval * max(1, $0.probed) }
+        let cycles = counts.map { timings.probeInterval * max(1, $0.probed) }
         var probes = cycles.map { random.duration(upTo: $0) }
 
         // Only the earliest probes by aggregated clients matter. The gaps between them are exponentially distributed.
         var last = Duration.zero
-        for earlier in 0..<min(crowd, max(1, timings.suspicionMultiplier)) {
+        for earlier in 0..<min(aggregatedCount, max(1, timings.suspicionMultiplier)) {
             let gap = naturalLogarithm(Double(1 << 32) / Double(random.below(1 << 32) + 1))
-            last += cycles[0] * (gap / Double(crowd - earlier))
+            last += cycles[0] * (gap / Double(aggregatedCount - earlier))
             probes.append(last)
         }
 
         probes.sort()
         let begin = now + min(probes[0], timings.longestFirstProbe) + timings.probeInterval
-        let end = begin + timings.suspicion(probes: probes, known: censuses[0].known)
+        let end = begin + timings.suspicion(probes: probes, known: counts[0].known)
 
         // The first observer whose suspicion times out notifies the others.
-        let teller = random.pick(from: observers)
+        let firstDetector = random.pick(from: observers)
         for observer in observers {
             let isLeaving = status(of: subject, seenBy: observer) == .leaving
-            let spread = observer == teller ? .zero : random.duration(upTo: timings.gossipSpread)
+            let spread = observer == firstDetector ? .zero : random.duration(upTo: timings.gossipSpread)
             schedule(
                 isLeaving ? .left : .failed,
                 of: subject,
@@ -323,18 +324,18 @@ extension GossipPool {
 
     /// The number of other members that an observer probes, and the number that memberlist counts. The latter includes
     /// those that failed or left recently.
-    private typealias Census = (probed: Int, known: Int)
+    private typealias MemberCounts = (probed: Int, known: Int)
 
-    private func census(by observer: Int, at now: Instant) -> Census {
-        let size = circle(of: observer).members.count
-        var census = (probed: size - 1, known: size)
+    private func memberCounts(by observer: Int, at now: Instant) -> MemberCounts {
+        let size = group(of: observer).members.count
+        var memberCounts = (probed: size - 1, known: size)
         for view in participants[observer].views.values where view.status != .alive && view.status != .leaving {
-            census.probed -= 1
+            memberCounts.probed -= 1
             if view.status == .none || now - view.since >= timings.gossipToTheDead {
-                census.known -= 1
+                memberCounts.known -= 1
             }
         }
 
-        return census
+        return memberCounts
     }
 }

@@ -8,7 +8,7 @@
 /// memberlist's rules for probes and suspicions. A healthy pool schedules no events. Members are identified by numbers
 /// that the caller assigns.
 struct GossipPool: Sendable {
-    struct News: Equatable, Sendable {
+    struct MemberEvent: Equatable, Sendable {
         let observer, subject: Int
         let status: Member.Status
         /// True if the subject stayed alive in the observer's view, and only its tags have changed.
@@ -20,18 +20,18 @@ struct GossipPool: Sendable {
     struct View: Sendable {
         var status: Member.Status
         var since: Instant
-        var step: Step?
+        var transition: Transition?
         var reaping: EventID?
     }
 
-    struct Step: Sendable {
+    struct Transition: Sendable {
         enum Cause: Sendable {
             /// The member does not respond to probes. `from` is the time of the first failed probe, and `observers` is
             /// the number of members that probe it.
             case suspicion(from: Instant, observers: Int)
             case contact
             /// The status arrived by gossip, from the member itself or from another member.
-            case word
+            case gossip
         }
 
         let cause: Cause
@@ -43,20 +43,20 @@ struct GossipPool: Sendable {
     struct Participant: Sendable {
         var condition = MachineCondition.dead
         /// The ID of the member's `MemberGroup`; nil until the member's first start.
-        var circle: Int?
+        var group: Int?
         /// False from a restart until the member has rejoined. During that time it sees no other members.
-        var knowsCircle = true
-        var entry: EventID?
+        var hasJoinedGroup = true
+        var pendingJoin: EventID?
         /// True if the last join failed, because one side froze, exited or was partitioned before the join completed.
-        var hasLostJoin = false
+        var hasFailedJoin = false
         var isLeaving = false
         var hasLeft = false
         /// True while the other members reject this member, because they know its name with a different address.
-        var isRefused = false
+        var isRejected = false
         /// True for an aggregated client: a member of a large pool whose views are never read. Two such members see
         /// each other's actual status, without delay and without events, so that the cost of a pool doesn't grow
         /// quadratically with its size.
-        var isInCrowd = false
+        var isAggregated = false
         /// The member's connected component. Members of the same component can communicate, directly or through other
         /// members.
         var component = 0
@@ -65,47 +65,47 @@ struct GossipPool: Sendable {
     }
 
     /// A set of members that have joined each other, directly or through other members.
-    struct Circle: Sendable {
+    struct MemberGroup: Sendable {
         /// All members of the group, sorted.
         var members: [Int]
         /// The members that are simulated individually rather than aggregated, sorted.
-        var followed: [Int]
+        var tracked: [Int]
         /// True if all gossiping members of the group can communicate with each other.
-        var isWhole = true
+        var isConnected = true
 
-        mutating func merge(_ other: Circle) {
+        mutating func merge(_ other: MemberGroup) {
             Self.merge(other.members, into: &members)
-            Self.merge(other.followed, into: &followed)
+            Self.merge(other.tracked, into: &tracked)
         }
 
-        private static func merge(_ few: [Int], into many: inout [Int]) {
-            if few.count > many.count {
-                return many = (few + many).sorted()
+        private static func merge(_ newMembers: [Int], into sortedMembers: inout [Int]) {
+            if newMembers.count > sortedMembers.count {
+                return sortedMembers = (newMembers + sortedMembers).sorted()
             }
 
-            for member in few {
+            for member in newMembers {
                 var low = 0
-                var high = many.count
+                var high = sortedMembers.count
                 while low < high {
                     let middle = (low + high) / 2
-                    if many[middle] < member {
+                    if sortedMembers[middle] < member {
                         low = middle + 1
                     } else {
                         high = middle
                     }
                 }
 
-                many.insert(member, at: low)
+                sortedMembers.insert(member, at: low)
             }
         }
     }
 
     enum Event: Sendable {
-        case step(observer: Int, subject: Int)
-        case entry(Int)
+        case transition(observer: Int, subject: Int)
+        case rejoin(Int)
         case join(Int, contact: Int)
         /// A rejected member announces its address again.
-        case claim(Int)
+        case announceAddress(Int)
         case reap(observer: Int, subject: Int)
         /// The pool reconciles all changes to aggregated clients since the last round.
         case round
@@ -117,11 +117,11 @@ struct GossipPool: Sendable {
     var random: SeededRandom
     var participants: [Participant] = []
     /// The groups, by ID.
-    var circles: [Int: Circle] = [:]
-    var silence = Silence()
+    var groups: [Int: MemberGroup] = [:]
+    var brokenLinks = BrokenLinks()
     var queue = EventQueue<Event>()
     /// The members that each member ignores, by member number.
-    var strangers: [Int: Set<Int>] = [:]
+    var ignoredMembers: [Int: Set<Int>] = [:]
     /// The members that were frozen at the last reconciliation and have since resumed. Messages to them were not lost.
     var resumedMembers: Set<Int> = []
     /// For each restarted member, the observers that still have its old tags.
@@ -129,8 +129,8 @@ struct GossipPool: Sendable {
     /// True while changes to aggregated clients are waiting for the next round.
     var needsRound = false
     /// The number of full scans of all members. Tests compare it with the pool's size.
-    var passes = 0
-    private var news: [News] = []
+    var fullScanCount = 0
+    private var memberEvents: [MemberEvent] = []
 
     init(timings: GossipTimings, random: SeededRandom) {
         self.timings = timings
@@ -144,8 +144,8 @@ struct GossipPool: Sendable {
         guard isKnown(observer), isKnown(subject), !ignores(subject, observer) else { return .none }
 
         if observer != subject {
-            guard participants[observer].knowsCircle,
-                participants[observer].circle == participants[subject].circle
+            guard participants[observer].hasJoinedGroup,
+                participants[observer].group == participants[subject].group
             else {
                 return .none
             }
@@ -155,21 +155,21 @@ struct GossipPool: Sendable {
             return view.status
         }
 
-        guard areInCrowd(observer, subject), !canTalk(observer, subject) else { return .alive }
+        guard areAggregated(observer, subject), !canCommunicate(observer, subject) else { return .alive }
         return participants[subject].hasLeft ? .left : .failed
     }
 
     func reached(from member: Int) -> [Int] {
         guard isKnown(member) else { return [] }
         guard isGossiping(member) else { return [member] }
-        return circle(of: member).members.filter { canTalk($0, member) }
+        return group(of: member).members.filter { canCommunicate($0, member) }
     }
 
     /// Returns the number of members that a member knows, itself included.
     func knownCount(by member: Int) -> Int {
         guard isKnown(member) else { return 0 }
-        let members = circle(of: member).members
-        guard participants[member].knowsCircle, strangers.isEmpty else {
+        let members = group(of: member).members
+        guard participants[member].hasJoinedGroup, ignoredMembers.isEmpty else {
             return members.count { status(of: $0, seenBy: member) != .none }
         }
         return members.count - participants[member].views.values.count { $0.status == .none }
@@ -178,15 +178,15 @@ struct GossipPool: Sendable {
     /// Returns true if a member sees all others as alive. It also returns false if the member's view is about to
     /// change.
     func seesAll(_ member: Int) -> Bool {
-        guard isGossiping(member), circles.count == 1, circle(of: member).isWhole else { return false }
-        return participants[member].knowsCircle && participants[member].views.isEmpty && strangers.isEmpty
+        guard isGossiping(member), groups.count == 1, group(of: member).isConnected else { return false }
+        return participants[member].hasJoinedGroup && participants[member].views.isEmpty && ignoredMembers.isEmpty
     }
 
     var nextDeadline: Instant? { queue.next }
 
-    mutating func takeNews() -> [News] {
-        defer { news.removeAll(keepingCapacity: !news.isEmpty) }
-        return news
+    mutating func takeMemberEvents() -> [MemberEvent] {
+        defer { memberEvents.removeAll(keepingCapacity: !memberEvents.isEmpty) }
+        return memberEvents
     }
 
     // MARK: Time
@@ -194,16 +194,16 @@ struct GossipPool: Sendable {
     mutating func advance(to now: Instant) {
         while let (deadline, event) = queue.popNext(upTo: now) {
             switch event {
-            case .step(let observer, let subject):
-                finishStep(of: observer, about: subject, at: deadline)
-            case .entry(let member):
-                participants[member].entry = nil
-                enter(member, at: deadline)
+            case .transition(let observer, let subject):
+                finishTransition(of: observer, about: subject, at: deadline)
+            case .rejoin(let member):
+                participants[member].pendingJoin = nil
+                rejoin(member, at: deadline)
             case .join(let member, let contact):
-                participants[member].entry = nil
-                meet(member, contact, at: deadline)
-            case .claim(let member):
-                claim(member, at: deadline)
+                participants[member].pendingJoin = nil
+                completeJoin(member, contact, at: deadline)
+            case .announceAddress(let member):
+                announceAddress(member, at: deadline)
             case .reap(let observer, let subject):
                 set(.none, of: subject, seenBy: observer, at: deadline)
             case .round:
@@ -217,7 +217,7 @@ struct GossipPool: Sendable {
 
 extension GossipPool {
     /// The links over which gossip fails in at least one direction.
-    struct Silence: Equatable, Sendable {
+    struct BrokenLinks: Equatable, Sendable {
         /// The zone of each member, by member number. Members of the same zone have identical links to all others.
         var zones: [Int] = []
         /// The pairs of zones between which gossip fails. A pair of equal zones means that gossip fails within that
@@ -247,30 +247,30 @@ struct MemberPair: Hashable, Sendable {
 
 extension GossipPool {
     func isKnown(_ member: Int) -> Bool {
-        participants.indices.contains(member) && participants[member].circle != nil
+        participants.indices.contains(member) && participants[member].group != nil
     }
 
     func isGossiping(_ member: Int) -> Bool {
         isKnown(member) && participants[member].condition == .running && !participants[member].hasLeft
-            && !participants[member].isRefused
+            && !participants[member].isRejected
     }
 
-    func circle(of member: Int) -> Circle {
-        participants[member].circle.flatMap { circles[$0] } ?? Circle(members: [], followed: [])
+    func group(of member: Int) -> MemberGroup {
+        participants[member].group.flatMap { groups[$0] } ?? MemberGroup(members: [], tracked: [])
     }
 
-    private func areInCrowd(_ a: Int, _ b: Int) -> Bool {
-        participants[a].isInCrowd && participants[b].isInCrowd
+    private func areAggregated(_ a: Int, _ b: Int) -> Bool {
+        participants[a].isAggregated && participants[b].isAggregated
     }
 
     /// Returns the members of a group whose view of this member is simulated. The relation is symmetric.
-    func watchers(of member: Int, in circle: Circle) -> [Int] {
-        participants[member].isInCrowd ? circle.followed : circle.members
+    func simulatedObservers(of member: Int, in group: MemberGroup) -> [Int] {
+        participants[member].isAggregated ? group.tracked : group.members
     }
 
     mutating func set(_ status: Member.Status, of subject: Int, seenBy observer: Int, at now: Instant) {
         let before = self.status(of: subject, seenBy: observer)
-        cancelStep(of: observer, about: subject)
+        cancelTransition(of: observer, about: subject)
 
         if let reaping = participants[observer].views[subject]?.reaping {
             queue.cancel(reaping)
@@ -285,24 +285,24 @@ extension GossipPool {
         }
 
         if status != before {
-            tell(status, of: subject, to: observer)
+            notify(status, of: subject, to: observer)
         }
     }
 
     func ignores(_ subject: Int, _ observer: Int) -> Bool {
-        !strangers.isEmpty && strangers[observer]?.contains(subject) == true
+        !ignoredMembers.isEmpty && ignoredMembers[observer]?.contains(subject) == true
     }
 
-    mutating func tell(_ status: Member.Status, of subject: Int, to observer: Int) {
+    mutating func notify(_ status: Member.Status, of subject: Int, to observer: Int) {
         if ignores(subject, observer) {
             return
         }
-        news.append(News(observer: observer, subject: subject, status: status))
+        memberEvents.append(MemberEvent(observer: observer, subject: subject, status: status))
     }
 
     /// Records that a member has restarted with different tags, such as a new node ID or release.
     mutating func changedTags(of member: Int) {
-        outdatedObservers[member] = circle(of: member).followed.filter { $0 != member }
+        outdatedObservers[member] = group(of: member).tracked.filter { $0 != member }
     }
 
     /// Notifies observers of the new tags of members that restarted too quickly to be seen as failed. All other
@@ -311,9 +311,9 @@ extension GossipPool {
         for subject in outdatedObservers.keys.sorted() {
             var remaining: [Int] = []
             for observer in outdatedObservers[subject] ?? [] where status(of: subject, seenBy: observer) == .alive {
-                if participants[subject].knowsCircle, canTalk(observer, subject) {
-                    news.append(
-                        News(
+                if participants[subject].hasJoinedGroup, canCommunicate(observer, subject) {
+                    memberEvents.append(
+                        MemberEvent(
                             observer: observer,
                             subject: subject,
                             status: .alive,
@@ -353,14 +353,14 @@ extension GossipPool {
         of subject: Int,
         seenBy observer: Int,
         at due: Instant,
-        because cause: Step.Cause,
+        because cause: Transition.Cause,
         now: Instant
     ) {
         let since = participants[observer].views[subject]?.since ?? now
-        cancelStep(of: observer, about: subject)
-        let event = queue.schedule(at: due, .step(observer: observer, subject: subject))
+        cancelTransition(of: observer, about: subject)
+        let event = queue.schedule(at: due, .transition(observer: observer, subject: subject))
         let view = View(status: self.status(of: subject, seenBy: observer), since: since)
-        participants[observer].views[subject, default: view].step = Step(
+        participants[observer].views[subject, default: view].transition = Transition(
             cause: cause,
             status: status,
             due: due,
@@ -368,33 +368,33 @@ extension GossipPool {
         )
     }
 
-    mutating func cancelStep(of observer: Int, about subject: Int) {
-        guard let view = participants[observer].views[subject], let step = view.step else { return }
-        queue.cancel(step.event)
-        participants[observer].views[subject]?.step = nil
+    mutating func cancelTransition(of observer: Int, about subject: Int) {
+        guard let view = participants[observer].views[subject], let transition = view.transition else { return }
+        queue.cancel(transition.event)
+        participants[observer].views[subject]?.transition = nil
         if view.status == .alive {
             participants[observer].views[subject] = nil
         }
     }
 
-    private mutating func finishStep(of observer: Int, about subject: Int, at now: Instant) {
-        guard let step = participants[observer].views[subject]?.step else { return }
+    private mutating func finishTransition(of observer: Int, about subject: Int, at now: Instant) {
+        guard let transition = participants[observer].views[subject]?.transition else { return }
 
-        participants[observer].views[subject]?.step = nil
-        set(step.status, of: subject, seenBy: observer, at: now)
+        participants[observer].views[subject]?.transition = nil
+        set(transition.status, of: subject, seenBy: observer, at: now)
 
-        if step.status == .leaving, case .word = step.cause, participants[subject].isLeaving {
+        if transition.status == .leaving, case .gossip = transition.cause, participants[subject].isLeaving {
             finishLeaving(of: subject, seenBy: observer, at: now)
-        } else if observer == subject, step.status == .left {
+        } else if observer == subject, transition.status == .left {
             hasLeft(subject, at: now)
-        } else if step.status != .alive, canTalk(observer, subject) {
+        } else if transition.status != .alive, canCommunicate(observer, subject) {
             // A leaving member does not refute its status. Large pools skip repeating this check for each observer.
-            guard participants.count <= Self.mostCheckedAnew || !participants[subject].isLeaving else {
+            guard participants.count <= Self.maxSizeForRecheck || !participants[subject].isLeaving else {
                 return
             }
-            reconcile(after: participants[observer].isInCrowd ? observer : subject, at: now)
+            reconcile(after: participants[observer].isAggregated ? observer : subject, at: now)
         }
     }
 
-    private static let mostCheckedAnew = 128
+    private static let maxSizeForRecheck = 128
 }

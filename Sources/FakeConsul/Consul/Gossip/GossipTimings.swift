@@ -43,7 +43,7 @@ struct GossipTimings: Equatable, Sendable {
 
     /// Returns the push/pull interval, at which a member exchanges its full state with another member. It grows by 30
     /// seconds each time the pool size doubles beyond 32 members (memberlist's `pushPullScale`).
-    static func exchangeInterval(members: Int) -> Duration {
+    static func pushPullInterval(members: Int) -> Duration {
         .seconds(30) * (1 + Int.bitWidth - ((max(1, members) - 1) / 32).leadingZeroBitCount)
     }
 
@@ -122,18 +122,18 @@ func naturalLogarithm(_ value: Double) -> Double {
 
 /// The measured duration of a step in gossip: minimum, median and maximum.
 struct GossipDelay: Equatable, Sendable {
-    let least, median, most: Duration
+    let minimum, median, maximum: Duration
 
     /// Creates a delay from values in milliseconds.
-    init(_ least: Int, _ median: Int, _ most: Int) {
-        self.least = .milliseconds(least)
+    init(_ minimum: Int, _ median: Int, _ maximum: Int) {
+        self.minimum = .milliseconds(minimum)
         self.median = .milliseconds(median)
-        self.most = .milliseconds(most)
+        self.maximum = .milliseconds(maximum)
     }
 
     /// Returns a random delay. Half of them are below the median.
     func draw(_ random: inout SeededRandom) -> Duration {
-        random.chance(Ratio(1, in: 2)) ? random.duration(in: least..<median) : random.duration(in: median..<most)
+        random.chance(Ratio(1, in: 2)) ? random.duration(in: minimum..<median) : random.duration(in: median..<maximum)
     }
 
     /// From a member's join until others see it.
@@ -155,9 +155,9 @@ struct GossipDelay: Equatable, Sendable {
     /// Like `forceLeave`, but with `prune`, which removes the member from the list.
     static let prune = GossipDelay(30, 150, 410)
     /// Until a single isolated member reconnects with the others, if their gossip reaches it.
-    static let reunion = GossipDelay(100, 1_700, 8_500)
+    static let reconnect = GossipDelay(100, 1_700, 8_500)
     /// Until partitioned groups reconnect, while they are still gossiping to each other.
-    static let groupReunion = GossipDelay(120, 1_000, 4_600)
+    static let groupReconnect = GossipDelay(120, 1_000, 4_600)
     /// From the first contact between two partitioned members until both see each other as alive.
     static let afterReconnect = GossipDelay(200, 600, 2_000)
     /// Until a message reaches a member.

@@ -33,17 +33,17 @@ struct Keyring: Equatable, Sendable {
 
     private static let lengths: Set = [16, 24, 32]
 
-    var primary: String { texts.first ?? "" }
-    var texts: [String] { keys.map { Base64.standard.encode($0) } }
+    var primary: String { encodedKeys.first ?? "" }
+    var encodedKeys: [String] { keys.map { Base64.standard.encode($0) } }
 
     var file: [UInt8] {
         var json = JSONWriter(pretty: true, indentation: "  ")
-        texts.write(to: &json)
+        encodedKeys.write(to: &json)
         return json.bytes
     }
 
     /// Performs an operation on the keyring. Returns memberlist's error message, or nil on success.
-    mutating func carryOut(_ operation: KeyringOperation) -> String? {
+    mutating func perform(_ operation: KeyringOperation) -> String? {
         switch operation {
         case .list:
             break
@@ -89,20 +89,20 @@ struct KeyringResponse: Equatable, Sendable, JSONWritable {
     var error = ""
 
     /// Performs the operation on a member's keyring and adds its response. Returns true if the keyring must be saved.
-    mutating func gather(
+    mutating func addResponse(
         _ operation: KeyringOperation,
         from member: String,
         _ keyring: inout Keyring?
     ) -> Bool {
         let missing = operation.isList ? "Keyring is empty" : "No keyring to modify"
-        let refusal = keyring == nil ? missing + " (encryption not enabled)" : keyring?.carryOut(operation)
-        if let refusal {
-            messages[member] = refusal
+        let errorMessage = keyring == nil ? missing + " (encryption not enabled)" : keyring?.perform(operation)
+        if let errorMessage {
+            messages[member] = errorMessage
         }
 
-        guard refusal == nil, operation.isList, let keyring else { return refusal == nil }
+        guard errorMessage == nil, operation.isList, let keyring else { return errorMessage == nil }
 
-        for key in keyring.texts {
+        for key in keyring.encodedKeys {
             keys[key] = (keys[key] ?? 0) + 1
         }
 
@@ -110,16 +110,16 @@ struct KeyringResponse: Equatable, Sendable, JSONWritable {
         return false
     }
 
-    mutating func summarize(answers: Int) {
+    mutating func summarize(responseCount: Int) {
         if !messages.isEmpty {
             error = "\(messages.count)/\(memberCount) nodes reported failure"
-        } else if answers < memberCount {
-            error = "\(answers)/\(memberCount) nodes reported success"
+        } else if responseCount < memberCount {
+            error = "\(responseCount)/\(memberCount) nodes reported success"
         }
     }
 
     /// The error messages, as Consul formats them (`keyringErrorsOrNil`).
-    var problems: [String] {
+    var errorMessages: [String] {
         guard !error.isEmpty else { return [] }
         let pool = isWAN ? "WAN" : datacenter + " (LAN)"
         return ["\(pool) error: \(error)"] + messages.pairs.map { "\($0.key): \($0.value)" }

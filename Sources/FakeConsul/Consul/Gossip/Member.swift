@@ -65,7 +65,7 @@ extension Member: Filterable {
     }
 }
 
-extension Member: Guarded {
+extension Member: ACLFilterable {
     func isVisible(to authorizer: Authorizer) -> Bool {
         authorizer.allows(.read, .node(name))
     }

@@ -57,28 +57,28 @@ struct ExpiryGauge {
     private var start: Instant
     /// The duration of a real server's first election, which the simulation may skip.
     private let election: Duration
-    private var blankedAt: Instant
+    private var clearedAt: Instant
     /// The time at which the new leader first sets the values; nil if the server is not the leader.
     private var valuesFrom: Instant?
 
     init(startedAt start: Instant, election: Duration) {
         self.start = start
         self.election = election
-        blankedAt = start
+        clearedAt = start
     }
 
     mutating func changed(to isLeader: Bool, at now: Instant) {
         if isLeader {
             valuesFrom = max(now, start + election)
         } else if valuesFrom.take() != nil {
-            blankedAt = now
+            clearedAt = now
         }
     }
 
     /// Resets the gauge, so that the process appears newly started to clients.
     mutating func restart(at now: Instant) {
         start = now
-        blankedAt = now
+        clearedAt = now
         if valuesFrom != nil {
             valuesFrom = now + election
         }
@@ -98,7 +98,7 @@ struct ExpiryGauge {
         }
 
         let end = min(now, Metrics.start(of: shown + 1) - .nanoseconds(1))
-        return Metrics.number(of: blankedAt) == shown && !hasValue(at: end)
+        return Metrics.number(of: clearedAt) == shown && !hasValue(at: end)
     }
 }
 

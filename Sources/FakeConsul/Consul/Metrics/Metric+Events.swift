@@ -67,11 +67,11 @@ extension Metric {
             json.text("help"),
             labels: texts("labels"),
             of: Scope(rawValue: json.text("of")) ?? .servers,
-            from: Beginning(rawValue: json.text("from")) ?? .start,
-            words: texts("words"),
-            laterWords: texts("later_words"),
+            from: FirstReported(rawValue: json.text("from")) ?? .start,
+            wildcardValues: texts("words"),
+            laterWildcardValues: texts("later_words"),
             old: json["old_name"] == .bool(true),
-            work: Double(json.text("work")) ?? (kind == .summary ? 0.05 : 0),
+            typicalMilliseconds: Double(json.text("work")) ?? (kind == .summary ? 0.05 : 0),
             slot: slot
         )
     }

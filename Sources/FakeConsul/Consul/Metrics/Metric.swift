@@ -14,7 +14,7 @@ package final class Metric: Sendable {
     }
 
     /// The point at which an agent starts to report the metric.
-    package enum Beginning: String, Sendable {
+    package enum FirstReported: String, Sendable {
         /// At startup. Until the metric has a value, a series without labels shows zero.
         case start
         /// At startup on servers, never on client agents.
@@ -30,13 +30,13 @@ package final class Metric: Sendable {
     /// The names of the labels, sorted. Only `reason` may come last, because some series lack it.
     package let labels: [String]
     package let scope: Scope
-    package let beginning: Beginning
-    package let words: [String]
-    let startWords: [String]
+    package let firstReported: FirstReported
+    package let wildcardValues: [String]
+    let initialWildcardValues: [String]
     /// True if the metric is also emitted under its deprecated name, with a second `consul.` in front.
-    package let hasOldName: Bool
+    package let hasDeprecatedName: Bool
     /// The milliseconds that a real agent typically needs. In the simulation, the work itself takes no time.
-    let work: Double
+    let typicalMilliseconds: Double
     /// The index of the series without labels in each agent's `Metrics`.
     let slot: Int
 
@@ -46,11 +46,11 @@ package final class Metric: Sendable {
         _ help: String,
         labels: [String],
         of scope: Scope,
-        from beginning: Beginning,
-        words: [String],
-        laterWords: [String] = [],
+        from firstReported: FirstReported,
+        wildcardValues: [String],
+        laterWildcardValues: [String] = [],
         old: Bool,
-        work: Double = 0,
+        typicalMilliseconds: Double = 0,
         slot: Int = 0
     ) {
         self.kind = kind
@@ -58,36 +58,38 @@ package final class Metric: Sendable {
         self.help = help
         self.labels = labels
         self.scope = scope
-        self.beginning = beginning
-        self.words = words + laterWords
-        startWords = words
-        hasOldName = old
-        self.work = work
+        self.firstReported = firstReported
+        self.wildcardValues = wildcardValues + laterWildcardValues
+        initialWildcardValues = wildcardValues
+        hasDeprecatedName = old
+        self.typicalMilliseconds = typicalMilliseconds
         self.slot = slot
     }
 
     /// Every name that is known in advance, without the prefix. Wildcards are replaced by their known values.
-    package var names: [String] { (words.isEmpty ? [name] : words.map { named($0) }).flatMap(emitted) }
+    package var names: [String] {
+        (wildcardValues.isEmpty ? [name] : wildcardValues.map { named($0) }).flatMap(emitted)
+    }
 
     func emitted(as name: String) -> [String] {
-        hasOldName ? [name, "consul." + name] : [name]
+        hasDeprecatedName ? [name, "consul." + name] : [name]
     }
 
     /// Returns the names in Prometheus. Those of process metrics, such as `go_goroutines`, have no prefix.
     package func prometheusNames(prefix: String = "consul") -> [String] {
-        isOfProcess ? [name] : names.map { MetricsPrometheus.flat("\(prefix)_\($0)") }
+        isProcessMetric ? [name] : names.map { MetricsPrometheus.flat("\(prefix)_\($0)") }
     }
 
     /// True for metrics of Prometheus' own library, false for Consul's.
-    var isOfProcess: Bool { name.hasPrefix("go_") || name.hasPrefix("process_") }
+    var isProcessMetric: Bool { name.hasPrefix("go_") || name.hasPrefix("process_") }
 
-    func named(_ word: String) -> String {
+    func named(_ wildcardValue: String) -> String {
         guard let star = name.utf8.firstIndex(of: UInt8(ascii: "*")) else { return name }
-        return "\(name[..<star])\(word)\(name[name.utf8.index(after: star)...])"
+        return "\(name[..<star])\(wildcardValue)\(name[name.utf8.index(after: star)...])"
     }
 
     func isDeclared(onServer isServer: Bool) -> Bool {
-        beginning == .start || (beginning == .serverStart && isServer)
+        firstReported == .start || (firstReported == .serverStart && isServer)
     }
 }
 

@@ -61,8 +61,8 @@ struct Metrics {
         filter.allows(name)
     }
 
-    func knows(_ metric: Metric) -> Bool {
-        filter.knows(metric.name)
+    func exists(_ metric: Metric) -> Bool {
+        filter.exists(metric.name)
     }
 
     mutating func takeEvents() -> [MetricsEvent] {
@@ -117,14 +117,14 @@ struct Metrics {
         guard isObserved else { return }
         let series = series(event, at: now)
         if series.isAllowed {
-            add(milliseconds(since: start, at: now, work: series.work), to: series, at: now)
+            add(milliseconds(since: start, at: now, work: series.typicalMilliseconds), to: series, at: now)
         }
     }
 
     /// - Parameter work: the milliseconds of work, if they differ from those of the metric.
     mutating func measure(_ key: MetricsKey, since start: Instant, work: Double? = nil, at now: Instant) {
         guard isObserved, let series = series(key, at: now), series.isAllowed else { return }
-        add(milliseconds(since: start, at: now, work: work ?? series.work), to: series, at: now)
+        add(milliseconds(since: start, at: now, work: work ?? series.typicalMilliseconds), to: series, at: now)
     }
 
     /// Raises a series of periodic work to its count at the given time, which is now or slightly earlier.
@@ -141,11 +141,11 @@ struct Metrics {
         if key.metric.kind == .summary {
             // Add some separate samples, so that the quantiles differ.
             for _ in 1..<min(count - series.count, 16) {
-                series.add(varied(value), at: time, in: interval)
+                series.add(jittered(value), at: time, in: interval)
             }
         }
 
-        let last = key.metric.kind == .summary ? varied(value) : value
+        let last = key.metric.kind == .summary ? jittered(value) : value
         series.add(last, times: count - series.count, at: time, in: interval)
     }
 
@@ -203,14 +203,14 @@ struct Metrics {
 
     private mutating func milliseconds(since start: Instant, at now: Instant, work: Double) -> Double {
         let elapsed = Double(now.nanoseconds - start.nanoseconds) / 1_000_000
-        return Double(Float(elapsed + varied(work)))
+        return Double(Float(elapsed + jittered(work)))
     }
 
     /// Returns 60 % to 160 % of a value, and occasionally up to four times as much.
-    private mutating func varied(_ value: Double) -> Double {
+    private mutating func jittered(_ value: Double) -> Double {
         guard value > 0 else { return value }
-        let share = Double(random.next() >> 40) / Double(1 << 24)
-        return Double(Float(value * (0.6 + share + (share > 0.98 ? 120 * (share - 0.98) : 0))))
+        let fraction = Double(random.next() >> 40) / Double(1 << 24)
+        return Double(Float(value * (0.6 + fraction + (fraction > 0.98 ? 120 * (fraction - 0.98) : 0))))
     }
 
     // MARK: Intervals

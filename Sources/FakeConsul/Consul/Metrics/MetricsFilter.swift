@@ -11,7 +11,7 @@ struct MetricsFilter: Sendable, Equatable {
 
     /// Longest prefix first.
     private var rules: [Rule] = []
-    private let standard: Bool
+    private let allowsByDefault: Bool
     /// The name prefixes of metrics that the agent does not have at all.
     private let missing: [String]
 
@@ -19,7 +19,7 @@ struct MetricsFilter: Sendable, Equatable {
         _ telemetry: AgentConfiguration.Telemetry = AgentConfiguration.Telemetry(),
         missing: [String] = []
     ) {
-        standard = telemetry.filterDefault
+        allowsByDefault = telemetry.filterDefault
         self.missing = missing
         let service = Array((telemetry.metricsPrefix + ".").utf8)
 
@@ -44,17 +44,17 @@ struct MetricsFilter: Sendable, Equatable {
         }
     }
 
-    func knows(_ name: String) -> Bool {
+    func exists(_ name: String) -> Bool {
         !missing.contains { name.utf8.starts(with: $0.utf8) }
     }
 
     /// - Parameter name: The name without the service's prefix, such as `raft.apply`.
     func allows(_ name: String) -> Bool {
-        guard knows(name) else { return false }
+        guard exists(name) else { return false }
         for rule in rules where name.utf8.starts(with: rule.prefix) {
             return rule.allows
         }
-        return standard
+        return allowsByDefault
     }
 }
 
@@ -70,7 +70,7 @@ enum LogFormat: Sendable {
     case boltDB, wal
 
     /// An empty file that marks a data directory whose log was created as BoltDB. Such a log never changes its format.
-    static let mark = "raft/boltdb"
+    static let markerFile = "raft/boltdb"
 }
 
 extension AgentConfiguration {

@@ -38,7 +38,8 @@ struct MetricsPrometheus {
 
     /// Adds the zero-valued series that Consul declares at startup. Most have no labels.
     mutating func declare(_ metric: Metric, labels: [String] = []) {
-        let names = metric.startWords.isEmpty ? [metric.name] : metric.startWords.map { metric.named($0) }
+        let names =
+            metric.initialWildcardValues.isEmpty ? [metric.name] : metric.initialWildcardValues.map { metric.named($0) }
         for name in names {
             let lines = metric.kind == .summary ? Self.summary([], sum: 0, count: 0) : [("", [], 0)]
             for name in metric.emitted(as: name) {
@@ -103,8 +104,8 @@ struct MetricsPrometheus {
     }
 
     private static func summary(_ samples: [Double], sum: Double, count: Int) -> [Line] {
-        [("0.5", 50), ("0.9", 90), ("0.99", 99)].map { quantile, share in
-            let value = samples.isEmpty ? .nan : samples[min(samples.count - 1, samples.count * share / 100)]
+        [("0.5", 50), ("0.9", 90), ("0.99", 99)].map { quantile, percentile in
+            let value = samples.isEmpty ? .nan : samples[min(samples.count - 1, samples.count * percentile / 100)]
             return ("", [("quantile", quantile)], value)
         } + [("_sum", [], sum), ("_count", [], Double(count))]
     }
@@ -195,8 +196,8 @@ struct MetricsSummary: JSONWritable {
         json.member("Count", aggregate.count)
         json.member("Rate", aggregate.sum / 10)
         json.member("Sum", aggregate.sum)
-        json.member("Min", aggregate.least)
-        json.member("Max", aggregate.most)
+        json.member("Min", aggregate.minimum)
+        json.member("Max", aggregate.maximum)
         json.member("Mean", aggregate.mean)
         json.member("Stddev", aggregate.standardDeviation)
     }

@@ -10,7 +10,7 @@ final class MetricsSeries {
 
     let key: MetricsKey
     /// A copy of `key.metric.typicalMilliseconds`.
-    let work: Double
+    let typicalMilliseconds: Double
     private let isSummary: Bool
     var isAllowed: Bool
     private(set) var count = 0
@@ -24,7 +24,7 @@ final class MetricsSeries {
 
     init(_ key: MetricsKey, isAllowed: Bool, at now: Instant) {
         self.key = key
-        work = key.metric.work
+        typicalMilliseconds = key.metric.typicalMilliseconds
         isSummary = key.metric.kind == .summary
         self.isAllowed = isAllowed
         updated = now
@@ -65,7 +65,7 @@ final class MetricsSeries {
     }
 }
 
-struct MetricsKey: QuicklyHashed, Sendable {
+struct MetricsKey: FastHashable, Sendable {
     let metric: Metric
     /// The value for the wildcard in the metric's name, if there is one, followed by the label values.
     let values: [String]
@@ -91,11 +91,11 @@ struct MetricsKey: QuicklyHashed, Sendable {
         a.metric === b.metric && a.values == b.values
     }
 
-    var name: String { hasWord ? metric.named(values.first ?? "") : metric.name }
+    var name: String { hasWildcard ? metric.named(values.first ?? "") : metric.name }
     var names: [String] { metric.emitted(as: name) }
-    var labelValues: ArraySlice<String> { hasWord ? values.dropFirst() : values[...] }
+    var labelValues: ArraySlice<String> { hasWildcard ? values.dropFirst() : values[...] }
     var labels: Zip2Sequence<[String], ArraySlice<String>> { zip(metric.labels, labelValues) }
-    private var hasWord: Bool { metric.name.utf8.contains(UInt8(ascii: "*")) }
+    private var hasWildcard: Bool { metric.name.utf8.contains(UInt8(ascii: "*")) }
 }
 
 /// The values of a counter or a summary over one interval (go-metrics' `AggregateSample`).
@@ -103,13 +103,13 @@ struct MetricsAggregate: Equatable, Sendable {
     private(set) var count = 0
     private(set) var sum = 0.0
     private var sumOfSquares = 0.0
-    private(set) var least = 0.0
-    private(set) var most = 0.0
+    private(set) var minimum = 0.0
+    private(set) var maximum = 0.0
     var updated = Instant(nanoseconds: 0)
 
     mutating func add(_ value: Double, times: Int = 1) {
-        least = count == 0 ? value : min(least, value)
-        most = count == 0 ? value : max(most, value)
+        minimum = count == 0 ? value : min(minimum, value)
+        maximum = count == 0 ? value : max(maximum, value)
         count += times
         sum += value * Double(times)
         sumOfSquares += value * value * Double(times)

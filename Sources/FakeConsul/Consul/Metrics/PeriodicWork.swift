@@ -3,7 +3,7 @@
 /// Background work of a real agent, such as gossip. The simulation skips it, so an idle cluster costs nothing. When
 /// metrics are requested, each series gets the count that it would have by then.
 struct PeriodicWork: Sendable {
-    enum Pace: Sendable {
+    enum Frequency: Sendable {
         /// Once per interval during an activity.
         case every(Duration, while: Activity)
         /// Once for each entry that the server wrote to its log.
@@ -12,12 +12,12 @@ struct PeriodicWork: Sendable {
         case ownEntry
         /// Once for each entry that the server read from its log.
         case entryRead
-        case collection
+        case garbageCollection
     }
 
     let event: Metric.Event
     var values: [String] = []
-    let pace: Pace
+    let frequency: Frequency
     /// True if there is a series for each other server of the Raft group.
     var isForEachPeer = false
     /// The log format that this work applies to. Servers in dev mode have no log file.
@@ -27,18 +27,18 @@ struct PeriodicWork: Sendable {
 
     private static func gossip(
         _ event: Metric.Event,
-        _ word: String? = nil,
+        _ wildcardValue: String? = nil,
         lan: Duration,
         wan: Duration,
         _ activities: (Activity, Activity),
         value: Double? = nil
     ) -> [PeriodicWork] {
         [("lan", lan, activities.0), ("wan", wan, activities.1)].map { network, interval, activity in
-            let values = (word.map { [$0] } ?? []) + [network]
+            let values = (wildcardValue.map { [$0] } ?? []) + [network]
             return PeriodicWork(
                 event: event,
                 values: values,
-                pace: .every(interval, while: activity),
+                frequency: .every(interval, while: activity),
                 value: value
             )
         }
@@ -52,14 +52,14 @@ struct PeriodicWork: Sendable {
         PeriodicWork(
             event: event,
             values: type.map { [$0] } ?? [],
-            pace: .every(.milliseconds(interval), while: .following)
+            frequency: .every(.milliseconds(interval), while: .following)
         )
     }
 
     private static func leader(_ event: Metric.Event, _ interval: Int64) -> PeriodicWork {
         PeriodicWork(
             event: event,
-            pace: .every(.milliseconds(interval), while: .leadingOthers),
+            frequency: .every(.milliseconds(interval), while: .leadingOthers),
             isForEachPeer: true
         )
     }
@@ -67,15 +67,15 @@ struct PeriodicWork: Sendable {
     private static func file(
         _ event: Metric.Event,
         _ values: [String] = [],
-        _ pace: Pace = .entry,
+        _ frequency: Frequency = .entry,
         _ value: Double? = nil
     ) -> PeriodicWork {
-        PeriodicWork(event: event, values: values, pace: pace, format: .boltDB, value: value)
+        PeriodicWork(event: event, values: values, frequency: frequency, format: .boltDB, value: value)
     }
 
     private static func wal() -> [PeriodicWork] {
-        let check = Pace.every(verification, while: .replicating)
-        let all: [(Metric.Event, String, Pace, Double)] = [
+        let check = Frequency.every(verificationInterval, while: .replicating)
+        let all: [(Metric.Event, String, Frequency, Double)] = [
             (.walStatistics, "log_appends", .entry, 1),
             (.walStatistics, "log_entries_written", .entry, 1),
             (.walStatistics, "log_entry_bytes_written", .entry, 350),
@@ -85,17 +85,21 @@ struct PeriodicWork: Sendable {
             (.logVerifier, "ranges_verified", check, 1),
         ]
 
-        return all.map { PeriodicWork(event: $0, values: [$1], pace: $2, format: .wal, value: $3) }
+        return all.map { PeriodicWork(event: $0, values: [$1], frequency: $2, format: .wal, value: $3) }
     }
 
-    static let verification = Duration.seconds(60)
+    static let verificationInterval = Duration.seconds(60)
 
     private static func fileStatistics() -> [PeriodicWork] {
-        let beat = Pace.every(.seconds(5), while: .serving)
+        let everyFiveSeconds = Frequency.every(.seconds(5), while: .serving)
         let perEntry = [("cursorCount", 3.5), ("nodeCount", 3), ("spill", 3), ("write", 5)]
         return perEntry.map { file(.boltStatistics, [$0], .entry, $1) }
-            + ["nodeDeref", "rebalance", "split"].map { file(.boltStatistics, [$0], beat, $0 == "split" ? 1 : 0) }
-            + ["rebalance", "spill", "write"].map { file(.boltTime, [$0], beat, $0 == "write" ? 0.6 : 0.01) }
+            + ["nodeDeref", "rebalance", "split"].map {
+                file(.boltStatistics, [$0], everyFiveSeconds, $0 == "split" ? 1 : 0)
+            }
+            + ["rebalance", "spill", "write"].map {
+                file(.boltTime, [$0], everyFiveSeconds, $0 == "write" ? 0.6 : 0.01)
+            }
     }
 
     /// The intervals are those of memberlist, serf and hashicorp/raft, or were measured.
@@ -128,19 +132,19 @@ struct PeriodicWork: Sendable {
                 value: 107
             )
         } + [
-            PeriodicWork(event: .runtimePause, pace: .collection, value: Double(RuntimeGauges.pause)),
-            PeriodicWork(event: .raftMainSaturation, pace: .every(.milliseconds(1400), while: .serving)),
-            PeriodicWork(event: .raftFSMSaturation, pace: .every(.seconds(3), while: .serving)),
+            PeriodicWork(event: .runtimePause, frequency: .garbageCollection, value: Double(RuntimeGauges.pause)),
+            PeriodicWork(event: .raftMainSaturation, frequency: .every(.milliseconds(1400), while: .serving)),
+            PeriodicWork(event: .raftFSMSaturation, frequency: .every(.seconds(3), while: .serving)),
             PeriodicWork(
                 event: .raftLastContact,
-                pace: .every(.milliseconds(230), while: .leadingOthers)
+                frequency: .every(.milliseconds(230), while: .leadingOthers)
             ),
             leader(.raftHeartbeat, 150),
             leader(.raftHeartbeatByName, 150),
             leader(.raftReplication, 66),
             leader(.raftReplicationByName, 66),
-            PeriodicWork(event: .raftReplicated, pace: .ownEntry, isForEachPeer: true, value: 1),
-            PeriodicWork(event: .raftReplicatedByName, pace: .ownEntry, isForEachPeer: true, value: 1),
+            PeriodicWork(event: .raftReplicated, frequency: .ownEntry, isForEachPeer: true, value: 1),
+            PeriodicWork(event: .raftReplicatedByName, frequency: .ownEntry, isForEachPeer: true, value: 1),
             follower(.raftAppendEntries, 46),
             follower(.raftProcessHeartbeat, 150),
             follower(.raftRPCType, 46),

@@ -60,7 +60,7 @@ extension AutopilotConfiguration: GoStruct {
         _ object: inout JSONObjectReader,
         default fallback: Duration
     ) -> Duration {
-        let isThere = object.has(name)
-        return object.readableDuration(name) ?? (isThere ? .zero : fallback)
+        let isPresent = object.has(name)
+        return object.readableDuration(name) ?? (isPresent ? .zero : fallback)
     }
 }

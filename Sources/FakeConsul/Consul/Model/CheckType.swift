@@ -72,7 +72,7 @@
     }
 
     /// Consul's error for an invalid definition, without the prefix `Invalid check: `. Nil if the definition is valid.
-    var refusal: String? {
+    var validationError: String? {
         if probe.interval > .zero && probe.ttl > .zero {
             return "Interval and TTL cannot both be specified"
         }

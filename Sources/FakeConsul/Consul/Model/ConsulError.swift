@@ -53,8 +53,8 @@ struct ConsulError: Error, Equatable, Sendable {
 }
 
 /// Throws the error if the condition is true.
-func refuse(if isWrong: Bool, _ error: @autoclosure () -> ConsulError) throws(ConsulError) {
-    if isWrong {
+func reject(if condition: Bool, _ error: @autoclosure () -> ConsulError) throws(ConsulError) {
+    if condition {
         throw error()
     }
 }
@@ -62,11 +62,11 @@ func refuse(if isWrong: Bool, _ error: @autoclosure () -> ConsulError) throws(Co
 /// Returns the value. If evaluating it throws, converts the error's message to a `ConsulError` and throws that.
 func attempt<Value>(
     _ value: @autoclosure () throws(FormatError) -> Value,
-    _ refusal: (String) -> ConsulError = { .internal($0) }
+    _ makeError: (String) -> ConsulError = { .internal($0) }
 ) throws(ConsulError) -> Value {
     do {
         return try value()
     } catch {
-        throw refusal(error.message)
+        throw makeError(error.message)
     }
 }

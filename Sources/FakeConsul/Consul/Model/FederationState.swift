@@ -34,7 +34,7 @@ struct FederationState: GoStruct, Sendable {
     }
 
     func write(to json: inout JSONWriter) {
-        json.showsNil = true
+        json.writesNilAsNull = true
         json.object { visit(by: &$0) }
     }
 }

@@ -26,8 +26,8 @@ struct FetchResult: Equatable, Sendable, BinaryRecord {
     var text: String { String(decoding: body, as: UTF8.self) }
 
     /// Returns the result of a request whose connection is refused.
-    static func refused(_ request: FetchRequest) -> FetchResult {
-        FetchResult(requestError: ClientURL.refusedConnection(to: request.url))
+    static func connectionRefused(_ request: FetchRequest) -> FetchResult {
+        FetchResult(requestError: ClientURL.connectionRefusedError(to: request.url))
     }
 
     mutating func fields(_ io: inout some BinaryFields) {

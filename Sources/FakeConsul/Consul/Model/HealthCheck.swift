@@ -69,7 +69,7 @@ struct HealthCheck: PlainGoStruct, Sendable {
             json.member("Output", output)
             json.member("ServiceID", serviceID)
             json.member("ServiceName", serviceName)
-            json.member("ServiceTags", json.showsNil ? serviceTags : serviceTags ?? [])
+            json.member("ServiceTags", json.writesNilAsNull ? serviceTags : serviceTags ?? [])
             json.member("Type", type)
             json.member("Interval", interval)
             json.member("Timeout", timeout)

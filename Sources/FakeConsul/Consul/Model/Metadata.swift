@@ -8,20 +8,20 @@ enum Metadata {
     static let reservedPrefix = "consul-"
 
     /// Returns Consul's error for a node's metadata, or nil. Only an agent's own metadata may use the reserved prefix.
-    static func refusal(ofNode meta: StringMap?, allowsReserved: Bool = false) -> String? {
-        refusal(of: meta, allowsReserved: allowsReserved, allowedKeys: [])
+    static func validationError(ofNode meta: StringMap?, allowsReserved: Bool = false) -> String? {
+        validationError(of: meta, allowsReserved: allowsReserved, allowedKeys: [])
     }
 
     /// Returns Consul's error for a service's metadata, or nil.
-    static func refusal(ofService meta: StringMap?, kind: ServiceKind) -> String? {
-        refusal(
+    static func validationError(ofService meta: StringMap?, kind: ServiceKind) -> String? {
+        validationError(
             of: meta,
             allowsReserved: false,
             allowedKeys: kind == .meshGateway ? ["consul-wan-federation"] : []
         )
     }
 
-    private static func refusal(
+    private static func validationError(
         of meta: StringMap?,
         allowsReserved: Bool,
         allowedKeys: [String]
@@ -34,15 +34,15 @@ enum Metadata {
 
         for (key, value) in meta.pairs {
             let isAllowed = allowsReserved || allowedKeys.contains(key)
-            if let refusal = refusal(of: key, value, allowsReserved: isAllowed) {
-                return "Couldn't load metadata pair ('\(key)', '\(value)'): \(refusal)"
+            if let validationError = validationError(of: key, value, allowsReserved: isAllowed) {
+                return "Couldn't load metadata pair ('\(key)', '\(value)'): \(validationError)"
             }
         }
 
         return nil
     }
 
-    private static func refusal(of key: String, _ value: String, allowsReserved: Bool) -> String? {
+    private static func validationError(of key: String, _ value: String, allowsReserved: Bool) -> String? {
         if key.isEmpty {
             return "Key cannot be blank"
         }
@@ -63,25 +63,25 @@ enum Metadata {
     }
 
     /// Returns Consul's errors for the metadata of a configuration entry or intention (`validateConfigEntryMeta`).
-    static func refusals(ofEntry meta: StringMap?) -> [String] {
+    static func validationErrors(ofEntry meta: StringMap?) -> [String] {
         guard let meta else { return [] }
 
-        var refusals: [String] = []
+        var validationErrors: [String] = []
         if meta.count > maxPairs {
-            refusals.append("Meta exceeds maximum element count \(maxPairs)")
+            validationErrors.append("Meta exceeds maximum element count \(maxPairs)")
         }
 
         for (key, value) in meta.pairs {
             let quoted = GoQuote.quote(key)
             if key.utf8.count > maxKeyLength {
-                refusals.append("Meta key \(quoted) exceeds maximum length \(maxKeyLength)")
+                validationErrors.append("Meta key \(quoted) exceeds maximum length \(maxKeyLength)")
             }
             if value.utf8.count > maxValueLength {
-                refusals.append("Meta value for key \(quoted) exceeds maximum length \(maxValueLength)")
+                validationErrors.append("Meta value for key \(quoted) exceeds maximum length \(maxValueLength)")
             }
         }
 
-        return refusals
+        return validationErrors
     }
 }
 

@@ -88,9 +88,9 @@ extension HealthStatus: GoName {
 }
 
 /// An enum with string values. Unknown values are treated as absent.
-protocol GoChoice: GoValue, RawRepresentable<String> {}
+protocol GoStringEnum: GoValue, RawRepresentable<String> {}
 
-extension GoChoice {
+extension GoStringEnum {
     static var goType: GoType { .text }
     static var filterKind: FilterKind? { .string }
     var isOmitted: Bool { rawValue.isEmpty }

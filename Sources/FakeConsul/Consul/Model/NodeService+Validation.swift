@@ -3,54 +3,54 @@
 extension NodeService {
     /// Returns the catalog's validation errors, with Consul's messages in Consul's order (`consul agent/structs
     /// NodeService.Validate`).
-    func refusals(_ release: ConsulRelease) -> [String] {
-        var refusals: [String] = []
+    func validationErrors(_ release: ConsulRelease) -> [String] {
+        var validationErrors: [String] = []
         if release.has(.zoneNeedsRegion), let locality, locality.region.isEmpty, !locality.zone.isEmpty {
-            refusals.append("zone cannot be set without region")
+            validationErrors.append("zone cannot be set without region")
         }
 
         if kind == .connectProxy {
             if hasNamedPorts {
-                refusals.append("Ports cannot be set for a \(kind.name)")
+                validationErrors.append("Ports cannot be set for a \(kind.name)")
             }
             if port == 0 && socketPath.isEmpty {
-                refusals.append("Port or SocketPath must be set for a \(kind.name)")
+                validationErrors.append("Port or SocketPath must be set for a \(kind.name)")
             }
         }
 
-        refusals += refusalsForAgent(release)
+        validationErrors += validationErrorsForAgent(release)
         let mayHaveBoth = kind == .connectProxy && release.has(.meshPorts)
         if hasNamedPorts && port != 0 && !mayHaveBoth {
-            refusals.append("Cannot set both Port and Ports")
+            validationErrors.append("Cannot set both Port and Ports")
         }
-        if let refusal = ports?.refusal {
-            refusals.append(refusal)
+        if let validationError = ports?.validationError {
+            validationErrors.append(validationError)
         }
 
-        return refusals
+        return validationErrors
     }
 
     /// Returns the validation errors for a registration with an agent. An agent can assign a missing port, so that is
     /// not an error here (`ValidateForAgent`).
-    func refusalsForAgent(_ release: ConsulRelease) -> [String] {
-        var refusals: [String] = []
+    func validationErrorsForAgent(_ release: ConsulRelease) -> [String] {
+        var errors: [String] = []
         if kind == .connectProxy {
-            refusals += proxyRefusals(release)
+            errors += proxyErrors(release)
         }
         if kind.isGateway {
-            refusals += gatewayRefusals()
+            errors += gatewayErrors()
         }
 
-        refusals += sidecarRefusals()
+        errors += sidecarErrors()
         if connect.native && port == 0 && socketPath.isEmpty {
-            refusals.append("Port or SocketPath must be set for a Connect native service.")
+            errors.append("Port or SocketPath must be set for a Connect native service.")
         }
 
-        return refusals
+        return errors
     }
 
     /// Returns an agent's error for named ports in the mesh, or nil (`validateEnterpriseMeshPortConfig`).
-    func meshPortsRefusal(isSidecar: Bool) -> String? {
+    func meshPortsError(isSidecar: Bool) -> String? {
         let isProxy = kind == .connectProxy
         let isInMesh = isSidecar || isProxy || connect.sidecarService != nil
         if hasNamedPorts && isInMesh || isProxy && !proxy.localServicePorts.isEmpty {
@@ -66,38 +66,38 @@ extension NodeService {
         return "destination port routing requires Consul Enterprise"
     }
 
-    private func proxyRefusals(_ release: ConsulRelease) -> [String] {
-        var refusals: [String] = []
+    private func proxyErrors(_ release: ConsulRelease) -> [String] {
+        var errors: [String] = []
         if proxy.destinationServiceName.allSatisfy(\.isWhitespace) {
-            refusals.append("Proxy.DestinationServiceName must be non-empty for Connect proxy services")
+            errors.append("Proxy.DestinationServiceName must be non-empty for Connect proxy services")
         }
         if proxy.destinationServiceName == "*" {
-            refusals.append("Proxy.DestinationServiceName must not be a wildcard for Connect proxy services")
+            errors.append("Proxy.DestinationServiceName must not be a wildcard for Connect proxy services")
         }
         if connect.native {
-            refusals.append("A Proxy cannot also be Connect Native, only typical services")
+            errors.append("A Proxy cannot also be Connect Native, only typical services")
         }
-        if let refusal = proxy.config?.metricsSocketRefusal {
-            refusals.append("Proxy." + refusal)
+        if let validationError = proxy.config?.metricsSocketError {
+            errors.append("Proxy." + validationError)
         }
 
-        return refusals + upstreamRefusals(release) + proxy.expose.refusals()
+        return errors + upstreamErrors(release) + proxy.expose.validationErrors()
     }
 
-    private func upstreamRefusals(_ release: ConsulRelease) -> [String] {
-        var refusals: [String] = []
+    private func upstreamErrors(_ release: ConsulRelease) -> [String] {
+        var errors: [String] = []
         var keys: [String] = []
         var addresses: [String] = []
         for upstream in proxy.upstreams {
             let key = upstream.key(release)
-            if let refusal = upstream.refusal() {
-                refusals.append(refusal)
+            if let validationError = upstream.validationError() {
+                errors.append(validationError)
             } else if keys.contains(key) {
-                refusals.append("upstreams cannot contain duplicates of \(key)")
+                errors.append("upstreams cannot contain duplicates of \(key)")
             } else {
                 keys.append(key)
                 if addresses.contains(upstream.bindAddress), !upstream.centrallyConfigured {
-                    refusals.append(
+                    errors.append(
                         "upstreams cannot contain duplicates by local bind address and port or unix path; "
                             + "\(GoQuote.quote(upstream.bindAddress)) is specified twice"
                     )
@@ -107,19 +107,19 @@ extension NodeService {
             }
         }
 
-        return refusals
+        return errors
     }
 
-    private func gatewayRefusals() -> [String] {
-        var refusals: [String] = []
+    private func gatewayErrors() -> [String] {
+        var errors: [String] = []
         if hasNamedPorts {
-            refusals.append("Ports cannot be set for a \(kind.name)")
+            errors.append("Ports cannot be set for a \(kind.name)")
         }
         if port == 0 && kind != .ingressGateway && kind != .apiGateway {
-            refusals.append("Port must be non-zero for a \(kind.name)")
+            errors.append("Port must be non-zero for a \(kind.name)")
         }
         if connect.sidecarService != nil {
-            refusals.append("A \(kind.name) cannot have a sidecar service defined")
+            errors.append("A \(kind.name) cannot have a sidecar service defined")
         }
 
         let settings = [
@@ -132,34 +132,34 @@ extension NodeService {
         ]
 
         for (name, isUnset) in settings where !isUnset {
-            refusals.append("The Proxy.\(name) configuration is invalid for a \(kind.name)")
+            errors.append("The Proxy.\(name) configuration is invalid for a \(kind.name)")
         }
 
-        return refusals
+        return errors
     }
 
-    private func sidecarRefusals() -> [String] {
+    private func sidecarErrors() -> [String] {
         guard let sidecar = connect.sidecarService else { return [] }
 
-        var refusals: [String] = []
+        var errors: [String] = []
         if case .string(let id)? = sidecar.goMember("ID"), !id.isEmpty {
-            refusals.append("A SidecarService cannot specify an ID as this is managed by the agent")
+            errors.append("A SidecarService cannot specify an ID as this is managed by the agent")
         }
 
         let nested = sidecar.goMember("Connect")
         if let inner = nested?.goMember("SidecarService") ?? nested?.goMember("sidecar_service"),
             !inner.isNull
         {
-            refusals.append("A SidecarService cannot have a nested SidecarService")
+            errors.append("A SidecarService cannot have a nested SidecarService")
         }
 
-        return refusals
+        return errors
     }
 }
 
 extension [ServicePort] {
     /// Consul's error for the first invalid port, or nil (`ServicePorts.Validate`).
-    var refusal: String? {
+    var validationError: String? {
         var names: Set<[UInt8]> = []
         var hasDefault = isEmpty
         for port in self {
@@ -209,7 +209,7 @@ extension Upstream {
         return "[" + parts.map { "\($0.0)=\(GoQuote.quote($0.1))" }.joined(separator: ", ") + "]"
     }
 
-    fileprivate func refusal() -> String? {
+    fileprivate func validationError() -> String? {
         let inDefaultPartition = destinationPartition.isEmpty || destinationPartition.lowercased() == "default"
         if destinationPeer.isEmpty {
             if !datacenter.isEmpty && !inDefaultPartition {
@@ -232,10 +232,10 @@ extension Upstream {
             return "upstream cannot specify both destination peer and datacenter"
         }
 
-        return centrallyConfigured ? nil : listenerRefusal
+        return centrallyConfigured ? nil : listenerError
     }
 
-    private var listenerRefusal: String? {
+    private var listenerError: String? {
         if localBindPort == 0 && localBindSocketPath.isEmpty {
             return "upstream local bind port or local socket path must be defined and nonzero"
         }
@@ -248,28 +248,30 @@ extension Upstream {
 }
 
 extension ExposeConfig {
-    fileprivate func refusals() -> [String] {
-        var refusals: [String] = []
+    fileprivate func validationErrors() -> [String] {
+        var validationErrors: [String] = []
         var listeners: [Int] = []
         for path in paths {
             if path.path.isEmpty {
-                refusals.append("expose.paths: empty path exposed")
+                validationErrors.append("expose.paths: empty path exposed")
             }
             if listeners.contains(path.listenerPort) {
-                refusals.append("expose.paths: duplicate listener ports exposed")
+                validationErrors.append("expose.paths: duplicate listener ports exposed")
             }
 
             listeners.append(path.listenerPort)
             if !(1...65535).contains(path.listenerPort) {
-                refusals.append("expose.paths: invalid listener port: \(path.listenerPort)")
+                validationErrors.append("expose.paths: invalid listener port: \(path.listenerPort)")
             }
 
             let name = path.protocol.lowercased()
             if !["", "http", "http2"].contains(name) {
-                refusals.append("protocol '\(name)' not supported for path: \(path.path), must be in: [http http2]")
+                validationErrors.append(
+                    "protocol '\(name)' not supported for path: \(path.path), must be in: [http http2]"
+                )
             }
         }
 
-        return refusals
+        return validationErrors
     }
 }

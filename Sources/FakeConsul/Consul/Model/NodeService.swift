@@ -134,7 +134,7 @@ struct Weights: PlainGoStruct, Equatable, Sendable {
     var warning = 1
 
     /// Consul's error for invalid weights, or nil.
-    var refusal: String? {
+    var validationError: String? {
         if passing < 1 {
             return "Passing must be greater than 0"
         }

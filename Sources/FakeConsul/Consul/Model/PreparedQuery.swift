@@ -145,50 +145,50 @@ struct ServiceQuery: GoStruct, Equatable, Sendable {
 
     /// Replaces every string of the query with the closure's result, in the order of Consul's fields. The closure also
     /// receives the field's path, as Consul spells it (`consul agent/consul/prepared_query/walk.go`).
-    mutating func mapTexts<Failure: Error>(
-        _ change: (_ place: String, _ text: String) throws(Failure) -> String
+    mutating func mapStrings<Failure: Error>(
+        _ transform: (_ place: String, _ text: String) throws(Failure) -> String
     ) throws(Failure) {
-        service = try change(".Service", service)
-        samenessGroup = try change(".SamenessGroup", samenessGroup)
-        failover.datacenters = try Self.map(failover.datacenters, ".Failover.Datacenters", change)
+        service = try transform(".Service", service)
+        samenessGroup = try transform(".SamenessGroup", samenessGroup)
+        failover.datacenters = try Self.map(failover.datacenters, ".Failover.Datacenters", transform)
 
         if var targets = failover.targets {
             for index in targets.indices {
-                let place = ".Failover.Targets[\(index)]"
-                targets[index].peer = try change(place + ".Peer", targets[index].peer)
-                targets[index].datacenter = try change(place + ".Datacenter", targets[index].datacenter)
+                let path = ".Failover.Targets[\(index)]"
+                targets[index].peer = try transform(path + ".Peer", targets[index].peer)
+                targets[index].datacenter = try transform(path + ".Datacenter", targets[index].datacenter)
             }
             failover.targets = targets
         }
 
-        ignoredCheckIDs = try Self.map(ignoredCheckIDs, ".IgnoreCheckIDs", change)
-        near = try change(".Near", near)
-        tags = try Self.map(tags, ".Tags", change)
-        nodeMeta = try Self.map(nodeMeta, ".NodeMeta", change)
-        serviceMeta = try Self.map(serviceMeta, ".ServiceMeta", change)
-        peer = try change(".Peer", peer)
+        ignoredCheckIDs = try Self.map(ignoredCheckIDs, ".IgnoreCheckIDs", transform)
+        near = try transform(".Near", near)
+        tags = try Self.map(tags, ".Tags", transform)
+        nodeMeta = try Self.map(nodeMeta, ".NodeMeta", transform)
+        serviceMeta = try Self.map(serviceMeta, ".ServiceMeta", transform)
+        peer = try transform(".Peer", peer)
     }
 
     private static func map<Failure: Error>(
         _ texts: [String]?,
-        _ place: String,
-        _ change: (String, String) throws(Failure) -> String
+        _ path: String,
+        _ transform: (String, String) throws(Failure) -> String
     ) throws(Failure) -> [String]? {
         guard var texts else { return nil }
         for index in texts.indices {
-            texts[index] = try change("\(place)[\(index)]", texts[index])
+            texts[index] = try transform("\(path)[\(index)]", texts[index])
         }
         return texts
     }
 
     private static func map<Failure: Error>(
         _ texts: StringMap?,
-        _ place: String,
-        _ change: (String, String) throws(Failure) -> String
+        _ path: String,
+        _ transform: (String, String) throws(Failure) -> String
     ) throws(Failure) -> StringMap? {
         guard var texts else { return nil }
         for (key, text) in texts.pairs {
-            texts[key] = try change("\(place)[\(key)]", text)
+            texts[key] = try transform("\(path)[\(key)]", text)
         }
         return texts
     }

@@ -26,7 +26,7 @@ struct ServiceDefinition: Sendable {
     }
 
     /// Consul's error for the first invalid check, or nil.
-    var checksRefusal: String? { checks.lazy.compactMap(\.refusal).first }
+    var checksError: String? { checks.lazy.compactMap(\.validationError).first }
 
     var hasValidStatuses: Bool {
         checks.allSatisfy { $0.status.isEmpty || HealthStatus($0.status).isValid }
@@ -53,9 +53,9 @@ extension ServiceDefinition {
         service.id = parent.id + "-sidecar-proxy"
 
         if service.meta != nil,
-            let refusal = Metadata.refusal(ofService: service.meta, kind: service.kind)
+            let message = Metadata.validationError(ofService: service.meta, kind: service.kind)
         {
-            throw .badRequest("Invalid SidecarService: \(refusal)")
+            throw .badRequest("Invalid SidecarService: \(message)")
         }
 
         if service.meta?.isEmpty ?? true, !(parent.meta?.isEmpty ?? true) {

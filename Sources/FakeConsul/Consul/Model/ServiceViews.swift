@@ -86,7 +86,7 @@ struct CheckServiceNode: PlainGoStruct, Sendable {
     func write(to json: inout JSONWriter) {
         var service = service
         // The results of prepared queries don't show the default port, and their missing checks are null.
-        if !json.showsNil, json.has(.namedPorts) {
+        if !json.writesNilAsNull, json.has(.namedPorts) {
             service.port = service.defaultPort
         }
 
@@ -94,7 +94,7 @@ struct CheckServiceNode: PlainGoStruct, Sendable {
             json.member("Node", node)
             json.key("Service")
             service.writeInPlace(to: &json)
-            json.member("Checks", checks.isEmpty && json.showsNil ? nil : checks)
+            json.member("Checks", checks.isEmpty && json.writesNilAsNull ? nil : checks)
         }
     }
 }

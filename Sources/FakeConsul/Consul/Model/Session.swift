@@ -4,7 +4,7 @@
 /// expires.
 struct Session: GoStruct, Hashable, Sendable {
     /// The action on a session's keys when the session is invalidated.
-    enum Behavior: String, GoChoice, Hashable, Sendable {
+    enum Behavior: String, GoStringEnum, Hashable, Sendable {
         case release, delete
 
         static var zeroValue: Self { .release }

@@ -84,15 +84,15 @@ enum RemoteCommand: Equatable, Sendable {
 }
 
 /// An instruction from the core to the shell about a remote command.
-enum CommandOrder: Equatable, Sendable {
+enum RemoteCommandAction: Equatable, Sendable {
     case run(RemoteCommand)
     /// Requests the next chunk of output, once the previous one has been stored.
-    case goOn
+    case readMore
     case kill
 }
 
 /// An event of a remote command, which the shell reports to the core.
-enum CommandNews: Equatable, Sendable {
+enum RemoteCommandEvent: Equatable, Sendable {
     /// The next chunk of output, which is never empty. More follows after `RemoteCommandAction.readMore`.
     case output([UInt8])
     /// The exit status, after all output; -1 after a signal.
@@ -129,7 +129,7 @@ struct RelayRequest: Sendable {
 
 extension HTTPHeaders {
     /// The headers that a reverse proxy forwards: all except the hop-by-hop headers and those listed in `Connection`.
-    var passedOn: HTTPHeaders {
+    var forwardable: HTTPHeaders {
         let named = all(.connection).flatMap { $0.split(separator: ",") }.map { $0.trimmingASCIISpaces() }
         let kept = fields.filter { field in
             !(Self.hopByHopNames + named).contains { $0.equalsIgnoringASCIICase(field.name.name) }

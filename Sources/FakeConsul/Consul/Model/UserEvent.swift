@@ -33,7 +33,7 @@ struct UserEvent: JSONWritable, Equatable, Sendable {
     }
 
     /// Consul's error if the event is invalid, or nil.
-    var refusal: String? {
+    var validationError: String? {
         if name.isEmpty {
             return "User event missing name"
         }
@@ -75,10 +75,10 @@ struct UserEvent: JSONWritable, Equatable, Sendable {
     /// Returns Consul's error if the event is too large for gossip.
     ///
     /// - Parameter time: the Lamport time at which it would be sent.
-    func sizeRefusal(at time: UInt64) -> String? {
+    func sizeError(at time: UInt64) -> String? {
         let limit = Self.sizeLimit
         let name = "consul:event:".utf8.count + name.utf8.count
-        if name + packedSize > limit {
+        if name + encodedSize > limit {
             return "user event exceeds configured limit of \(limit) bytes before encoding"
         }
         if sentSize(name: name, at: time) > limit {
@@ -89,7 +89,7 @@ struct UserEvent: JSONWritable, Equatable, Sendable {
     }
 
     /// The size of the event in MessagePack. Empty filters and an empty payload are omitted.
-    private var packedSize: Int {
+    private var encodedSize: Int {
         let filters = [
             ("nf", nodeFilter),
             ("sf", serviceFilter),
@@ -112,7 +112,7 @@ struct UserEvent: JSONWritable, Equatable, Sendable {
             .record([
                 "LTime": .uint(time),
                 "Name": .bytes([UInt8](repeating: 0, count: name)),
-                "Payload": .bytes([UInt8](repeating: 0, count: packedSize)),
+                "Payload": .bytes([UInt8](repeating: 0, count: encodedSize)),
                 "CC": .bool(false),
             ])
         )

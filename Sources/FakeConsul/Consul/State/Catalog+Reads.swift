@@ -216,8 +216,8 @@ extension StateStore {
 
     /// Returns the IDs of a service's instances whose checks all pass, in order.
     func passingIDs(ofService name: String) -> [String] {
-        if let kept = healthCache.passingIDs[name.lowercased()] {
-            return kept
+        if let cached = healthCache.passingIDs[name.lowercased()] {
+            return cached
         }
 
         let found = health(ofService: name).filter(\.isPassing).map(\.service.id).sorted()
@@ -231,13 +231,13 @@ extension StateStore {
     /// Cached until the service, its nodes or its checks change.
     private func health(ofService name: String) -> [InstanceHealth] {
         let key = name.lowercased()
-        if let kept = healthCache[key] {
-            return kept
+        if let cached = healthCache[key] {
+            return cached
         }
 
         let found = catalog.health(of: catalog.instances(of: name))
         if !found.isEmpty {
-            healthCache.keep(found, of: key)
+            healthCache.insert(found, of: key)
         }
 
         return found

@@ -80,19 +80,19 @@ struct Catalog {
     mutating func put(_ record: ServiceRecord) {
         let stored = Stored(record)
         if let old = services.insert(stored, for: CatalogKey.of(record.node, record.service.id)) {
-            setOtherKeys(of: old.value, to: nil)
+            setSecondaryKeys(of: old.value, to: nil)
             let former = old.value.service
             let service = record.service
             if former.name != service.name || former.connectName != service.connectName {
-                indexes.moveStreams(of: former, to: service.indexes.modify)
+                indexes.raiseStreams(of: former, to: service.indexes.modify)
             }
         }
 
-        setOtherKeys(of: record, to: stored)
+        setSecondaryKeys(of: record, to: stored)
     }
 
     /// Adds the service's name, and the name that it serves in the mesh, to `kindNames`.
-    mutating func noteNames(of service: NodeService, index: UInt64) {
+    mutating func recordKindNames(of service: NodeService, index: UInt64) {
         kindNames.insert(service.name, kind: service.kind, index: index)
         if let name = service.connectName, !name.isEmpty {
             kindNames.insert(name, kind: .connectEnabled, index: index)
@@ -101,10 +101,10 @@ struct Catalog {
 
     mutating func remove(_ record: ServiceRecord) {
         services[CatalogKey.of(record.node, record.service.id)] = nil
-        setOtherKeys(of: record, to: nil)
+        setSecondaryKeys(of: record, to: nil)
     }
 
-    private mutating func setOtherKeys(of record: ServiceRecord, to stored: Stored<ServiceRecord>?) {
+    private mutating func setSecondaryKeys(of record: ServiceRecord, to stored: Stored<ServiceRecord>?) {
         let service = record.service
         servicesByName[CatalogKey.of(service.name, record.node, service.id)] = stored
         if let name = service.connectName {
@@ -115,23 +115,23 @@ struct Catalog {
     mutating func put(_ check: HealthCheck) {
         let stored = Stored(check)
         if let old = checks.insert(stored, for: CatalogKey.of(check.node, check.id)) {
-            setOtherKeys(of: old.value, to: nil)
+            setSecondaryKeys(of: old.value, to: nil)
             if old.value.serviceID != check.serviceID {
                 for record in services(with: old.value) {
-                    indexes.moveStreams(of: record.value.service, to: check.indexes.modify)
+                    indexes.raiseStreams(of: record.value.service, to: check.indexes.modify)
                 }
             }
         }
 
-        setOtherKeys(of: check, to: stored)
+        setSecondaryKeys(of: check, to: stored)
     }
 
     mutating func remove(_ check: HealthCheck) {
         checks[CatalogKey.of(check.node, check.id)] = nil
-        setOtherKeys(of: check, to: nil)
+        setSecondaryKeys(of: check, to: nil)
     }
 
-    private mutating func setOtherKeys(of check: HealthCheck, to stored: Stored<HealthCheck>?) {
+    private mutating func setSecondaryKeys(of check: HealthCheck, to stored: Stored<HealthCheck>?) {
         checksByService[CatalogKey.of(check.node, check.serviceID, check.id)] = stored
         checksByStatus[CatalogKey.of(check.status.name, check.node, check.id)] = stored
         if !check.serviceName.isEmpty {
@@ -255,9 +255,9 @@ final class Stored<Value: Sendable>: Sendable {
     }
 }
 
-extension Stored: Stamped {
+extension Stored: ChangeIndexed {
     /// Not used: no read needs the newest change below a prefix of the catalog's tables.
-    var stamp: UInt64 { 0 }
+    var changeIndex: UInt64 { 0 }
 }
 
 extension Stored: BinaryCodable where Value: BinaryCodable {
@@ -281,8 +281,8 @@ struct ServiceRecord: BinaryRecord, Sendable {
     }
 }
 
-extension UInt64: Stamped {
-    var stamp: UInt64 { self }
+extension UInt64: ChangeIndexed {
+    var changeIndex: UInt64 { self }
 }
 
 typealias CatalogTable<Value: Sendable> = SortedTree<KVKey, Stored<Value>>

@@ -3,7 +3,7 @@
 extension StateStore {
     /// Creates or updates a check (`ensureCheckTxn`). An unchanged check keeps its indexes. A critical check
     /// invalidates the sessions that depend on it, even if it is unchanged.
-    func ensureCheck(_ check: HealthCheck, index: UInt64) throws(StateRefusal) {
+    func ensureCheck(_ check: HealthCheck, index: UInt64) throws(StateError) {
         var check = check
         let existing = catalog.check(check.id, onNode: check.node)?.value
         let isChanged = try catalog.ensure(&check, over: existing, index: index)
@@ -39,7 +39,7 @@ extension StateStore {
     /// indexes (`updateSessionCheck`). Returns the changed checks.
     @discardableResult
     func updateChecks(
-        following session: Session,
+        tracking session: Session,
         _ status: HealthStatus,
         index: UInt64
     ) -> [HealthCheck] {
@@ -86,32 +86,32 @@ extension Catalog {
         _ check: inout HealthCheck,
         over existing: HealthCheck?,
         index: UInt64
-    ) throws(StateRefusal) -> Bool {
+    ) throws(StateError) -> Bool {
         if check.id.isEmpty {
-            throw StateRefusal.checkWithoutID
+            throw StateError.checkWithoutID
         }
         if check.status.name.isEmpty {
             check.status = .critical
         }
 
-        guard node(named: check.node) != nil else { throw StateRefusal.missingNode }
+        guard node(named: check.node) != nil else { throw StateError.missingNode }
 
         let record = check.serviceID.isEmpty ? nil : service(check.serviceID, onNode: check.node)
         if let record {
             check.serviceName = record.value.service.name
             check.serviceTags = record.value.service.tags
         } else if !check.serviceID.isEmpty {
-            throw StateRefusal.missingService
+            throw StateError.missingService
         }
 
         if let existing, existing.isSame(as: check) {
             return false
         }
 
-        moveServices(of: check, record, to: index)
+        raiseServiceIndexes(of: check, record, to: index)
         check.indexes = RaftIndexes(create: existing?.indexes.create ?? index, modify: index)
         put(check)
-        indexes.moveChecks(to: index)
+        indexes.raiseChecks(to: index)
         return true
     }
 
@@ -120,37 +120,37 @@ extension Catalog {
         guard let check = check(id, onNode: node)?.value else { return nil }
 
         if check.serviceID.isEmpty {
-            indexes.moveServices(to: index)
+            indexes.raiseServices(to: index)
         }
 
-        moveServices(
+        raiseServiceIndexes(
             of: check,
             check.serviceID.isEmpty ? nil : service(check.serviceID, onNode: node),
             to: index
         )
 
         remove(check)
-        indexes.moveChecks(to: index)
+        indexes.raiseChecks(to: index)
         return check
     }
 
     /// Raises the indexes of the check's service or, for a node check, of all services on the node.
-    private mutating func moveServices(
+    private mutating func raiseServiceIndexes(
         of check: HealthCheck,
         _ record: Stored<ServiceRecord>?,
         to index: UInt64
     ) {
         if check.serviceID.isEmpty {
-            return moveServices(onNode: check.node, to: index)
+            return raiseServiceIndexes(onNode: check.node, to: index)
         }
 
-        indexes.moveService(check.serviceName, to: index)
+        indexes.raiseService(check.serviceName, to: index)
         guard let service = record?.value.service else { return }
 
-        indexes.moveKind(service.kind, to: index)
+        indexes.raiseKind(service.kind, to: index)
         // The service may have been renamed since the check was registered.
         if service.name != check.serviceName {
-            indexes.moveStreams(of: service, to: index)
+            indexes.raiseStreams(of: service, to: index)
         }
     }
 
@@ -162,10 +162,10 @@ extension Catalog {
         return service(check.serviceID, onNode: check.node).map { [$0] } ?? []
     }
 
-    mutating func moveServices(onNode node: String, to index: UInt64) {
+    mutating func raiseServiceIndexes(onNode node: String, to index: UInt64) {
         for record in services(onNode: node) {
-            indexes.moveService(record.value.service.name, to: index)
-            indexes.moveKind(record.value.service.kind, to: index)
+            indexes.raiseService(record.value.service.name, to: index)
+            indexes.raiseKind(record.value.service.kind, to: index)
         }
     }
 }

@@ -47,7 +47,7 @@ extension StateStore {
             if let before {
                 tables = before
             }
-            return .refused(error.message)
+            return .rejected(error.message)
         }
     }
 
@@ -71,7 +71,7 @@ extension StateStore {
     private func mayFailHalfway(_ command: RegisterCommand) -> Bool {
         if let service = command.service {
             let isPlain = service.kind == .typical && service.connectName == nil
-            if !isPlain || Metadata.refusal(ofService: service.meta, kind: service.kind) != nil {
+            if !isPlain || Metadata.validationError(ofService: service.meta, kind: service.kind) != nil {
                 return true
             }
         }
@@ -85,7 +85,7 @@ extension StateStore {
     }
 
     /// Registers the node, then the service, then the checks (`EnsureRegistration`).
-    func ensureRegistration(_ command: RegisterCommand, index: UInt64) throws(StateRefusal) {
+    func ensureRegistration(_ command: RegisterCommand, index: UInt64) throws(StateError) {
         try ensureRegisteredNode(command, index: index)
         let node = command.node.name
         if let service = command.service {
@@ -94,19 +94,19 @@ extension StateStore {
 
         for check in command.checks {
             guard check.node.isSameName(as: node) else {
-                throw StateRefusal("check node \(GoQuote.quote(check.node)) does not match node \(GoQuote.quote(node))")
+                throw StateError("check node \(GoQuote.quote(check.node)) does not match node \(GoQuote.quote(node))")
             }
-            try wrapping("failed inserting check on node \(GoQuote.quote(check.node))") { () throws(StateRefusal) in
+            try wrapping("failed inserting check on node \(GoQuote.quote(check.node))") { () throws(StateError) in
                 try ensureCheck(check, index: index)
             }
         }
     }
 
-    private func ensureRegisteredNode(_ command: RegisterCommand, index: UInt64) throws(StateRefusal) {
+    private func ensureRegisteredNode(_ command: RegisterCommand, index: UInt64) throws(StateError) {
         if let existing = catalog.node(named: command.node.name), !command.changes(existing.value) {
             return
         }
-        try wrapping("failed inserting node") { () throws(StateRefusal) in
+        try wrapping("failed inserting node") { () throws(StateError) in
             try ensureNode(command.node, index: index)
         }
     }
@@ -115,14 +115,14 @@ extension StateStore {
         _ service: NodeService,
         onNode node: String,
         index: UInt64
-    ) throws(StateRefusal) {
+    ) throws(StateError) {
         if let existing = catalog.service(service.id, onNode: node),
             existing.value.service.isSame(as: service)
         {
             return
         }
 
-        try wrapping("failed inserting service") { () throws(StateRefusal) in
+        try wrapping("failed inserting service") { () throws(StateError) in
             try ensureService(service, onNode: node, index: index)
         }
     }
@@ -130,18 +130,18 @@ extension StateStore {
     /// Prefixes an error with the step that failed, as Consul does.
     private func wrapping(
         _ context: String,
-        _ body: () throws(StateRefusal) -> Void
-    ) throws(StateRefusal) {
+        _ body: () throws(StateError) -> Void
+    ) throws(StateError) {
         do {
             try body()
         } catch {
-            throw StateRefusal("\(context): \(error.message)")
+            throw StateError("\(context): \(error.message)")
         }
     }
 
     /// Creates or updates a node (`ensureNodeTxn`). If its ID is registered under another name, the old node is deleted
     /// with everything on it. Fails if the name belongs to another node that is alive.
-    func ensureNode(_ node: Node, index: UInt64) throws(StateRefusal) {
+    func ensureNode(_ node: Node, index: UInt64) throws(StateError) {
         let existing = try renamed(node, index: index) ?? catalog.node(named: node.name)?.value
         if let existing, node.isSame(as: existing) {
             return
@@ -153,11 +153,11 @@ extension StateStore {
     }
 
     /// Returns the stored node with the same ID. Deletes it if it has another name.
-    private func renamed(_ node: Node, index: UInt64) throws(StateRefusal) -> Node? {
+    private func renamed(_ node: Node, index: UInt64) throws(StateError) -> Node? {
         guard !node.id.isEmpty else { return nil }
         guard let existing = catalog.node(id: node.id)?.value else {
-            if let refusal = nameConflict(of: node, allowingNoID: true) {
-                throw StateRefusal("Error while renaming Node ID: \(GoQuote.quote(node.id)): \(refusal)")
+            if let message = nameConflict(of: node, allowingNoID: true) {
+                throw StateError("Error while renaming Node ID: \(GoQuote.quote(node.id)): \(message)")
             }
             return nil
         }
@@ -165,8 +165,8 @@ extension StateStore {
         if existing.name.isSameName(as: node.name) {
             return existing
         }
-        if let refusal = nameConflict(of: node, allowingNoID: false) {
-            throw StateRefusal("Error while renaming Node ID: \(GoQuote.quote(node.id)) (\(node.address)): \(refusal)")
+        if let message = nameConflict(of: node, allowingNoID: false) {
+            throw StateError("Error while renaming Node ID: \(GoQuote.quote(node.id)) (\(node.address)): \(message)")
         }
 
         deleteNode(existing.name, index: index)
@@ -195,10 +195,10 @@ extension StateStore {
         touchMeta(of: node)
         catalog.put(node)
         let index = node.indexes.modify
-        catalog.indexes.moveNodes(to: index)
-        catalog.indexes.moveNode(node.name, to: index)
+        catalog.indexes.raiseNodes(to: index)
+        catalog.indexes.raiseNode(node.name, to: index)
         touchNode(node.name)
-        moveAllServices(onNode: node.name, to: index)
+        raiseAllServiceIndexes(onNode: node.name, to: index)
 
         for record in catalog.services(onNode: node.name) {
             touchInstance(record.value.service)
@@ -210,7 +210,7 @@ extension StateStore {
     func deleteNode(_ name: String, index: UInt64) {
         guard let node = catalog.node(named: name)?.value else { return }
 
-        moveAllServices(onNode: name, to: index)
+        raiseAllServiceIndexes(onNode: name, to: index)
         for record in catalog.services(onNode: name) {
             deleteService(record.value.service.id, onNode: name, index: index)
         }
@@ -221,9 +221,9 @@ extension StateStore {
 
         touchMeta(of: node)
         catalog.remove(node)
-        catalog.indexes.moveNodes(to: index)
+        catalog.indexes.raiseNodes(to: index)
         catalog.indexes.removeNode(name)
-        catalog.indexes.moveNodeExtinction(to: index)
+        catalog.indexes.raiseNodeExtinction(to: index)
         touchNode(name)
         removeCoordinates(ofNode: name, index: index)
         invalidateSessions(onNode: name, index: index)
@@ -242,10 +242,10 @@ extension StateStore {
     }
 
     /// Raises the indexes of all services on a node. A change to the node affects each of them.
-    func moveAllServices(onNode node: String, to index: UInt64) {
+    func raiseAllServiceIndexes(onNode node: String, to index: UInt64) {
         for record in catalog.services(onNode: node) {
-            moveServiceAndWake(record.value.service.name, to: index)
-            catalog.indexes.moveKind(record.value.service.kind, to: index)
+            raiseServiceIndexAndWake(record.value.service.name, to: index)
+            catalog.indexes.raiseKind(record.value.service.kind, to: index)
         }
     }
 }

@@ -39,55 +39,55 @@ struct CatalogIndexes: BinaryRecord {
         self.kind[CatalogKey.of(kind.indexName)] ?? 0
     }
 
-    mutating func moveNodes(to index: UInt64) {
+    mutating func raiseNodes(to index: UInt64) {
         nodes = max(nodes, index)
     }
 
-    mutating func moveServices(to index: UInt64) {
+    mutating func raiseServices(to index: UInt64) {
         services = max(services, index)
     }
 
-    mutating func moveChecks(to index: UInt64) {
+    mutating func raiseChecks(to index: UInt64) {
         checks = max(checks, index)
     }
 
-    mutating func moveServiceExtinction(to index: UInt64) {
+    mutating func raiseServiceExtinction(to index: UInt64) {
         serviceExtinction = max(serviceExtinction, index)
     }
 
-    mutating func moveNodeExtinction(to index: UInt64) {
+    mutating func raiseNodeExtinction(to index: UInt64) {
         nodeExtinction = max(nodeExtinction, index)
     }
 
-    mutating func moveNode(_ name: String, to index: UInt64) {
-        Self.move(&node, name, to: index)
+    mutating func raiseNode(_ name: String, to index: UInt64) {
+        Self.raise(&node, name, to: index)
     }
 
-    mutating func moveService(_ name: String, to index: UInt64) {
-        Self.move(&service, name, to: index)
+    mutating func raiseService(_ name: String, to index: UInt64) {
+        Self.raise(&service, name, to: index)
     }
 
-    mutating func moveKind(_ kind: ServiceKind, to index: UInt64) {
-        Self.move(&self.kind, kind.indexName, to: index)
+    mutating func raiseKind(_ kind: ServiceKind, to index: UInt64) {
+        Self.raise(&self.kind, kind.indexName, to: index)
     }
 
     /// Raises the stream indexes of an instance's service, and of the service that it represents in the mesh.
-    mutating func moveStreams(of service: NodeService, to index: UInt64) {
-        Self.move(&stream, service.name, to: index)
+    mutating func raiseStreams(of service: NodeService, to index: UInt64) {
+        Self.raise(&stream, service.name, to: index)
         if let name = service.connectName {
-            Self.move(&stream, name, to: index)
+            Self.raise(&stream, name, to: index)
         }
     }
 
     /// Raises the indexes that every change to an instance affects.
-    mutating func moveTables(for service: NodeService, onNode node: String, to index: UInt64) {
-        moveServices(to: index)
-        moveKind(service.kind, to: index)
-        moveNodes(to: index)
-        moveNode(node, to: index)
+    mutating func raiseTables(for service: NodeService, onNode node: String, to index: UInt64) {
+        raiseServices(to: index)
+        raiseKind(service.kind, to: index)
+        raiseNodes(to: index)
+        raiseNode(node, to: index)
 
         if service.connectName != nil {
-            moveStreams(of: service, to: index)
+            raiseStreams(of: service, to: index)
         }
     }
 
@@ -99,7 +99,7 @@ struct CatalogIndexes: BinaryRecord {
         service[CatalogKey.of(name)] = nil
     }
 
-    private static func move(
+    private static func raise(
         _ entries: inout SortedTree<KVKey, UInt64>,
         _ name: String,
         to index: UInt64
@@ -122,46 +122,46 @@ struct CatalogIndexes: BinaryRecord {
 
     /// - Parameter peer: the peer that exported the catalog, or nil for the cluster's own.
     func write(to records: inout StateRecordWriter, peer: String? = nil) {
-        let mark = "peer.\(peer ?? "~"):"
+        let peerPrefix = "peer.\(peer ?? "~"):"
         for (name, index) in [("nodes", nodes), ("services", services), ("checks", checks)] {
             if peer == nil {
                 records.index(name, index)
             }
-            records.index(mark + name, index)
+            records.index(peerPrefix + name, index)
         }
 
-        records.index(mark + "service_last_extinction", serviceExtinction)
-        records.index(mark + "node_last_extinction", nodeExtinction)
+        records.index(peerPrefix + "service_last_extinction", serviceExtinction)
+        records.index(peerPrefix + "node_last_extinction", nodeExtinction)
 
         for (prefix, entries) in [("service.", service), ("node.", node), ("service_kind.", kind)] {
             for (key, index) in entries {
-                records.index(mark + prefix + CatalogKey.name(of: key), index)
+                records.index(peerPrefix + prefix + CatalogKey.name(of: key), index)
             }
         }
     }
 
     /// Raises the index with this name. Snapshots contain it because it can be higher than the index of any object.
-    mutating func take(_ name: Substring, _ index: UInt64) {
+    mutating func restore(_ name: Substring, _ index: UInt64) {
         switch name {
         case "nodes":
-            moveNodes(to: index)
+            raiseNodes(to: index)
         case "services":
-            moveServices(to: index)
+            raiseServices(to: index)
         case "checks":
-            moveChecks(to: index)
+            raiseChecks(to: index)
         case "service_last_extinction":
-            moveServiceExtinction(to: index)
+            raiseServiceExtinction(to: index)
         case "node_last_extinction":
-            moveNodeExtinction(to: index)
+            raiseNodeExtinction(to: index)
         default:
-            if let service = name.behind("service.") {
-                moveService(service, to: index)
+            if let service = name.removingPrefix("service.") {
+                raiseService(service, to: index)
             }
-            if let node = name.behind("node.") {
-                moveNode(node, to: index)
+            if let node = name.removingPrefix("node.") {
+                raiseNode(node, to: index)
             }
-            if let kind = name.behind("service_kind.") {
-                Self.move(&self.kind, kind, to: index)
+            if let kind = name.removingPrefix("service_kind.") {
+                Self.raise(&self.kind, kind, to: index)
             }
         }
     }
@@ -182,16 +182,16 @@ struct KindNames {
         let key = CatalogKey.of(kind.name, name)
         guard table[key] == nil else { return }
         table[key] = Stored(name)
-        move(kind, to: index)
+        raise(kind, to: index)
     }
 
     /// Raises the index even if the name is unknown.
     mutating func remove(_ name: String, kind: ServiceKind, index: UInt64) {
         table[CatalogKey.of(kind.name, name)] = nil
-        move(kind, to: index)
+        raise(kind, to: index)
     }
 
-    private mutating func move(_ kind: ServiceKind, to index: UInt64) {
+    private mutating func raise(_ kind: ServiceKind, to index: UInt64) {
         let key = CatalogKey.of(kind.indexName)
         self.index[key] = max(index, self.index[key] ?? 0)
     }
@@ -204,8 +204,8 @@ struct KindNames {
     }
 
     /// Replaces the index derived from the services. That one can be too high, because updating a service adds no name.
-    mutating func take(_ name: Substring, _ index: UInt64) {
-        guard let kind = name.behind("kind_service_names.") else { return }
+    mutating func restore(_ name: Substring, _ index: UInt64) {
+        guard let kind = name.removingPrefix("kind_service_names.") else { return }
         self.index[CatalogKey.of(kind)] = index
     }
 }

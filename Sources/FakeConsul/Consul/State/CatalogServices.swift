@@ -2,23 +2,23 @@
 
 extension StateStore {
     /// Creates or updates an instance (`ensureServiceTxn`). An unchanged instance keeps its indexes.
-    func ensureService(_ service: NodeService, onNode node: String, index: UInt64) throws(StateRefusal) {
-        if let refusal = Metadata.refusal(ofService: service.meta, kind: service.kind) {
-            throw StateRefusal("Invalid Service Meta for node \(node) and serviceID \(service.id): \(refusal)")
+    func ensureService(_ service: NodeService, onNode node: String, index: UInt64) throws(StateError) {
+        if let message = Metadata.validationError(ofService: service.meta, kind: service.kind) {
+            throw StateError("Invalid Service Meta for node \(node) and serviceID \(service.id): \(message)")
         }
 
         var service = service
         let existing = catalog.service(service.id, onNode: node)?.value
         linkGateways(to: service, index: index)
-        noteNames(of: service, index: index)
+        recordKindNames(of: service, index: index)
         linkUpstreams(of: service, onNode: node, before: existing?.service, index: index)
         try assignVirtualIP(to: &service, index: index)
 
-        if service.weights.map({ $0.refusal != nil }) ?? true {
+        if service.weights.map({ $0.validationError != nil }) ?? true {
             service.weights = Weights()
         }
 
-        guard catalog.node(named: node) != nil else { throw StateRefusal.missingNode }
+        guard catalog.node(named: node) != nil else { throw StateError.missingNode }
 
         service.indexes = RaftIndexes(create: index, modify: index)
         if let existing {
@@ -40,23 +40,23 @@ extension StateStore {
         insert(ServiceRecord(node: node, service: service))
     }
 
-    private func noteNames(of service: NodeService, index: UInt64) {
+    private func recordKindNames(of service: NodeService, index: UInt64) {
         if let name = service.connectName, !name.isEmpty {
-            addToWildcards(name, as: .service, because: service, index: index)
+            addToWildcards(name, as: .service, registering: service, index: index)
         }
-        catalog.noteNames(of: service, index: index)
+        catalog.recordKindNames(of: service, index: index)
         touch(.table(.kindNames))
     }
 
     /// Adds virtual IPs for transparent proxies. A service in the mesh gets its own. A terminating gateway gets those
     /// of the services behind it.
-    private func assignVirtualIP(to service: inout NodeService, index: UInt64) throws(StateRefusal) {
+    private func assignVirtualIP(to service: inout NodeService, index: UInt64) throws(StateError) {
         if let name = service.connectName, !name.isEmpty {
             let address: String
             do {
                 address = try assignVirtualIP(to: name, index: index)
             } catch {
-                throw StateRefusal("failed updating virtual IP: \(error.message)")
+                throw StateError("failed updating virtual IP: \(error.message)")
             }
 
             var addresses = service.taggedAddresses ?? [:]
@@ -79,12 +79,12 @@ extension StateStore {
         let service = record.service
         let index = service.indexes.modify
         catalog.put(record)
-        moveTables(for: service, onNode: record.node, to: index)
-        moveServiceAndWake(service.name, to: index)
+        raiseTableIndexes(for: service, onNode: record.node, to: index)
+        raiseServiceIndexAndWake(service.name, to: index)
     }
 
-    private func moveTables(for service: NodeService, onNode node: String, to index: UInt64) {
-        catalog.indexes.moveTables(for: service, onNode: node, to: index)
+    private func raiseTableIndexes(for service: NodeService, onNode node: String, to index: UInt64) {
+        catalog.indexes.raiseTables(for: service, onNode: node, to: index)
         touch(.table(.services))
         touch(.record(.services, CatalogKey.of(service.name)))
         touch(.node(node.lowercased()))
@@ -100,13 +100,13 @@ extension StateStore {
             deleteCheck(check.value.id, onNode: node, index: index)
         }
 
-        catalog.indexes.moveChecks(to: index)
+        catalog.indexes.raiseChecks(to: index)
         catalog.remove(record)
-        moveTables(for: service, onNode: node, to: index)
+        raiseTableIndexes(for: service, onNode: node, to: index)
         unlinkUpstreams(of: service, onNode: node, index: index)
 
         if catalog.hasInstances(of: service.name) {
-            moveServiceAndWake(service.name, to: index)
+            raiseServiceIndexAndWake(service.name, to: index)
         } else {
             removeLastInstance(of: service, index: index)
         }
@@ -121,7 +121,7 @@ extension StateStore {
 
     private func removeLastInstance(of service: NodeService, index: UInt64) {
         catalog.indexes.removeService(service.name)
-        catalog.indexes.moveServiceExtinction(to: index)
+        catalog.indexes.raiseServiceExtinction(to: index)
         touchService(service.name)
         freeVirtualIP(of: service.name, index: index)
         catalog.kindNames.remove(service.name, kind: service.kind, index: index)
@@ -131,8 +131,8 @@ extension StateStore {
     // MARK: Waking reads
 
     /// Raises the index of a service and wakes reads of its health.
-    func moveServiceAndWake(_ name: String, to index: UInt64) {
-        catalog.indexes.moveService(name, to: index)
+    func raiseServiceIndexAndWake(_ name: String, to index: UInt64) {
+        catalog.indexes.raiseService(name, to: index)
         touchService(name)
     }
 
@@ -149,10 +149,10 @@ extension StateStore {
     }
 }
 
-extension StateRefusal {
-    static let missingNode = StateRefusal("Missing node registration")
-    static let missingService = StateRefusal("Missing service registration")
+extension StateError {
+    static let missingNode = StateError("Missing node registration")
+    static let missingService = StateError("Missing service registration")
     /// Consul's error for a check that can't be indexed because it has no ID.
-    static let checkWithoutID = StateRefusal("failed health check lookup: \(missingValue)")
+    static let checkWithoutID = StateError("failed health check lookup: \(missingValue)")
     static let missingValue = "index error: object is missing a value for this index"
 }

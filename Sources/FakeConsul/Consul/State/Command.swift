@@ -29,35 +29,35 @@ indirect enum Command: Sendable, BinaryCodable {
     func write(to writer: inout BinaryWriter) {
         switch self {
         case .kv(let verb, let pair):
-            writer.choice(1, verb, pair)
+            writer.enumCase(1, verb, pair)
         case .session(let change):
-            writer.choice(2, change)
+            writer.enumCase(2, change)
         case .transaction(let operations):
-            writer.choice(3, operations)
+            writer.enumCase(3, operations)
         case .register(let command):
-            writer.choice(4, command)
+            writer.enumCase(4, command)
         case .deregister(let command):
-            writer.choice(5, command)
+            writer.enumCase(5, command)
         case .autopilot(let configuration, let isConditional):
-            writer.choice(6, configuration, isConditional)
+            writer.enumCase(6, configuration, isConditional)
         case .connect(let commands):
-            writer.choice(7, commands)
+            writer.enumCase(7, commands)
         case .peering(let command):
-            writer.choice(8, command)
+            writer.enumCase(8, command)
         case .acl(let command):
-            writer.choice(9, command)
+            writer.enumCase(9, command)
         case .coordinates(let batch):
-            writer.choice(10, batch)
+            writer.enumCase(10, batch)
         case .preparedQuery(let change):
-            writer.choice(11, change)
+            writer.enumCase(11, change)
         case .federation(let changes):
-            writer.choice(12, changes)
+            writer.enumCase(12, changes)
         case .configEntry(let command):
-            writer.choice(13, command)
+            writer.enumCase(13, command)
         case .intention(let command):
-            writer.choice(14, command)
+            writer.enumCase(14, command)
         case .manualVIPs(let command):
-            writer.choice(15, command)
+            writer.enumCase(15, command)
         }
     }
 
@@ -100,14 +100,14 @@ enum CommandResult: Sendable {
     /// it.
     case manualVIPs(isFound: Bool, unassignedFrom: [String])
     /// The store rejected the command and changed nothing. The message is Consul's.
-    case refused(String)
+    case rejected(String)
 }
 
 extension RecordChange: BinaryCodable {
     func write(to writer: inout BinaryWriter) {
         switch self {
-        case .set(let record): writer.choice(1, record)
-        case .delete(let id): writer.choice(2, id)
+        case .set(let record): writer.enumCase(1, record)
+        case .delete(let id): writer.enumCase(2, id)
         }
     }
 

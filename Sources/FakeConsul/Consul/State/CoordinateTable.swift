@@ -3,7 +3,7 @@
 /// The network coordinates of nodes, by node and segment (`consul agent/consul/state/coordinate.go`).
 typealias CoordinateTable = RecordTable<NodeCoordinate>
 
-extension NodeCoordinate: Keyed {
+extension NodeCoordinate: TableRecord {
     var key: KVKey { CatalogKey.of(node, segment) }
 }
 

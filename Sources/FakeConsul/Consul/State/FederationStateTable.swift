@@ -4,7 +4,7 @@
 /// (`consul agent/consul/state/federation_state.go`).
 typealias FederationStateTable = RecordTable<FederationState>
 
-extension FederationState: Keyed {
+extension FederationState: TableRecord {
     var key: KVKey { CatalogKey.of(datacenter) }
 }
 

@@ -49,10 +49,10 @@ final class InstanceHealth: JSONWritable {
     }
 
     /// The cached JSON for each requested release: compact, or indented as a list element.
-    private var written: [(release: ConsulRelease, pretty: Bool, json: [UInt8])] = []
+    private var cachedJSON: [(release: ConsulRelease, pretty: Bool, json: [UInt8])] = []
 
     fileprivate func json(pretty: Bool, _ release: ConsulRelease) -> [UInt8] {
-        if let known = written.first(where: { $0.pretty == pretty && $0.release == release }) {
+        if let known = cachedJSON.first(where: { $0.pretty == pretty && $0.release == release }) {
             return known.json
         }
 
@@ -60,7 +60,7 @@ final class InstanceHealth: JSONWritable {
         json.array { value.write(to: &$0) }
         let (begin, end) = pretty ? ("[\n    ", "\n]") : ("[", "]")
         let element = Array(json.bytes.dropFirst(begin.utf8.count).dropLast(end.utf8.count))
-        written.append((release, pretty, element))
+        cachedJSON.append((release, pretty, element))
         return element
     }
 
@@ -89,7 +89,7 @@ final class HealthCache {
 
     subscript(_ service: String) -> [InstanceHealth]? { services[service] }
 
-    func keep(_ instances: [InstanceHealth], of service: String) {
+    func insert(_ instances: [InstanceHealth], of service: String) {
         if services.count >= Self.limit {
             services = [:]
             passingIDs = [:]
@@ -107,7 +107,7 @@ final class HealthCache {
     }
 
     /// Evicts the entries that a change to this key makes stale.
-    func forget(_ key: WatchKey) {
+    func invalidate(_ key: WatchKey) {
         switch key {
         case .service(let name):
             services[name] = nil
@@ -121,7 +121,7 @@ final class HealthCache {
         }
     }
 
-    func forgetAll() {
+    func removeAll() {
         services = [:]
         passingIDs = [:]
         counts = nil

@@ -31,7 +31,7 @@ struct KVTable {
     mutating func remove(_ key: KVKey, index: UInt64) -> KVPair? {
         guard let old = pairs.remove(key) else { return nil }
         setHolder(of: key, from: old.session, to: "")
-        bury(key, index: index)
+        addTombstone(key, index: index)
         pairsIndex = index
         return old
     }
@@ -47,7 +47,7 @@ struct KVTable {
         }
 
         if !prefix.isEmpty {
-            bury(prefix, index: index)
+            addTombstone(prefix, index: index)
         }
 
         pairsIndex = index
@@ -61,7 +61,7 @@ struct KVTable {
         }
     }
 
-    private mutating func bury(_ key: KVKey, index: UInt64) {
+    private mutating func addTombstone(_ key: KVKey, index: UInt64) {
         tombstones.insert(index, for: key)
         tombstonesIndex = index
     }
@@ -102,8 +102,8 @@ struct KVTable {
     }
 
     /// Returns the locked keys with the sessions that hold them, sorted by session. Includes at most `limit` sessions.
-    func holders(upTo most: Int) -> [(key: KVKey, session: String)] {
-        held.keys.sorted().prefix(most).flatMap { session in keys(heldBy: session).map { ($0, session) } }
+    func holders(upTo limit: Int) -> [(key: KVKey, session: String)] {
+        held.keys.sorted().prefix(limit).flatMap { session in keys(heldBy: session).map { ($0, session) } }
     }
 
     func get(_ key: KVKey, watch: inout WatchSet) -> KVPair? {
@@ -117,7 +117,7 @@ struct KVTable {
     func listIndex(_ prefix: KVKey, watch: inout WatchSet) -> UInt64 {
         watch.insert(.kvPrefix(pairs.watchedPrefix(of: prefix)))
         guard !prefix.isEmpty else { return maxIndex }
-        let newest = max(pairs.maxStamp(withPrefix: prefix), tombstones.maxStamp(withPrefix: prefix))
+        let newest = max(pairs.maxChangeIndex(withPrefix: prefix), tombstones.maxChangeIndex(withPrefix: prefix))
         return newest == 0 ? maxIndex : newest
     }
 
@@ -146,7 +146,7 @@ struct KVTable {
     }
 
     /// Truncates and deduplicates a sorted list of keys in the same way as `keys(withPrefix:separator:)`.
-    static func names(of keys: [KVKey], behind prefix: KVKey, separator: [UInt8]) -> [KVKey] {
+    static func names(of keys: [KVKey], withPrefix prefix: KVKey, separator: [UInt8]) -> [KVKey] {
         guard !separator.isEmpty else { return keys }
 
         var names: [KVKey] = []
@@ -177,8 +177,8 @@ extension KVTable: BinaryCodable {
     }
 }
 
-extension KVPair: Stamped {
-    var stamp: UInt64 { modifyIndex }
+extension KVPair: ChangeIndexed {
+    var changeIndex: UInt64 { modifyIndex }
 }
 
 extension [UInt8] {

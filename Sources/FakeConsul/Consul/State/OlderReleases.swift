@@ -8,16 +8,16 @@ extension Command {
     func known(to release: ConsulRelease) -> Command {
         switch self {
         case .register(var command):
-            command.service.cut(to: release)
-            command.checks.cut(to: release)
+            command.service.stripFields(to: release)
+            command.checks.stripFields(to: release)
             return .register(command)
         case .transaction(let operations):
             return .transaction(operations.map { $0.known(to: release) })
         case .acl(var command):
-            command.tokens.cut(to: release)
-            command.roles.cut(to: release)
-            command.bindingRules.cut(to: release)
-            command.authMethods.cut(to: release)
+            command.tokens.stripFields(to: release)
+            command.roles.stripFields(to: release)
+            command.bindingRules.stripFields(to: release)
+            command.authMethods.stripFields(to: release)
             return .acl(command)
         case .configEntry(let command):
             let entry = command.entry.known(to: release)
@@ -78,14 +78,14 @@ extension StateSnapshot {
         // Most instances have no field to drop, and remain shared with the snapshot.
         for (_, stored) in catalog.services {
             var record = stored.value
-            if record.service.cut(to: release) {
+            if record.service.stripFields(to: release) {
                 catalog.put(record)
             }
         }
 
         for (_, stored) in catalog.checks {
             var check = stored.value
-            if check.cut(to: release) {
+            if check.stripFields(to: release) {
                 catalog.put(check)
             }
         }

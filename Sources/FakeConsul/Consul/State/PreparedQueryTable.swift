@@ -5,12 +5,12 @@
 typealias PreparedQueryTable = RecordTable<StoredQuery>
 
 /// A query, and its compiled template if it is one.
-final class StoredQuery: Keyed {
+final class StoredQuery: TableRecord {
     let query: PreparedQuery
     let template: QueryTemplate?
 
     /// - Throws: Consul's error for an invalid ID or template.
-    init(_ query: PreparedQuery) throws(StateRefusal) {
+    init(_ query: PreparedQuery) throws(StateError) {
         _ = try PreparedQueryTable.key(id: query.id)
         self.query = query
         guard query.isTemplate else {
@@ -21,13 +21,13 @@ final class StoredQuery: Keyed {
         do {
             template = try QueryTemplate(query)
         } catch {
-            throw StateRefusal("failed compiling template: " + error.message)
+            throw StateError("failed compiling template: " + error.message)
         }
     }
 
     var key: KVKey { .uuid(query.id) }
 
-    var otherKeys: [KVKey] {
+    var secondaryKeys: [KVKey] {
         (query.name.isEmpty ? [] : [CatalogKey.of("name", query.name)])
             + (query.isTemplate ? [CatalogKey.of("template", query.name)] : [])
             + (query.session.isEmpty ? [] : [CatalogKey.of("session", query.session, query.id)])
@@ -39,7 +39,7 @@ final class StoredQuery: Keyed {
 
     convenience init(from reader: inout BinaryReader) throws(FormatError) {
         let query = try reader.value(PreparedQuery.self)
-        do throws(StateRefusal) {
+        do throws(StateError) {
             try self.init(query)
         } catch {
             throw FormatError(error.message)
@@ -49,19 +49,19 @@ final class StoredQuery: Keyed {
 
 extension PreparedQueryTable {
     /// Returns the key for an ID. Throws Consul's error if the ID is invalid.
-    static func key(id: String) throws(StateRefusal) -> KVKey {
+    static func key(id: String) throws(StateError) -> KVKey {
         do {
             return KVKey(try UUIDText.tableKey(id))
         } catch {
-            throw StateRefusal("failed prepared query lookup: index error: " + error.message)
+            throw StateError("failed prepared query lookup: index error: " + error.message)
         }
     }
 
-    func get(_ id: String) throws(StateRefusal) -> PreparedQuery? {
+    func get(_ id: String) throws(StateError) -> PreparedQuery? {
         self[try Self.key(id: id)]?.query
     }
 
-    func get(_ id: String, watch: inout WatchSet) throws(StateRefusal) -> PreparedQuery? {
+    func get(_ id: String, watch: inout WatchSet) throws(StateError) -> PreparedQuery? {
         let found = try get(id)
         watch.insert(found == nil ? .table(.preparedQueries) : .record(.preparedQueries, .folded(id)))
         return found
@@ -73,28 +73,28 @@ extension PreparedQueryTable {
     }
 
     func named(_ name: String) -> PreparedQuery? {
-        self[other: CatalogKey.of("name", name)]?.query
+        self[secondary: CatalogKey.of("name", name)]?.query
     }
 
     /// The template without a name, which matches every name that nothing else matches.
-    var namelessTemplate: PreparedQuery? { self[other: CatalogKey.of("template", "")]?.query }
+    var namelessTemplate: PreparedQuery? { self[secondary: CatalogKey.of("template", "")]?.query }
 
     /// Returns the queries that belong to a session, sorted by ID.
     func queries(ofSession session: String) -> [PreparedQuery] {
-        all(withOtherPrefix: CatalogKey.of("session", session)).map(\.query)
+        all(withSecondaryPrefix: CatalogKey.of("session", session)).map(\.query)
     }
 
     /// Finds the query with this ID or name. If there is none, renders the template with the longest matching prefix.
     /// Returns nil if nothing matches.
-    func resolve(_ idOrName: String, segment: String) throws(StateRefusal) -> PreparedQuery? {
-        guard !idOrName.isEmpty else { throw StateRefusal("Missing query ID") }
+    func resolve(_ idOrName: String, segment: String) throws(StateError) -> PreparedQuery? {
+        guard !idOrName.isEmpty else { throw StateError("Missing query ID") }
 
         if UUIDText.isValid(idOrName), let query = try get(idOrName) {
             guard query.isTemplate else { return query }
-            throw StateRefusal("prepared query templates can only be resolved up by name, not by ID")
+            throw StateError("prepared query templates can only be resolved up by name, not by ID")
         }
 
-        let found = self[other: CatalogKey.of("name", idOrName)] ?? longestTemplate(for: idOrName)
+        let found = self[secondary: CatalogKey.of("name", idOrName)] ?? longestTemplate(for: idOrName)
         return try found?.template?.render(idOrName, segment: segment) ?? found?.query
     }
 
@@ -102,7 +102,7 @@ extension PreparedQueryTable {
         let templates = CatalogKey.of("template").bytes
         var prefix = KVKey.folded(name).bytes[...]
         while true {
-            if let found = self[other: KVKey(templates + prefix + [0])] {
+            if let found = self[secondary: KVKey(templates + prefix + [0])] {
                 return found
             }
             guard prefix.popLast() != nil else { return nil }
@@ -112,19 +112,19 @@ extension PreparedQueryTable {
 
 extension StateStore {
     func apply(_ change: RecordChange<PreparedQuery>, index: UInt64) -> CommandResult {
-        do throws(StateRefusal) {
+        do throws(StateError) {
             switch change {
             case .set(let query): try set(query, index: index)
             case .delete(let id): try deleteQuery(id, index: index)
             }
             return .done
         } catch {
-            return .refused(error.message)
+            return .rejected(error.message)
         }
     }
 
-    private func set(_ query: PreparedQuery, index: UInt64) throws(StateRefusal) {
-        guard !query.id.isEmpty else { throw StateRefusal("Missing query ID") }
+    private func set(_ query: PreparedQuery, index: UInt64) throws(StateError) {
+        guard !query.id.isEmpty else { throw StateError("Missing query ID") }
 
         let existing = try tables.preparedQueries.get(query.id)
         var query = query
@@ -132,7 +132,7 @@ extension StateStore {
         try requireUniqueName(query)
 
         if !query.session.isEmpty, tables.sessions[query.session] == nil {
-            throw StateRefusal("invalid session \(GoQuote.quote(query.session))")
+            throw StateError("invalid session \(GoQuote.quote(query.session))")
         }
 
         tables.preparedQueries.insert(try StoredQuery(query), index: index)
@@ -140,33 +140,33 @@ extension StateStore {
     }
 
     /// Throws if another query already uses the name as its name or ID. Only one template can have no name.
-    private func requireUniqueName(_ query: PreparedQuery) throws(StateRefusal) {
+    private func requireUniqueName(_ query: PreparedQuery) throws(StateError) {
         if !query.name.isEmpty {
             if let other = tables.preparedQueries.named(query.name),
                 !other.id.equalsIgnoringASCIICase(query.id)
             {
-                throw StateRefusal("name '\(query.name)' aliases an existing query name")
+                throw StateError("name '\(query.name)' aliases an existing query name")
             }
         } else if query.isTemplate,
             let other = tables.preparedQueries.namelessTemplate,
             !other.id.equalsIgnoringASCIICase(query.id)
         {
-            throw StateRefusal("a query template with an empty name already exists")
+            throw StateError("a query template with an empty name already exists")
         }
 
         if UUIDText.isValid(query.name), try tables.preparedQueries.get(query.name) != nil {
-            throw StateRefusal("name '\(query.name)' aliases an existing query ID")
+            throw StateError("name '\(query.name)' aliases an existing query ID")
         }
     }
 
-    private func deleteQuery(_ id: String, index: UInt64) throws(StateRefusal) {
-        do throws(StateRefusal) {
+    private func deleteQuery(_ id: String, index: UInt64) throws(StateError) {
+        do throws(StateError) {
             let key = try PreparedQueryTable.key(id: id)
             if tables.preparedQueries.remove(key, index: index) != nil {
                 touchQuery(id)
             }
         } catch {
-            throw StateRefusal("failed prepared query delete: " + error.message)
+            throw StateError("failed prepared query delete: " + error.message)
         }
     }
 
@@ -191,18 +191,18 @@ final class QueryTemplate: Sendable {
     private let regexp: RegularExpression?
 
     /// - Throws: Consul's error for a template that can't be parsed, or can't be rendered for its own name.
-    init(_ query: PreparedQuery) throws(StateRefusal) {
+    init(_ query: PreparedQuery) throws(StateError) {
         guard query.template.type == PreparedQuery.namePrefixMatch else {
-            throw StateRefusal("Bad Template.Type '\(query.template.type)'")
+            throw StateError("Bad Template.Type '\(query.template.type)'")
         }
 
         var trees: [String: HILTemplate] = [:]
         var service = query.service
-        try service.mapTexts { (place, text) throws(StateRefusal) in
+        try service.mapStrings { (field, text) throws(StateError) in
             do throws(FormatError) {
-                trees[place] = try HILParser.parse(text)
+                trees[field] = try HILParser.parse(text)
             } catch {
-                throw StateRefusal("Bad format '\(text)' in Service\(place): \(error.message)")
+                throw StateError("Bad format '\(text)' in Service\(field): \(error.message)")
             }
             return text
         }
@@ -210,7 +210,7 @@ final class QueryTemplate: Sendable {
         do throws(FormatError) {
             regexp = query.template.regexp.isEmpty ? nil : try RegularExpression(query.template.regexp)
         } catch {
-            throw StateRefusal("Bad Regexp: " + error.message)
+            throw StateError("Bad Regexp: " + error.message)
         }
 
         self.query = query
@@ -219,7 +219,7 @@ final class QueryTemplate: Sendable {
     }
 
     /// Renders the query for a name requested by an agent in the given segment.
-    func render(_ name: String, segment: String) throws(StateRefusal) -> PreparedQuery {
+    func render(_ name: String, segment: String) throws(StateError) -> PreparedQuery {
         let matches = regexp?.firstMatch(in: name) ?? []
         var scope = HILScope()
         scope.variables = [
@@ -231,12 +231,12 @@ final class QueryTemplate: Sendable {
 
         scope.functions = ["match": { matches.indices.contains(Int($0)) ? matches[Int($0)] : "" }]
         var rendered = query
-        try rendered.service.mapTexts { [trees] (place, text) throws(StateRefusal) in
-            guard let tree = trees[place] else { return text }
+        try rendered.service.mapStrings { [trees] (field, text) throws(StateError) in
+            guard let tree = trees[field] else { return text }
             do throws(FormatError) {
                 return try scope.evaluate(tree)
             } catch {
-                throw StateRefusal("Bad evaluation for '\(text)' in Service\(place): \(error.message)")
+                throw StateError("Bad evaluation for '\(text)' in Service\(field): \(error.message)")
             }
         }
 

@@ -1,21 +1,21 @@
 // SPDX-License-Identifier: MIT
 
 /// A record that a table can store.
-protocol Keyed: BinaryCodable, Sendable {
+protocol TableRecord: BinaryCodable, Sendable {
     /// The key by which the table sorts its records.
     var key: KVKey { get }
     /// Additional keys for lookups. They must be unique within the table.
-    var otherKeys: [KVKey] { get }
+    var secondaryKeys: [KVKey] { get }
 }
 
-extension Keyed {
-    var otherKeys: [KVKey] { [] }
+extension TableRecord {
+    var secondaryKeys: [KVKey] { [] }
 }
 
 /// One of Consul's tables, with the index of its last change. It is a copy-on-write value, so copies are cheap.
-struct RecordTable<Record: Keyed> {
+struct RecordTable<Record: TableRecord> {
     private var records = CatalogTable<Record>()
-    private var recordsByOtherKey = CatalogTable<Record>()
+    private var recordsBySecondaryKey = CatalogTable<Record>()
     var index: UInt64 = 0
 
     var count: Int { records.count }
@@ -24,7 +24,7 @@ struct RecordTable<Record: Keyed> {
 
     subscript(key: KVKey) -> Record? { records[key]?.value }
 
-    subscript(other key: KVKey) -> Record? { recordsByOtherKey[key]?.value }
+    subscript(secondary key: KVKey) -> Record? { recordsBySecondaryKey[key]?.value }
 
     func watchedPrefix(of prefix: KVKey) -> KVKey {
         records.watchedPrefix(of: prefix)
@@ -34,44 +34,44 @@ struct RecordTable<Record: Keyed> {
         records.entries(withPrefix: prefix).map { $0.value.value }
     }
 
-    func all(withOtherPrefix prefix: KVKey) -> [Record] {
-        recordsByOtherKey.entries(withPrefix: prefix).map { $0.value.value }
+    func all(withSecondaryPrefix prefix: KVKey) -> [Record] {
+        recordsBySecondaryKey.entries(withPrefix: prefix).map { $0.value.value }
     }
 
     /// Raises the index of the last change. It can be higher than those of all remaining records.
-    mutating func move(to index: UInt64) {
+    mutating func raiseIndex(to index: UInt64) {
         self.index = max(self.index, index)
     }
 
     /// Adds a record or replaces the one with the same key. Leaves the table's index unchanged.
     mutating func restore(_ record: Record) {
         let stored = Stored(record)
-        let old = records.insert(stored, for: record.key)?.value.otherKeys ?? []
-        let keys = record.otherKeys
+        let old = records.insert(stored, for: record.key)?.value.secondaryKeys ?? []
+        let keys = record.secondaryKeys
         if old != keys {
             for key in old {
-                recordsByOtherKey[key] = nil
+                recordsBySecondaryKey[key] = nil
             }
         }
 
         for key in keys {
-            recordsByOtherKey[key] = stored
+            recordsBySecondaryKey[key] = stored
         }
     }
 
     mutating func insert(_ record: Record, index: UInt64) {
         restore(record)
-        move(to: index)
+        raiseIndex(to: index)
     }
 
     /// Removes a record and returns it. If there is none, returns nil and leaves the index unchanged.
     @discardableResult
     mutating func remove(_ key: KVKey, index: UInt64) -> Record? {
         guard let record = records.remove(key)?.value else { return nil }
-        for key in record.otherKeys {
-            recordsByOtherKey[key] = nil
+        for key in record.secondaryKeys {
+            recordsBySecondaryKey[key] = nil
         }
-        move(to: index)
+        raiseIndex(to: index)
         return record
     }
 }

@@ -44,7 +44,7 @@ struct ServiceSummaries {
             addProxy(instance)
         }
 
-        note(instance.checks, of: Self.key(service.name, ofPeer: service.peerName))
+        record(instance.checks, of: Self.key(service.name, ofPeer: service.peerName))
     }
 
     /// Adds the addresses at which gateways offer a service, even if it has no instances.
@@ -62,7 +62,7 @@ struct ServiceSummaries {
         let name = proxy.service.proxy.destinationServiceName
         let key = Self.key(name, ofPeer: proxy.service.peerName)
         proxied.insert(key)
-        note(proxy.checks, of: key)
+        record(proxy.checks, of: key)
         let isTransparent = proxy.service.isTransparentProxy
         let isFirst = hasMode.insert(key).inserted
         change(name, ofPeer: proxy.service.peerName) { summary in
@@ -74,10 +74,10 @@ struct ServiceSummaries {
         }
     }
 
-    private mutating func note(_ found: [Stored<HealthCheck>], of key: KVKey) {
+    private mutating func record(_ found: [Stored<HealthCheck>], of key: KVKey) {
         for check in found {
-            let place = CatalogKey.exact(check.value.node, check.value.id)
-            checks[key, default: [:]][place] = check.value.status
+            let checkKey = CatalogKey.exact(check.value.node, check.value.id)
+            checks[key, default: [:]][checkKey] = check.value.status
         }
     }
 
@@ -209,15 +209,15 @@ extension Catalog {
 
 extension Authorizer {
     /// Removes the nodes, services and checks that the token may not read (`filterNodeDump`).
-    func visible(_ all: [NodeInfo]) -> Visible<NodeInfo> {
+    func visible(_ all: [NodeInfo]) -> ACLFilterResult<NodeInfo> {
         if isUnrestricted {
-            return Visible(elements: all, hidesSome: false)
+            return ACLFilterResult(elements: all, isFiltered: false)
         }
 
-        var hidesSome = false
+        var isFiltered = false
         let seen = all.compactMap { info -> NodeInfo? in
             guard info.node.isVisible(to: self) else {
-                hidesSome = true
+                isFiltered = true
                 return nil
             }
 
@@ -226,12 +226,12 @@ extension Authorizer {
             rest.checks.removeAll { !mayRead(service: $0.serviceName, ofPeer: $0.peerName) }
 
             if rest.services.count < info.services.count || rest.checks.count < info.checks.count {
-                hidesSome = true
+                isFiltered = true
             }
 
             return rest
         }
 
-        return Visible(elements: seen, hidesSome: hidesSome)
+        return ACLFilterResult(elements: seen, isFiltered: isFiltered)
     }
 }

@@ -3,10 +3,10 @@
 /// The sessions by ID, by node and by the checks that they depend on (`consul agent/consul/state/session.go`).
 typealias SessionTable = RecordTable<Session>
 
-extension Session: Keyed {
+extension Session: TableRecord {
     var key: KVKey { .folded(id) }
 
-    var otherKeys: [KVKey] {
+    var secondaryKeys: [KVKey] {
         [CatalogKey.of("node", node, id)] + checkIDs.map { CatalogKey.of("check", node, $0, id) }
     }
 }
@@ -33,11 +33,11 @@ extension SessionTable {
     }
 
     func onNode(_ node: String) -> [Session] {
-        all(withOtherPrefix: CatalogKey.of("node", node))
+        all(withSecondaryPrefix: CatalogKey.of("node", node))
     }
 
     func dependents(ofCheck check: String, onNode node: String) -> [Session] {
-        all(withOtherPrefix: CatalogKey.of("check", node, check))
+        all(withSecondaryPrefix: CatalogKey.of("check", node, check))
     }
 }
 
@@ -49,7 +49,7 @@ extension StateStore {
             do {
                 try createSession(session, index: index)
             } catch {
-                return .refused(error.message)
+                return .rejected(error.message)
             }
             return .id(session.id)
         case .delete(let id):
@@ -58,25 +58,25 @@ extension StateStore {
         }
     }
 
-    private func createSession(_ session: Session, index: UInt64) throws(StateRefusal) {
-        guard !session.id.isEmpty else { throw StateRefusal("Missing session ID") }
+    private func createSession(_ session: Session, index: UInt64) throws(StateError) {
+        guard !session.id.isEmpty else { throw StateError("Missing session ID") }
         guard catalog.node(named: session.node) != nil else {
-            throw StateRefusal("Missing node registration")
+            throw StateError("Missing node registration")
         }
 
         for check in session.checkIDs {
             if check.isEmpty {
-                throw StateRefusal("failed check lookup: \(StateRefusal.missingValue)")
+                throw StateError("failed check lookup: \(StateError.missingValue)")
             }
 
             guard let stored = catalog.check(check, onNode: session.node)?.value else {
-                throw StateRefusal("Missing check '\(check)' registration")
+                throw StateError("Missing check '\(check)' registration")
             }
 
             // A check that tracks a session is critical until that session exists.
             let followsSession = stored.type == "session" && release.has(.checksFollowSessions)
             if stored.status == .critical && !followsSession {
-                throw StateRefusal("Check '\(check)' is in critical state")
+                throw StateError("Check '\(check)' is in critical state")
             }
         }
 
@@ -85,7 +85,7 @@ extension StateStore {
         session.modifyIndex = index
         tables.sessions.insert(session, index: index)
         touch(session)
-        updateChecks(following: session, .passing, index: index)
+        updateChecks(tracking: session, .passing, index: index)
     }
 
     /// Deletes a session, and releases or deletes its keys. Its prepared queries are deleted, too. The checks that
@@ -99,7 +99,7 @@ extension StateStore {
             releaseKeys(from: session, index: index)
             deleteQueries(ofSession: session.id, index: index)
 
-            for check in updateChecks(following: session, .critical, index: index) {
+            for check in updateChecks(tracking: session, .critical, index: index) {
                 ended += tables.sessions.dependents(ofCheck: check.id, onNode: check.node).map(\.id)
             }
         }

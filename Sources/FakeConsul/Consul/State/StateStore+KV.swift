@@ -3,7 +3,7 @@
 /// Changes to the KV store (`consul agent/consul/state/kvs.go`). Transactions use the same functions.
 extension StateStore {
     func apply(_ verb: String, _ pair: KVPair, index: UInt64) -> CommandResult {
-        do throws(StateRefusal) {
+        do throws(StateError) {
             switch verb {
             case "set":
                 setPair(pair, index: index)
@@ -22,12 +22,12 @@ extension StateStore {
             case "delete-cas":
                 return .accepted(deletePair(pair.key, ifModifyIndexIs: pair.modifyIndex, index: index))
             default:
-                throw StateRefusal("unknown KV verb \(GoQuote.quote(verb))")
+                throw StateError("unknown KV verb \(GoQuote.quote(verb))")
             }
 
             return .done
         } catch {
-            return .refused(error.message)
+            return .rejected(error.message)
         }
     }
 
@@ -69,10 +69,10 @@ extension StateStore {
 
     /// Sets a pair and acquires the key for the pair's session. Returns the stored pair, or nil if another session
     /// holds the key.
-    func lockPair(_ pair: KVPair, index: UInt64) throws(StateRefusal) -> KVPair? {
-        guard !pair.session.isEmpty else { throw StateRefusal("missing session") }
+    func lockPair(_ pair: KVPair, index: UInt64) throws(StateError) -> KVPair? {
+        guard !pair.session.isEmpty else { throw StateError("missing session") }
         guard tables.sessions[pair.session] != nil else {
-            throw StateRefusal("invalid session \(GoQuote.quote(pair.session))")
+            throw StateError("invalid session \(GoQuote.quote(pair.session))")
         }
 
         let existing = kv.pairs[pair.key]
@@ -86,8 +86,8 @@ extension StateStore {
     }
 
     /// Sets a pair and releases the key. Returns the stored pair, or nil if the pair's session doesn't hold the key.
-    func unlockPair(_ pair: KVPair, index: UInt64) throws(StateRefusal) -> KVPair? {
-        guard !pair.session.isEmpty else { throw StateRefusal("missing session") }
+    func unlockPair(_ pair: KVPair, index: UInt64) throws(StateError) -> KVPair? {
+        guard !pair.session.isEmpty else { throw StateError("missing session") }
         guard let existing = kv.pairs[pair.key], existing.session == pair.session else { return nil }
         var pair = pair
         pair.session = ""

@@ -11,10 +11,10 @@ indirect enum TransactionOperation: Sendable, BinaryCodable {
 
     func write(to writer: inout BinaryWriter) {
         switch self {
-        case .kv(let verb, let pair): writer.choice(1, verb, pair)
-        case .node(let verb, let node): writer.choice(2, verb, node)
-        case .service(let verb, let service, let node): writer.choice(3, verb, service, node)
-        case .check(let verb, let check): writer.choice(4, verb, check)
+        case .kv(let verb, let pair): writer.enumCase(1, verb, pair)
+        case .node(let verb, let node): writer.enumCase(2, verb, node)
+        case .service(let verb, let service, let node): writer.enumCase(3, verb, service, node)
+        case .check(let verb, let check): writer.enumCase(4, verb, check)
         }
     }
 
@@ -58,11 +58,11 @@ extension StateStore {
     func transact(_ operations: [TransactionOperation], index: UInt64) -> TransactionResult {
         let before = tables
         var result = TransactionResult()
-        for (place, operation) in operations.enumerated() {
+        for (position, operation) in operations.enumerated() {
             do {
-                result.items += try carryOut(operation, index: index)
+                result.items += try perform(operation, index: index)
             } catch {
-                result.failures.append(TransactionResult.Failure(operation: place, message: error.message))
+                result.failures.append(TransactionResult.Failure(operation: position, message: error.message))
             }
         }
 
@@ -75,32 +75,32 @@ extension StateStore {
         return result
     }
 
-    private func carryOut(
+    private func perform(
         _ operation: TransactionOperation,
         index: UInt64
-    ) throws(StateRefusal) -> [TransactionResult.Item] {
+    ) throws(StateError) -> [TransactionResult.Item] {
         switch operation {
         case .kv(let verb, let pair):
-            try carryOut(verb, pair, index: index)
+            try perform(verb, pair, index: index)
         case .node(let verb, let node):
-            try carryOut(verb, node, index: index).map { [.node($0)] } ?? []
+            try perform(verb, node, index: index).map { [.node($0)] } ?? []
         case .service(let verb, let service, let node):
-            try carryOut(verb, service, onNode: node, index: index).map { [.service($0)] } ?? []
+            try perform(verb, service, onNode: node, index: index).map { [.service($0)] } ?? []
         case .check(let verb, let check):
-            try carryOut(verb, check, index: index).map { [.check($0)] } ?? []
+            try perform(verb, check, index: index).map { [.check($0)] } ?? []
         }
     }
 
-    private func carryOut(
+    private func perform(
         _ verb: String,
         _ pair: KVPair,
         index: UInt64
-    ) throws(StateRefusal) -> [TransactionResult.Item] {
+    ) throws(StateError) -> [TransactionResult.Item] {
         let key = GoQuote.quote(pair.key.text)
         switch verb {
         case "get":
             guard let existing = kv.pairs[pair.key] else {
-                throw StateRefusal("key \(key) doesn't exist")
+                throw StateError("key \(key) doesn't exist")
             }
             return [.kv(existing)]
         case "get-or-empty":
@@ -113,11 +113,11 @@ extension StateStore {
             deleteTree(pair.key, index: index)
         case "delete-cas":
             guard deletePair(pair.key, ifModifyIndexIs: pair.modifyIndex, index: index) else {
-                throw StateRefusal("failed to delete key \(key), index is stale")
+                throw StateError("failed to delete key \(key), index is stale")
             }
         case "check-not-exists":
             if kv.pairs[pair.key] != nil {
-                throw StateRefusal("key \(key) exists")
+                throw StateError("key \(key) exists")
             }
         default:
             // Only reads return the value, to save space.
@@ -133,7 +133,7 @@ extension StateStore {
         _ pair: KVPair,
         _ key: String,
         index: UInt64
-    ) throws(StateRefusal) -> KVPair {
+    ) throws(StateError) -> KVPair {
         switch verb {
         case "set":
             return setPair(pair, index: index)
@@ -141,29 +141,29 @@ extension StateStore {
             if let set = compareAndSetPair(pair, index: index) {
                 return set
             }
-            throw StateRefusal("failed to set key \(key), index is stale")
+            throw StateError("failed to set key \(key), index is stale")
         case "lock":
             if let locked = try lockPair(pair, index: index) {
                 return locked
             }
-            throw StateRefusal("failed to lock key \(key), lock is already held")
+            throw StateError("failed to lock key \(key), lock is already held")
         case "unlock":
             if let unlocked = try unlockPair(pair, index: index) {
                 return unlocked
             }
-            throw StateRefusal("failed to unlock key \(key), lock isn't held, or is held by another session")
+            throw StateError("failed to unlock key \(key), lock isn't held, or is held by another session")
         case "check-session":
             return try checkSession(of: pair, key)
         case "check-index":
             return try checkIndex(of: pair, key)
         default:
-            throw StateRefusal("unknown KV verb \(GoQuote.quote(verb))")
+            throw StateError("unknown KV verb \(GoQuote.quote(verb))")
         }
     }
 
-    private func checkSession(of pair: KVPair, _ key: String) throws(StateRefusal) -> KVPair {
+    private func checkSession(of pair: KVPair, _ key: String) throws(StateError) -> KVPair {
         guard let existing = kv.pairs[pair.key] else {
-            throw StateRefusal("failed to check session, key \(key) doesn't exist")
+            throw StateError("failed to check session, key \(key) doesn't exist")
         }
 
         if existing.session.utf8.elementsEqual(pair.session.utf8) {
@@ -171,12 +171,12 @@ extension StateStore {
         }
 
         let sessions = "\(GoQuote.quote(existing.session)) != \(GoQuote.quote(pair.session))"
-        throw StateRefusal("failed session check for key \(key), current session \(sessions)")
+        throw StateError("failed session check for key \(key), current session \(sessions)")
     }
 
-    private func checkIndex(of pair: KVPair, _ key: String) throws(StateRefusal) -> KVPair {
+    private func checkIndex(of pair: KVPair, _ key: String) throws(StateError) -> KVPair {
         guard let existing = kv.pairs[pair.key] else {
-            throw StateRefusal("failed to check index, key \(key) doesn't exist")
+            throw StateError("failed to check index, key \(key) doesn't exist")
         }
 
         if existing.modifyIndex == pair.modifyIndex {
@@ -184,7 +184,7 @@ extension StateStore {
         }
 
         let indexes = "\(existing.modifyIndex) != \(pair.modifyIndex)"
-        throw StateRefusal("failed index check for key \(key), current modify index \(indexes)")
+        throw StateError("failed index check for key \(key), current modify index \(indexes)")
     }
 }
 
@@ -199,16 +199,16 @@ extension KVPair {
 /// Transaction operations on the catalog (`consul agent/consul/state/txn.go`). Each returns the record after the
 /// operation, or nil if it was deleted.
 extension StateStore {
-    func carryOut(_ verb: String, _ node: Node, index: UInt64) throws(StateRefusal) -> Node? {
+    func perform(_ verb: String, _ node: Node, index: UInt64) throws(StateError) -> Node? {
         if verb == "get" {
             do throws(FormatError) {
                 _ = try UUIDText.prefix(node.id)
             } catch {
-                throw StateRefusal("node lookup by ID failed: index error: \(error.message)")
+                throw StateError("node lookup by ID failed: index error: \(error.message)")
             }
         }
 
-        return try carryOut(
+        return try perform(
             verb,
             on: "Node",
             "node \(GoQuote.quote(node.name))",
@@ -218,48 +218,48 @@ extension StateStore {
             read: {
                 (node.id.isEmpty ? catalog.node(named: node.name) : catalog.node(id: node.id))?.value
             },
-            set: { () throws(StateRefusal) in try ensureNode(node, index: index) },
+            set: { () throws(StateError) in try ensureNode(node, index: index) },
             delete: { deleteNode(node.name, index: index) }
         )
     }
 
-    func carryOut(
+    func perform(
         _ verb: String,
         _ service: NodeService,
         onNode node: String,
         index: UInt64
-    ) throws(StateRefusal) -> NodeService? {
+    ) throws(StateError) -> NodeService? {
         let read = { [self] in catalog.service(service.id, onNode: node)?.value.service }
-        return try carryOut(
+        return try perform(
             verb,
             on: "Service",
             "service \(GoQuote.quote(service.id)) on node \(GoQuote.quote(node))",
             stored: read()?.indexes.modify,
             expected: service.indexes.modify,
             read: read,
-            set: { () throws(StateRefusal) in try ensureService(service, onNode: node, index: index) },
+            set: { () throws(StateError) in try ensureService(service, onNode: node, index: index) },
             delete: { deleteService(service.id, onNode: node, index: index) }
         )
     }
 
-    func carryOut(
+    func perform(
         _ verb: String,
         _ check: HealthCheck,
         index: UInt64
-    ) throws(StateRefusal) -> HealthCheck? {
+    ) throws(StateError) -> HealthCheck? {
         if check.node.isEmpty || check.id.isEmpty, let lookup = Self.failedLookups[verb] {
-            throw StateRefusal("\(lookup): \(StateRefusal.missingValue)")
+            throw StateError("\(lookup): \(StateError.missingValue)")
         }
 
         let read = { [self] in catalog.check(check.id, onNode: check.node)?.value }
-        return try carryOut(
+        return try perform(
             verb,
             on: "Check",
             "check \(GoQuote.quote(check.id)) on node \(GoQuote.quote(check.node))",
             stored: read()?.indexes.modify,
             expected: check.indexes.modify,
             read: read,
-            set: { () throws(StateRefusal) in try ensureCheck(check, index: index) },
+            set: { () throws(StateError) in try ensureCheck(check, index: index) },
             delete: { deleteCheck(check.id, onNode: check.node, index: index) }
         )
     }
@@ -276,22 +276,22 @@ extension StateStore {
     /// - Parameters:
     ///   - stored: the record's modify index, or nil if there is no such record.
     ///   - expected: the modify index that the client expects. For `cas`, 0 means that there must be no record.
-    private func carryOut<Record>(
+    private func perform<Record>(
         _ verb: String,
         on kind: String,
-        _ place: String,
+        _ subject: String,
         stored: UInt64?,
         expected: UInt64,
         read: () -> Record?,
-        set: () throws(StateRefusal) -> Void,
+        set: () throws(StateError) -> Void,
         delete: () -> Void
-    ) throws(StateRefusal) -> Record? {
+    ) throws(StateError) -> Record? {
         switch verb {
         case "get":
-            guard let existing = read() else { throw StateRefusal("\(place) doesn't exist") }
+            guard let existing = read() else { throw StateError("\(subject) doesn't exist") }
             return existing
         case "cas" where stored != (expected == 0 ? nil : expected):
-            throw StateRefusal("failed to set \(place), index is stale")
+            throw StateError("failed to set \(subject), index is stale")
         case "cas" where kind != "Service":
             // Consul discards the error here.
             try? set()
@@ -300,12 +300,12 @@ extension StateStore {
             try set()
             return read()
         case "delete-cas" where stored != expected:
-            throw StateRefusal("failed to delete \(place), index is stale")
+            throw StateError("failed to delete \(subject), index is stale")
         case "delete", "delete-cas":
             delete()
             return nil
         default:
-            throw StateRefusal("unknown \(kind) verb \(GoQuote.quote(verb))")
+            throw StateError("unknown \(kind) verb \(GoQuote.quote(verb))")
         }
     }
 }

@@ -7,16 +7,16 @@
 @dynamicMemberLookup final class StateStore {
     var release: ConsulRelease
     /// The range of the services' virtual IPs, from the server's configuration.
-    var virtualRange = VirtualIPs.standardRange
+    var virtualRange = VirtualIPs.defaultRange
     /// Exclusivity is unchecked, because mutations of different tables can overlap.
     @exclusivity(unchecked) var tables = StateSnapshot()
     let healthCache = HealthCache()
     let authorizers = AuthorizerCache()
     private var touched: [WatchKey] = []
     /// True until the state is restored from a snapshot. Stores that have applied every entry themselves are identical.
-    private(set) var isOriginal = true
+    private(set) var wasNeverRestored = true
 
-    init(_ release: ConsulRelease = .standard) {
+    init(_ release: ConsulRelease = .defaultRelease) {
         self.release = release
     }
 
@@ -70,7 +70,7 @@
     }
 
     /// The state after an entry, for servers that apply the entry later.
-    final class Step {
+    final class AppliedEntry {
         /// Copying all tables costs more than a KV write itself, so KV writes keep only the KV table.
         enum Tables {
             case kv(KVTable)
@@ -93,19 +93,19 @@
     }
 
     /// Adopts the state of another store that was identical before the entry. The two stores then share memory.
-    func adopt(_ step: Step, index: UInt64, at time: Instant) -> CommandResult {
-        step.touched.forEach(touch)
-        switch step.tables {
+    func adopt(_ entry: AppliedEntry, index: UInt64, at time: Instant) -> CommandResult {
+        entry.touched.forEach(touch)
+        switch entry.tables {
         case .kv(let kv):
             tables.kv = kv
             tables.appliedIndex = index
             tables.entryTime = time
         case .all(let all):
             tables = all
-            authorizers.forgetAll()
+            authorizers.removeAll()
         }
 
-        return step.result
+        return entry.result
     }
 
     /// `consul agent/consul/state/autopilot.go`.
@@ -134,18 +134,18 @@
 
     /// Replaces the state. This wakes no reads: the caller must run all parked queries again.
     func restore(_ snapshot: StateSnapshot) {
-        isOriginal = false
+        wasNeverRestored = false
         tables = snapshot
         tables.cut(to: release)
         touched.removeAll()
-        healthCache.forgetAll()
-        authorizers.forgetAll()
+        healthCache.removeAll()
+        authorizers.removeAll()
     }
 
     /// Records a change, so that reads that depend on it wake.
     func touch(_ key: WatchKey) {
         touched.append(key)
-        healthCache.forget(key)
+        healthCache.invalidate(key)
     }
 
     /// Returns the keys touched since the last call, in order. They can repeat.
@@ -178,7 +178,7 @@ extension StateStore {
 }
 
 /// The state store's reason for rejecting a change. The message is Consul's.
-typealias StateRefusal = FormatError
+typealias StateError = FormatError
 
 /// The tables of a state store after a given log entry. Taking a snapshot is cheap, because it shares all unchanged
 /// data with the store.

@@ -11,19 +11,19 @@ final class AutoTLS {
     private var usedIndex: UInt64 = 0
 
     /// The maximum delay between attempts.
-    private static let maxPause = Duration.seconds(600)
+    private static let maxRetryDelay = Duration.seconds(600)
 
     /// Starts requesting certificates if the agent's configuration enables it.
     static func start(of agent: Agent, in cluster: Cluster) {
-        guard agent.configuration.isGivenCertificates else { return }
+        guard agent.configuration.usesAutoTLS else { return }
 
         let work = AutoTLS(of: agent, in: cluster)
         agent.autoTLS = work
 
         // An agent that resumes from a checkpoint gets its certificate back first.
-        cluster.later(.zero, at: agent) { [unowned work] in
+        cluster.runAfter(.zero, at: agent) { [unowned work] in
             work.adoptCertificate()
-            work.awaitServer(pause: .milliseconds(10))
+            work.awaitServer(delay: .milliseconds(10))
         }
     }
 
@@ -82,16 +82,16 @@ final class AutoTLS {
 
     /// Waits until the agent has joined. This does not count as a failure, because Consul would call the `retry_join`
     /// addresses directly.
-    private func awaitServer(pause: Duration) {
+    private func awaitServer(delay: Duration) {
         guard agent.servers.isEmpty else { return refresh() }
-        cluster.later(pause, at: agent) { [unowned self] in
-            awaitServer(pause: min(pause * 2, .milliseconds(500)))
+        cluster.runAfter(delay, at: agent) { [unowned self] in
+            awaitServer(delay: min(delay * 2, .milliseconds(500)))
         }
     }
 
     private func refresh() {
         let request = request
-        _ = leaves.asked(for: request.key, at: cluster.now)
+        _ = leaves.access(for: request.key, at: cluster.now)
         leaves.whenRefreshed(request.key) { [unowned self] in refreshed(leaves[request.key]) }
         leaves.refresh(request, revalidates: false)
     }
@@ -120,7 +120,7 @@ final class AutoTLS {
         }
 
         // Without this delay, a certificate that is always due or a rate limit would keep virtual time from advancing.
-        cluster.later(.seconds(1), at: agent) { [unowned self] in refresh() }
+        cluster.runAfter(.seconds(1), at: agent) { [unowned self] in refresh() }
     }
 
     /// Retries immediately after the first failure, then with exponential backoff from one second and up to 25% jitter.
@@ -134,8 +134,8 @@ final class AutoTLS {
         )
 
         failures += 1
-        let pause = failures == 1 ? .zero : min(.seconds(1 << min(failures - 2, 10)), Self.maxPause)
-        let jitter = pause > .zero ? cluster.random.leaves.duration(upTo: pause / 4) : .zero
-        cluster.later(pause + jitter, at: agent) { [unowned self] in refresh() }
+        let delay = failures == 1 ? .zero : min(.seconds(1 << min(failures - 2, 10)), Self.maxRetryDelay)
+        let jitter = delay > .zero ? cluster.random.leaves.duration(upTo: delay / 4) : .zero
+        cluster.runAfter(delay + jitter, at: agent) { [unowned self] in refresh() }
     }
 }

@@ -7,7 +7,7 @@ extension CertificateAuthority {
     private static let retryDelay = Duration.seconds(5)
 
     func followPrimary() {
-        primary.readRoots(beyond: 0) { [unowned self] outcome in
+        primary.readRoots(after: 0) { [unowned self] outcome in
             switch outcome {
             case .failure(let error):
                 initializationFailed("failed to get CA roots from primary DC: \(error.message)")
@@ -40,10 +40,13 @@ extension CertificateAuthority {
 
             let number = leader.random.next()
             var random = leader.random.fork("intermediate \(number)")
-            let (asking, request) = try provider.intermediateRequest(state ?? CAProviderState(id: provider.id), &random)
+            let (pendingState, request) = try provider.intermediateRequest(
+                state ?? CAProviderState(id: provider.id),
+                &random
+            )
             primary.signIntermediate(request.pem) { [unowned self] outcome in
                 do throws(CryptoError) {
-                    let more = try intermediateSteps(outcome, asking, root, provider)
+                    let more = try intermediateSteps(outcome, pendingState, root, provider)
                     finishAdoption(steps + more, index: index)
                 } catch {
                     initializationFailed(error.message)
@@ -56,7 +59,7 @@ extension CertificateAuthority {
 
     private func intermediateSteps(
         _ outcome: Result<String, ConsulError>,
-        _ asking: CAProviderState,
+        _ pendingState: CAProviderState,
         _ root: CARoot,
         _ provider: ConsulCAProvider
     ) throws(CryptoError) -> [ConnectCommand] {
@@ -64,7 +67,7 @@ extension CertificateAuthority {
             throw CryptoError("primary datacenter refused to sign our intermediate CA certificate")
         }
 
-        let state = try provider.settingIntermediate(pem, root: root.rootCert, of: asking)
+        let state = try provider.settingIntermediate(pem, root: root.rootCert, of: pendingState)
         var active = root
         active.intermediateCerts = (root.intermediateCerts ?? []) + [pem]
         active.signingKeyID = CARoot.colonHex(try Certificate(pem: pem).subjectKeyID)
@@ -75,11 +78,11 @@ extension CertificateAuthority {
     /// Writes the steps to the log, and waits for the primary's next change.
     private func finishAdoption(_ steps: [ConnectCommand], index: UInt64) {
         finishInitialization(steps)
-        primary.readRoots(beyond: index) { [unowned self] outcome in
+        primary.readRoots(after: index) { [unowned self] outcome in
             if case .success(let (roots, next)) = outcome, next > index {
                 return adopt(roots, index: next)
             }
-            leader.later(Self.retryDelay) { [unowned self] in finishAdoption([], index: index) }
+            leader.runAfter(Self.retryDelay) { [unowned self] in finishAdoption([], index: index) }
         }
     }
 

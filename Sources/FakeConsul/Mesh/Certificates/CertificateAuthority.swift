@@ -5,7 +5,7 @@
 ///
 /// In the primary datacenter it creates the root. Secondary datacenters use that root; see
 /// `CertificateAuthority+Secondary`.
-final class CertificateAuthority: LeaderDuty {
+final class CertificateAuthority: LeaderRoutine {
     /// The state of the CA. The raw values appear in Consul's error messages.
     enum Phase: String {
         case uninitialized = "UNINITIALIZED"
@@ -16,7 +16,7 @@ final class CertificateAuthority: LeaderDuty {
 
     private static let pruneInterval = Duration.seconds(3600)
     /// Consul's `csrLimitWait`.
-    private static let longestWait = Duration.milliseconds(500)
+    private static let maxSigningWait = Duration.milliseconds(500)
 
     unowned let leader: any Leader
     unowned let primary: any PrimaryMesh
@@ -158,7 +158,7 @@ final class CertificateAuthority: LeaderDuty {
     /// Logs the failure and retries with exponential back-off (`retryLoopBackoffAbortOnSuccess`).
     func initializationFailed(_ message: String) {
         phase = .uninitialized
-        let pause = Duration.seconds(1 << min(failures, 8))
+        let delay = Duration.seconds(1 << min(failures, 8))
         failures += 1
         let line = AgentLog.Line(
             "agent.server.connect",
@@ -167,7 +167,7 @@ final class CertificateAuthority: LeaderDuty {
         )
 
         leader.log(.error, line)
-        leader.later(pause) { [unowned self] in
+        leader.runAfter(delay) { [unowned self] in
             if phase == .uninitialized {
                 begin()
             }
@@ -186,7 +186,7 @@ final class CertificateAuthority: LeaderDuty {
             return known
         }
 
-        let serial = takeSerial()
+        let serial = nextSerial()
         let number = leader.random.next()
         var random = leader.random.fork("authority \(number)")
         do throws(CryptoError) {
@@ -205,7 +205,7 @@ final class CertificateAuthority: LeaderDuty {
     }
 
     /// Returns an unused serial number. As in Consul, the first one is derived from the Raft index.
-    func takeSerial() -> UInt64 {
+    func nextSerial() -> UInt64 {
         let stored = connect.lastSerial
         lastSerial = max(lastSerial, stored == 0 ? leader.store.appliedIndex &+ 1 : stored) &+ 1
         return lastSerial
@@ -216,10 +216,10 @@ final class CertificateAuthority: LeaderDuty {
     func waitToSign(perSecond rate: Double) -> Duration? {
         guard rate > 0, rate.isFinite else { return .zero }
         let now = leader.now
-        let turn = nextSigning.map { $0.rate == rate ? max($0.time, now) : now } ?? now
-        guard turn - now <= Self.longestWait else { return nil }
-        nextSigning = (turn + .nanoseconds(Int64(min(1_000_000_000 / rate, 1e18))), rate)
-        return turn - now
+        let signingTime = nextSigning.map { $0.rate == rate ? max($0.time, now) : now } ?? now
+        guard signingTime - now <= Self.maxSigningWait else { return nil }
+        nextSigning = (signingTime + .nanoseconds(Int64(min(1_000_000_000 / rate, 1e18))), rate)
+        return signingTime - now
     }
 
     // MARK: Configuration updates
@@ -286,7 +286,7 @@ final class CertificateAuthority: LeaderDuty {
         }
         guard let state = connect.providerState(old.id) else { throw ConsulCAProvider.notInitialized }
 
-        let serial = takeSerial()
+        let serial = nextSerial()
         steps.append(.useSerial(serial))
         return try old.crossSign(
             Certificate(pem: root.rootCert),
@@ -302,9 +302,9 @@ final class CertificateAuthority: LeaderDuty {
     private func schedulePruning() {
         guard pruning == nil, connect.roots.contains(where: { $0.rotatedOutAt != nil }) else { return }
 
-        let served = (leader.now - leader.since).nanoseconds
+        let tenure = (leader.now - leader.since).nanoseconds
         let interval = Self.pruneInterval.nanoseconds
-        pruning = leader.later(.nanoseconds(interval - served % interval)) { [unowned self] in
+        pruning = leader.runAfter(.nanoseconds(interval - tenure % interval)) { [unowned self] in
             pruning = nil
             pruneRoots()
             schedulePruning()
@@ -322,5 +322,5 @@ final class CertificateAuthority: LeaderDuty {
 }
 
 extension Agent {
-    var authority: CertificateAuthority? { server?.leadership?.duty() }
+    var authority: CertificateAuthority? { server?.leadership?.routine() }
 }

@@ -16,7 +16,7 @@ enum ConnectCAEndpoint: Endpoint {
             throw .badRequest("The 'pem' query parameter must be a boolean value")
         }
 
-        return .read(Read(options: options, stampsErrors: true)) { (view) throws(ConsulError) in
+        return .read(Read(options: options, addsMetadataToErrors: true)) { (view) throws(ConsulError) in
             let (roots, index) = try view.trustedRoots()
             guard asPEM else { return .json(roots, index: index) }
 
@@ -30,15 +30,15 @@ enum ConnectCAEndpoint: Endpoint {
     }
 
     private static func configuration(_ call: Call) throws(ConsulError) -> Operation {
-        let asked = try call.queryOptions()
-        try call.refuseWithoutConnect()
+        let requested = try call.queryOptions()
+        try call.requireConnectOnServer()
         let options = QueryOptions(
-            datacenter: asked.datacenter,
-            token: asked.token,
-            consistency: asked.consistency == .stale ? .stale : .default
+            datacenter: requested.datacenter,
+            token: requested.token,
+            consistency: requested.consistency == .stale ? .stale : .default
         )
 
-        return .read(Read(options: options, isPlain: true)) { (view) throws(ConsulError) in
+        return .read(Read(options: options, omitsIndexHeaders: true)) { (view) throws(ConsulError) in
             guard view.agent.configuration.connect.isEnabled else { throw .connectNotEnabled }
             try view.authorizer().require(.write, .operator)
             guard let configuration = view.store.connect.configuration else {
@@ -49,15 +49,15 @@ enum ConnectCAEndpoint: Endpoint {
     }
 
     private static func configure(_ call: Call) throws(ConsulError) -> Operation {
-        let asked = try call.decode(CAConfiguration.shape) { CAConfiguration(&$0) }
-        try call.refuseWithoutConnect()
+        let requested = try call.decode(CAConfiguration.shape) { CAConfiguration(&$0) }
+        try call.requireConnectOnServer()
         let agent = call.agent
         return .write(Write(datacenter: call.datacenter, token: call.token)) { (view) throws(ConsulError) in
             guard view.agent.configuration.connect.isEnabled else { throw .connectNotEnabled }
 
             try view.authorizer().require(.write, .operator)
             do throws(ConsulError) {
-                return try view.updateAuthority(asked)
+                return try view.updateAuthority(requested)
             } catch {
                 // Consul only recognizes this error if the agent itself is the leader.
                 guard error.message == "CA Provider State is read-only",
@@ -86,7 +86,7 @@ enum ConnectCAEndpoint: Endpoint {
     /// Returns a service's leaf certificate. With an index, the call blocks until the certificate is renewed. Without
     /// one, the agent checks that the certificate is still valid.
     private static func leaf(_ call: Call) throws(ConsulError) -> Operation {
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         let options = try call.queryOptions()
         let request = LeafRequest(service: call.tailText, options: options)
         guard !request.service.isEmpty else {
@@ -105,7 +105,7 @@ enum ConnectCAEndpoint: Endpoint {
 
 extension Call {
     /// Throws if the agent is a server with Connect disabled. Such a server rejects the request without forwarding it.
-    func refuseWithoutConnect() throws(ConsulError) {
+    func requireConnectOnServer() throws(ConsulError) {
         if agent.identity.isServer, !agent.configuration.connect.isEnabled {
             throw .connectNotEnabled
         }
@@ -115,8 +115,8 @@ extension Call {
 extension ReadView {
     mutating func trustedRoots() throws(ConsulError) -> (roots: TrustedRoots, index: UInt64) {
         guard agent.configuration.connect.isEnabled else { throw .connectNotEnabled }
-        guard let told = store.connect.trustedRoots(watch: &watch) else { throw .authorityNotInitialized }
-        return told
+        guard let roots = store.connect.trustedRoots(watch: &watch) else { throw .authorityNotInitialized }
+        return roots
     }
 }
 
@@ -155,10 +155,10 @@ final class LeafRequest {
 
     /// Runs a non-blocking request, and calls `done` once the agent has a result.
     func perform(_ view: AgentView, _ done: @escaping Completion<Reply>) {
-        var again = view
+        var mutableView = view
         do throws(ConsulError) {
-            let reply = try run(&again)
-            guard reply.finding == .unchanged else { return done(.success(reply)) }
+            let reply = try run(&mutableView)
+            guard reply.changeStatus == .unchanged else { return done(.success(reply)) }
 
             view.leaves.whenRefreshed(key) { [self] in
                 let next = AgentView(
@@ -186,7 +186,7 @@ final class LeafRequest {
         }
 
         while true {
-            let entry = leaves.asked(for: key, at: view.now)
+            let entry = leaves.access(for: key, at: view.now)
             if let certificate = entry.certificate,
                 !options.blocks || options.minIndex < entry.index,
                 !mustRevalidate || entry.refresh != nil
@@ -209,7 +209,7 @@ final class LeafRequest {
 
             guard leaves[key]?.refresh == nil else {
                 var reply = leaves[key]?.certificate.map { Self.reply($0, isHit: false, age: .zero) } ?? .empty
-                reply.finding = .unchanged
+                reply.changeStatus = .unchanged
                 return reply
             }
 

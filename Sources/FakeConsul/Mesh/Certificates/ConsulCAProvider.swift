@@ -8,7 +8,7 @@ struct ConsulCAProvider: Sendable {
     let isPrimary: Bool
 
     /// The number of seconds by which certificates other than roots are backdated, to allow for clock drift.
-    private static let drift: Int64 = 60
+    private static let clockDrift: Int64 = 60
 
     var id: String { CAProviderState.id(of: settings, isPrimary: isPrimary) }
 
@@ -22,27 +22,27 @@ struct ConsulCAProvider: Sendable {
         _ random: inout SeededRandom
     ) throws(CryptoError) -> CAProviderState {
         var state = state
-        var made: (key: PrivateKey, publicKey: PublicKey)?
+        var generated: (key: PrivateKey, publicKey: PublicKey)?
         state.privateKey = settings.privateKey
 
         if settings.privateKey.isEmpty {
             let key = try settings.newPrivateKey(&random)
             let publicKey = key.publicKey
             state.privateKey = key.pem(with: publicKey)
-            made = (key, publicKey)
+            generated = (key, publicKey)
         }
 
         state.rootCert = settings.rootCert
         if settings.rootCert.isEmpty {
             let uid = Self.compactUID(&random)
-            let (key, publicKey) = if let made { made } else { try Self.pair(state.privateKey) }
+            let (key, publicKey) = if let generated { generated } else { try Self.keyPair(state.privateKey) }
             state.rootCert = try root(key, publicKey, serial: serial, at: now, uid: uid)
         }
 
         return state
     }
 
-    private static func pair(_ pem: String) throws(CryptoError) -> (key: PrivateKey, publicKey: PublicKey) {
+    private static func keyPair(_ pem: String) throws(CryptoError) -> (key: PrivateKey, publicKey: PublicKey) {
         do throws(CryptoError) {
             let key = try PrivateKey(pem: pem)
             return (key, key.publicKey)
@@ -63,11 +63,11 @@ struct ConsulCAProvider: Sendable {
             serial,
             from: now,
             for: settings.rootCertTTL,
-            [.certificateSigning, .listSigning, .digitalSignature]
+            [.certificateSigning, .crlSigning, .digitalSignature]
         )
 
         template.subject = DistinguishedName(commonName: commonName(uid: uid))
-        template.isAuthority = true
+        template.isCA = true
         template.authorityKeyID = template.subjectKeyID
         template.alternativeNames.uris = [SpiffeID.signing(for: clusterID).uri]
         return try template.signed(by: key, issuer: template.subject).pem
@@ -129,7 +129,7 @@ struct ConsulCAProvider: Sendable {
         var template = try Self.template(
             request.publicKey,
             serial,
-            from: now &- Self.drift,
+            from: now &- Self.clockDrift,
             for: settings.leafCertTTL,
             [.dataEncipherment, .keyAgreement, .digitalSignature, .keyEncipherment],
             issuer: issuer
@@ -154,14 +154,14 @@ struct ConsulCAProvider: Sendable {
         var template = try Self.template(
             request.publicKey,
             serial,
-            from: now &- Self.drift,
+            from: now &- Self.clockDrift,
             for: settings.intermediateCertTTL,
-            [.certificateSigning, .listSigning, .digitalSignature],
+            [.certificateSigning, .crlSigning, .digitalSignature],
             issuer: issuer
         )
 
         template.subject = request.subject
-        template.isAuthority = true
+        template.isCA = true
         template.pathLength = 0
         template.alternativeNames = request.alternativeNames
         return try template.signed(by: key, issuer: issuer.subject)
@@ -199,14 +199,14 @@ struct ConsulCAProvider: Sendable {
         var template = try Self.template(
             root.publicKey,
             serial,
-            from: now &- Self.drift,
+            from: now &- Self.clockDrift,
             for: .seconds(7 * 86_400),
             root.keyUsage,
             issuer: issuer
         )
 
         template.subject = root.subject
-        template.isAuthority = root.isAuthority
+        template.isCA = root.isCA
         template.pathLength = root.pathLength
         template.subjectKeyID = root.subjectKeyID
         template.alternativeNames = root.alternativeNames
@@ -258,7 +258,7 @@ struct ConsulCAProvider: Sendable {
             throw CryptoError("error parsing intermediate PEM: \(error.message)")
         }
 
-        guard intermediate.isAuthority else { throw CryptoError("intermediate is not a CA certificate") }
+        guard intermediate.isCA else { throw CryptoError("intermediate is not a CA certificate") }
 
         let uris = intermediate.alternativeNames.uris
         guard uris.count == 1 else {
@@ -291,13 +291,13 @@ extension ConsulCAProvider {
     init(
         _ configuration: CAConfiguration,
         isPrimary: Bool,
-        _ release: ConsulRelease = .standard
+        _ release: ConsulRelease = .defaultRelease
     ) throws(CryptoError) {
         let settings: CAProviderSettings
         do throws(CryptoError) {
             switch configuration.provider {
             case "consul": settings = try CAProviderSettings.forConsul(configuration.config, release)
-            case "vault", "aws-pca": throw Self.refusal(configuration, release)
+            case "vault", "aws-pca": throw Self.externalProviderError(configuration, release)
             default: throw CryptoError("unknown CA provider \(GoQuote.quote(configuration.provider))")
             }
         } catch {
@@ -311,12 +311,12 @@ extension ConsulCAProvider {
 
     /// Returns the error for a provider that depends on an external service. The simulation has no such service, so
     /// this is Consul's error for an unreachable one (`consul agent/connect/ca/provider_vault.go`, `provider_aws.go`).
-    private static func refusal(
+    private static func externalProviderError(
         _ configuration: CAConfiguration,
         _ release: ConsulRelease
     ) -> CryptoError {
         do throws(CryptoError) {
-            let settings = try CAProviderSettings.forForeignProvider(configuration, release)
+            let settings = try CAProviderSettings.forExternalProvider(configuration, release)
             return configuration.provider == "vault" ? unreachableVault(configuration) : unusableAWS(settings)
         } catch {
             return error
@@ -326,7 +326,7 @@ extension ConsulCAProvider {
     private static func unreachableVault(_ configuration: CAConfiguration) -> CryptoError {
         let given = configuration["Address"]?.text ?? ""
         let address = given.isEmpty ? "https://127.0.0.1:8200" : given
-        return CryptoError(ClientURL.refusedConnection(to: address + "/v1/auth/token/lookup-self"))
+        return CryptoError(ClientURL.connectionRefusedError(to: address + "/v1/auth/token/lookup-self"))
     }
 
     private static func unusableAWS(_ settings: CAProviderSettings) -> CryptoError {

@@ -17,7 +17,7 @@ extension LeaderView {
         let rate = provider.settings.csrMaxPerSecond
         guard let wait = agent.authority?.waitToSign(perSecond: rate) else { throw .signingRateLimited }
 
-        let serial = agent.authority?.takeSerial() ?? 1
+        let serial = agent.authority?.nextSerial() ?? 1
         let now = now.seconds
         let leaf = try withServerErrors { () throws(CryptoError) in
             try Self.checkExpiry(of: root.rootCert, "root", at: now)
@@ -66,7 +66,7 @@ extension LeaderView {
         }
 
         let connect = store.connect
-        let serial = agent.authority?.takeSerial() ?? 1
+        let serial = agent.authority?.nextSerial() ?? 1
         let now = now.seconds
         let certificate = try withServerErrors { () throws(CryptoError) in
             let provider = try ConsulCAProvider(configuration, isPrimary: true)
@@ -159,12 +159,12 @@ extension LeaderView {
         return id
     }
 
-    private static func checkExpiry(of pem: String, _ what: String, at now: Int64) throws(CryptoError) {
+    private static func checkExpiry(of pem: String, _ kind: String, at now: Int64) throws(CryptoError) {
         let certificate = try Certificate(pem: pem)
         guard certificate.notAfter < now else { return }
         let nanoseconds = certificate.notAfter.multipliedReportingOverflow(by: 1_000_000_000).0
         let time = Timestamp.goString(nanoseconds: nanoseconds)
-        throw CryptoError("\(what) expired: certificate expired, expiration date: \(time) ")
+        throw CryptoError("\(kind) expired: certificate expired, expiration date: \(time) ")
     }
 }
 
@@ -217,7 +217,7 @@ struct IssuedCertificate: JSONWritable {
 
 /// Updates the configuration of the certificate authority, which may rotate the root (`CAManager UpdateConfiguration`).
 extension LeaderView {
-    mutating func updateAuthority(_ asked: CAConfiguration) throws(ConsulError) -> Prepared {
+    mutating func updateAuthority(_ requested: CAConfiguration) throws(ConsulError) -> Prepared {
         guard let server = agent.server, let authority = agent.authority else { throw .noClusterLeader }
 
         let phase = authority.phase
@@ -233,21 +233,22 @@ extension LeaderView {
         }
 
         let current = completed ?? stored
-        if let state = asked.state, !state.isEmpty, state != current.state {
+        if let state = requested.state, !state.isEmpty, state != current.state {
             throw .internal("CA Provider State is read-only")
         }
 
-        var asked = asked
-        asked.clusterID = current.clusterID
-        asked.state = asked.testState ?? (asked.provider.hasSameBytes(as: current.provider) ? current.state : nil)
+        var requested = requested
+        requested.clusterID = current.clusterID
+        requested.state =
+            requested.testState ?? (requested.provider.hasSameBytes(as: current.provider) ? current.state : nil)
 
-        if asked.hasSameSettings(as: current) {
+        if requested.hasSameSettings(as: current) {
             return .reply(.empty)
         }
 
         // The steps below use the leader's random number generator. Sync its state, so that no ID is generated twice.
         server.random = random
-        let next = asked
+        let next = requested
         let steps = try withServerErrors { () throws(CryptoError) in
             try authority.prepareUpdate(to: next, from: current)
         }
@@ -266,7 +267,7 @@ extension LeaderView {
         switch outcome {
         case .failure(let error):
             .failure(error)
-        case .success(.refused(let message)):
+        case .success(.rejected(let message)):
             .failure(.internal(message))
         case .success(.accepted(false)):
             .failure(.internal("could not atomically update roots and config"))

@@ -17,7 +17,7 @@ final class LeafCertificates {
         fileprivate var rotationStart: Instant?
         fileprivate var rateLimitErrors = 0
         fileprivate var lastRateLimit: LeafStatus.RateLimit?
-        fileprivate var askedAt: Instant
+        fileprivate var lastUsedAt: Instant
         /// The time of the last request to the leader, and its metric label if it failed.
         fileprivate var attempt: (time: Instant, failure: String?)?
 
@@ -72,15 +72,15 @@ final class LeafCertificates {
     subscript(key: KVKey) -> Entry? { entries[key] }
 
     /// Returns the entry for a key and marks it as recently used. Creates the entry if necessary.
-    func asked(for key: KVKey, at now: Instant) -> Entry {
-        var entry = entries[key] ?? Entry(askedAt: now)
-        if now - entry.askedAt > Self.timeToLive, entry.refresh == nil {
-            entry = Entry(askedAt: now)
+    func access(for key: KVKey, at now: Instant) -> Entry {
+        var entry = entries[key] ?? Entry(lastUsedAt: now)
+        if now - entry.lastUsedAt > Self.timeToLive, entry.refresh == nil {
+            entry = Entry(lastUsedAt: now)
         }
 
-        entry.askedAt = now
+        entry.lastUsedAt = now
         if entries[key] == nil {
-            makeRoom()
+            evictIfFull()
         }
 
         entries[key] = entry
@@ -89,13 +89,13 @@ final class LeafCertificates {
 
     /// Adds a previously issued certificate to the cache.
     func adopt(_ certificate: IssuedCertificate, for key: KVKey) {
-        entries[key] = Entry(certificate: certificate, fetchedAt: now, askedAt: now)
+        entries[key] = Entry(certificate: certificate, fetchedAt: now, lastUsedAt: now)
     }
 
-    private func makeRoom() {
+    private func evictIfFull() {
         guard entries.count >= Self.capacity else { return }
         let idle = entries.filter { $0.value.refresh == nil }
-        let oldest = idle.min { ($0.value.askedAt, $0.key) < ($1.value.askedAt, $1.key) }
+        let oldest = idle.min { ($0.value.lastUsedAt, $0.key) < ($1.value.lastUsedAt, $1.key) }
         if let oldest {
             entries[oldest.key] = nil
         }
@@ -103,11 +103,11 @@ final class LeafCertificates {
 
     @discardableResult
     private func later(_ delay: Duration, _ work: @escaping () -> Void) -> EventID {
-        cluster.machines.later(delay, at: agent, work)
+        cluster.machines.runAfter(delay, at: agent, work)
     }
 
     private func readRoots(
-        beyond index: UInt64,
+        after index: UInt64,
         _ completed: @escaping Completion<(TrustedRoots, UInt64)>
     ) {
         cluster.readRoots(in: agent.identity.datacenter, from: agent, minIndex: index, completed)
@@ -122,14 +122,14 @@ final class LeafCertificates {
         let key = request.key
         let number = lastRefresh
         entries[key]?.refresh = number
-        readRoots(beyond: 0) { [unowned self] outcome in
+        readRoots(after: 0) { [unowned self] outcome in
             guard entries[key]?.refresh == number else { return }
 
             switch outcome {
             case .failure(let error):
                 finishRefresh(of: key, error: error)
             case .success(let (roots, index)):
-                judge(request, roots, index: index, revalidates: revalidates)
+                renewIfNeeded(request, roots, index: index, revalidates: revalidates)
             }
         }
     }
@@ -138,7 +138,7 @@ final class LeafCertificates {
         afterRefresh[key, default: []].append(work)
     }
 
-    private func judge(_ request: LeafRequest, _ roots: TrustedRoots, index: UInt64, revalidates: Bool) {
+    private func renewIfNeeded(_ request: LeafRequest, _ roots: TrustedRoots, index: UInt64, revalidates: Bool) {
         let key = request.key
         guard let entry = entries[key],
             let certificate = entry.certificate
@@ -218,7 +218,7 @@ final class LeafCertificates {
             entries[key]?.wait = nil
             guard wait.renewsAt <= now else { return finishRefresh(of: key) }
 
-            readRoots(beyond: 0) { [unowned self] outcome in
+            readRoots(after: 0) { [unowned self] outcome in
                 switch outcome {
                 case .failure(let error): finishRefresh(of: key, error: error)
                 case .success(let (roots, _)): issue(wait.request, roots)
@@ -250,7 +250,7 @@ final class LeafCertificates {
         guard !isWatchingRoots else { return }
 
         isWatchingRoots = true
-        readRoots(beyond: index) { [unowned self] outcome in
+        readRoots(after: index) { [unowned self] outcome in
             isWatchingRoots = false
             guard case .success(let (roots, next)) = outcome else {
                 later(.seconds(1)) { [unowned self] in
@@ -325,7 +325,7 @@ final class LeafCertificates {
             return try view.signLeaf(signed.pem) { issued = $0 }
         } completed: { [unowned self] outcome in
             if case .failure(let error) = outcome {
-                return refused(error, request.key)
+                return signingFailed(error, request.key)
             }
 
             entries[request.key]?.attempt = (now, nil)
@@ -337,20 +337,20 @@ final class LeafCertificates {
 
     /// Handles a failed signing request. If it was only rate limited, the agent keeps its certificate and retries
     /// later.
-    private func refused(_ error: ConsulError, _ key: KVKey) {
-        let isLimited = error == .signingRateLimited
-        entries[key]?.attempt = (now, isLimited ? "rate_limited" : "signing_error")
+    private func signingFailed(_ error: ConsulError, _ key: KVKey) {
+        let isRateLimited = error == .signingRateLimited
+        entries[key]?.attempt = (now, isRateLimited ? "rate_limited" : "signing_error")
         agent.metrics.count(
-            isLimited ? .leafRateLimited : .leafRefused,
-            isLimited ? [] : ["signing_error"],
+            isRateLimited ? .leafRateLimited : .leafRefused,
+            isRateLimited ? [] : ["signing_error"],
             at: now
         )
 
-        if isLimited, let errors = entries[key]?.rateLimitErrors {
+        if isRateLimited, let errors = entries[key]?.rateLimitErrors {
             entries[key]?.lastRateLimit = LeafStatus.RateLimit(time: now, consecutiveErrors: errors + 1)
         }
 
-        guard isLimited, let entry = entries[key], entry.certificate != nil else {
+        guard isRateLimited, let entry = entries[key], entry.certificate != nil else {
             return finishRefresh(of: key, error: error)
         }
 

@@ -3,7 +3,7 @@
 /// The mesh operations that the leader of a secondary datacenter calls in the primary datacenter.
 protocol PrimaryMesh: AnyObject {
     /// Reads the roots. Blocks until their index is greater than `index`, unless that is 0.
-    func readRoots(beyond index: UInt64, _ completed: @escaping Completion<(TrustedRoots, UInt64)>)
+    func readRoots(after index: UInt64, _ completed: @escaping Completion<(TrustedRoots, UInt64)>)
     /// Signs a request for an intermediate certificate. Both are PEM-encoded.
     func signIntermediate(_ request: String, _ completed: @escaping Completion<String>)
     func readFederationStates(_ completed: @escaping Completion<[FederationState]>)
@@ -11,7 +11,7 @@ protocol PrimaryMesh: AnyObject {
 }
 
 extension Leadership: PrimaryMesh {
-    func readRoots(beyond index: UInt64, _ completed: @escaping Completion<(TrustedRoots, UInt64)>) {
+    func readRoots(after index: UInt64, _ completed: @escaping Completion<(TrustedRoots, UInt64)>) {
         cluster.readRoots(
             in: agent.primaryDatacenter,
             from: agent,

@@ -16,9 +16,9 @@ struct BoundGateway {
     }
 
     /// Creates a gateway whose listeners have no routes or certificates yet.
-    init(gateway: ConfigEntry, earlier: ConfigEntry?) {
+    init(gateway: ConfigEntry, existing: ConfigEntry?) {
         self.gateway = gateway
-        bound = earlier ?? ConfigEntry(.boundAPIGateway, name: gateway.name)
+        bound = existing ?? ConfigEntry(.boundAPIGateway, name: gateway.name)
         bound.body.set("Kind", ConfigKind.boundAPIGateway.rawValue)
         listeners = gateway.body.records("Listeners").map(Listener.init)
         services = Self.services(of: bound)
@@ -27,7 +27,7 @@ struct BoundGateway {
     /// Creates a gateway with its current routes and certificates. Returns nil if its listeners have changed since they
     /// were bound.
     init?(gateway: ConfigEntry, bound: ConfigEntry) {
-        self.init(gateway: gateway, earlier: bound)
+        self.init(gateway: gateway, existing: bound)
         let known = bound.body.records("Listeners")
         guard known.map({ $0.text("Name") }) == listeners.map(\.name) else { return nil }
 
@@ -43,7 +43,7 @@ struct BoundGateway {
     }
 
     /// Returns the command that stores the bindings, or none if the existing entry already has them.
-    func update(_ earlier: ConfigEntry?) -> [ConfigEntryCommand] {
+    func update(_ existing: ConfigEntry?) -> [ConfigEntryCommand] {
         var entry = bound
         entry.body["Listeners"] = .list(listeners.map { .record($0.record) })
         entry.body["Services"] = .map(
@@ -54,9 +54,9 @@ struct BoundGateway {
             )
         )
 
-        let isSame = earlier.map { earlier in
-            Self.names(entry.body.records("Listeners")) == Self.names(earlier.body.records("Listeners"))
-                && services == Self.services(of: earlier)
+        let isSame = existing.map { existing in
+            Self.names(entry.body.records("Listeners")) == Self.names(existing.body.records("Listeners"))
+                && services == Self.services(of: existing)
         }
 
         return isSame == true ? [] : [ConfigEntryCommand(.upsert, entry, isConditional: true)]
@@ -82,12 +82,12 @@ struct BoundGateway {
 
     /// Binds the certificates that exist. Returns a condition for each listener.
     mutating func bindCertificates(_ store: StateStore) -> [GatewayCondition] {
-        let asked = gateway.body.records("Listeners").map {
+        let requested = gateway.body.records("Listeners").map {
             $0.record("TLS")?.records("Certificates") ?? []
         }
         return listeners.indices.map { index in
             var missing: String?
-            for certificate in asked[index] {
+            for certificate in requested[index] {
                 let name = certificate.text("Name")
                 let kind = ConfigKind(rawValue: certificate.text("Kind")) ?? .inlineCertificate
                 if store.configEntries[kind, name] == nil {
@@ -144,15 +144,15 @@ struct BoundGateway {
         var didBind = false
         var error: String?
         for index in listeners.indices where parent.section.isEmpty || parent.section == listeners[index].name {
-            switch refusal(
+            switch bindingError(
                 of: route,
                 at: listeners[index],
                 isAccepted,
                 isNamed: !parent.section.isEmpty
             ) {
-            case .some(let refusal):
-                if !refusal.isEmpty {
-                    error = refusal
+            case .some(let reason):
+                if !reason.isEmpty {
+                    error = reason
                 }
             case nil:
                 didBind = true
@@ -181,14 +181,14 @@ struct BoundGateway {
 
     /// Returns the reason why a route can't be bound to a listener, or nil if it can. The reason is empty if the
     /// listener has another protocol and the route doesn't name it.
-    private func refusal(
+    private func bindingError(
         of route: ConfigEntry,
         at listener: Listener,
         _ isAccepted: Bool,
         isNamed: Bool
     ) -> String? {
         let failed = "failed to bind route to gateway \(gateway.name)"
-        if !gateway.conditions.holds(.gatewayAccepted) {
+        if !gateway.conditions.hasStatus(.gatewayAccepted) {
             return "\(failed): gateway has not been accepted"
         }
         if !isAccepted {
@@ -215,8 +215,8 @@ struct BoundGateway {
         }
 
         for (service, routes) in services.pairs {
-            let left = routes.filter { !$0.isReference(to: route) }
-            services[service] = left.isEmpty ? nil : left
+            let remaining = routes.filter { !$0.isReference(to: route) }
+            services[service] = remaining.isEmpty ? nil : remaining
         }
 
         return true
@@ -275,7 +275,7 @@ extension ConfigEntry {
 
     /// Returns true if one of the route's hostnames matches that of a listener (`FilteredHostnames`).
     fileprivate func matches(host: String) -> Bool {
-        let hosts = body.texts("Hostnames")
+        let hosts = body.strings("Hostnames")
         guard !hosts.isEmpty else { return true }
 
         let isWildcard = host.utf8.contains(UInt8(ascii: "*"))

@@ -5,7 +5,7 @@ enum FederationStateEndpoint: Endpoint {
     static let routes = [
         Route("/v1/internal/federation-states", (.get, list)),
         Route("/v1/internal/federation-states/mesh-gateways", (.get, meshGateways)),
-        Route("/v1/internal/federation-state/", (.get, one)),
+        Route("/v1/internal/federation-state/", (.get, readOne)),
     ]
 
     private static func list(_ call: Call) throws(ConsulError) -> Operation {
@@ -18,14 +18,14 @@ enum FederationStateEndpoint: Endpoint {
     }
 
     /// Returns the state of the datacenter in the path. `?dc` selects the datacenter that serves the request.
-    private static func one(_ call: Call) throws(ConsulError) -> Operation {
-        let name = try call.name(orRefuse: "Missing datacenter name")
+    private static func readOne(_ call: Call) throws(ConsulError) -> Operation {
+        let name = try call.name(orReject: "Missing datacenter name")
         let options = try call.queryOptions()
         return read(options, "get") { (view) throws(ConsulError) in
             try view.initialAuthorizer().require(.read, .operator)
             let index = view.store.federationStates.index
             guard let state = view.store.federationStates.get(name, watch: &view.watch) else {
-                return Reply(.notFound, index: index, finding: .notFound).with(.late)
+                return Reply(.notFound, index: index, changeStatus: .notFound).with(.late)
             }
 
             let meta = queryMeta(view.contact, index: max(1, index))
@@ -43,21 +43,21 @@ enum FederationStateEndpoint: Endpoint {
         let options = try call.queryOptions()
         return read(options, "list_mesh_gateways") { (view) throws(ConsulError) in
             _ = try view.authorizer()
-            var shown: SortedMap<[CheckServiceNode]> = [:]
-            var hidesSome = false
+            var gateways: SortedMap<[CheckServiceNode]> = [:]
+            var isFiltered = false
             for state in view.store.federationStates.list(watch: &view.watch) where !state.meshGateways.isEmpty {
                 let seen = try view.visible(state.meshGateways)
-                hidesSome = hidesSome || seen.hidesSome
+                isFiltered = isFiltered || seen.isFiltered
                 // A datacenter without visible gateways is omitted.
                 if !seen.elements.isEmpty {
-                    shown[state.datacenter] = seen.elements
+                    gateways[state.datacenter] = seen.elements
                 }
             }
 
-            return .json(index: view.store.federationStates.index) { [shown] json in
-                json.showsNil = true
-                shown.write(to: &json)
-            }.filtered(hidesSome)
+            return .json(index: view.store.federationStates.index) { [gateways] json in
+                json.writesNilAsNull = true
+                gateways.write(to: &json)
+            }.filtered(isFiltered)
         }
     }
 
@@ -69,7 +69,7 @@ enum FederationStateEndpoint: Endpoint {
         .read(
             Read(
                 options: options,
-                stampsErrors: true,
+                addsMetadataToErrors: true,
                 metric: MetricsKey(.federationState, [operation]),
                 run: run
             )
@@ -77,7 +77,7 @@ enum FederationStateEndpoint: Endpoint {
     }
 }
 
-extension CheckServiceNode: Guarded {
+extension CheckServiceNode: ACLFilterable {
     func isVisible(to authorizer: Authorizer) -> Bool {
         authorizer.allows(.read, .node(node.name)) && authorizer.allows(.read, .service(service.name))
     }
@@ -86,14 +86,14 @@ extension CheckServiceNode: Guarded {
 /// Exchanges the mesh gateways of all datacenters. Each leader writes its datacenter's state in the primary datacenter,
 /// and the other leaders copy all states from there (`consul agent/consul/leader_federation_state_ae.go`,
 /// `federation_state_replication.go`).
-final class FederationExchange: LeaderDuty {
+final class FederationExchange: LeaderRoutine {
     private static let retryDelay = Duration.seconds(60)
 
     private unowned let leader: any Leader
     private unowned let primary: any PrimaryMesh
     /// The index at which the datacenter's own state was last written. Nil if it must be written.
     private var writtenIndex: UInt64?
-    private var isPausing = false
+    private var isPaused = false
 
     init(of leader: any Leader, with primary: any PrimaryMesh) {
         self.leader = leader
@@ -101,7 +101,7 @@ final class FederationExchange: LeaderDuty {
     }
 
     func begin() {
-        copyStates()
+        replicateStates()
         writeOwnState()
     }
 
@@ -114,7 +114,7 @@ final class FederationExchange: LeaderDuty {
 
     func primaryApplied(_ command: Command) {
         if case .federation = command {
-            copyStates()
+            replicateStates()
         }
     }
 
@@ -126,7 +126,7 @@ final class FederationExchange: LeaderDuty {
             store.federationStates.index
         )
 
-        guard !isPausing, writtenIndex.map({ $0 < index }) ?? true else { return }
+        guard !isPaused, writtenIndex.map({ $0 < index }) ?? true else { return }
 
         writtenIndex = index
         if leader.identity.release.has(.federationPause) {
@@ -150,41 +150,41 @@ final class FederationExchange: LeaderDuty {
         primary.write(state) { [unowned self] outcome in
             guard case .failure = outcome else { return }
             writtenIndex = nil
-            leader.later(Self.retryDelay) { [unowned self] in writeOwnState() }
+            leader.runAfter(Self.retryDelay) { [unowned self] in writeOwnState() }
         }
     }
 
     private func pause() {
         let interval = leader.configuration.connect.federationInterval
-        isPausing = true
-        leader.later(interval > .zero ? interval : .seconds(5)) { [unowned self] in
-            isPausing = false
+        isPaused = true
+        leader.runAfter(interval > .zero ? interval : .seconds(5)) { [unowned self] in
+            isPaused = false
             writeOwnState()
         }
     }
 
     /// Replicates the states of all datacenters from the primary datacenter.
-    private func copyStates() {
+    private func replicateStates() {
         guard !leader.isInPrimaryDatacenter else { return }
 
         primary.readFederationStates { [unowned self] outcome in
             switch outcome {
             case .success(let states): replaceStates(by: states)
-            case .failure: leader.later(Self.retryDelay) { [unowned self] in copyStates() }
+            case .failure: leader.runAfter(Self.retryDelay) { [unowned self] in replicateStates() }
             }
         }
     }
 
-    private func replaceStates(by theirs: [FederationState]) {
+    private func replaceStates(by primaryStates: [FederationState]) {
         let own = leader.store.federationStates
-        let changed = theirs.filter { own[$0.datacenter]?.primaryModifyIndex != $0.primaryModifyIndex }
+        let changed = primaryStates.filter { own[$0.datacenter]?.primaryModifyIndex != $0.primaryModifyIndex }
         if !changed.isEmpty {
             leader.propose(.federation(changed.map { .set($0) }))
         }
 
-        let gone = own.all.map(\.datacenter).filter { name in !theirs.contains { $0.datacenter == name } }
-        if !gone.isEmpty {
-            leader.propose(.federation(gone.map { .delete(id: $0) }))
+        let removed = own.all.map(\.datacenter).filter { name in !primaryStates.contains { $0.datacenter == name } }
+        if !removed.isEmpty {
+            leader.propose(.federation(removed.map { .delete(id: $0) }))
         }
     }
 }

@@ -63,13 +63,14 @@ struct GatewayCondition {
     var status: String { record.text("Status") }
     var subject: Subject { record.record("Resource").map(Subject.init) ?? .whole }
 
-    func isAbout(_ other: GatewayCondition) -> Bool {
+    func hasSameTypeAndSubject(_ other: GatewayCondition) -> Bool {
         type == other.type && subject == other.subject
     }
 
     /// Returns true if both conditions are equal, apart from their times.
     func isSame(as other: GatewayCondition) -> Bool {
-        isAbout(other) && ["Status", "Reason", "Message"].allSatisfy { record.text($0) == other.record.text($0) }
+        hasSameTypeAndSubject(other)
+            && ["Status", "Reason", "Message"].allSatisfy { record.text($0) == other.record.text($0) }
     }
 
     static func precedes(_ a: GatewayCondition, _ b: GatewayCondition) -> Bool {
@@ -158,7 +159,7 @@ extension ConfigEntry {
 extension [GatewayCondition] {
     mutating func set(_ conditions: [GatewayCondition]) {
         for condition in conditions {
-            let index = firstIndex { $0.isAbout(condition) }
+            let index = firstIndex { $0.hasSameTypeAndSubject(condition) }
             if let index {
                 if !self[index].isSame(as: condition) {
                     self[index] = condition
@@ -169,8 +170,8 @@ extension [GatewayCondition] {
         }
     }
 
-    func holds(_ condition: GatewayCondition) -> Bool {
-        contains { $0.isAbout(condition) && $0.status == condition.status }
+    func hasStatus(_ condition: GatewayCondition) -> Bool {
+        contains { $0.hasSameTypeAndSubject(condition) && $0.status == condition.status }
     }
 
     /// Returns the command that stores these conditions, or none if the entry already has them. New conditions get the

@@ -10,11 +10,11 @@ struct GatewayController {
     let now: Instant
 
     /// Returns true if changes to entries of this kind can affect gateways or routes.
-    static func follows(_ kind: ConfigKind) -> Bool {
-        kind.hasStatusController || kind == .boundAPIGateway || kind.isCertificate || leadsToServices(kind)
+    static func isRelevant(_ kind: ConfigKind) -> Bool {
+        kind.hasStatusController || kind == .boundAPIGateway || kind.isCertificate || affectsRouting(kind)
     }
 
-    private static func leadsToServices(_ kind: ConfigKind) -> Bool {
+    private static func affectsRouting(_ kind: ConfigKind) -> Bool {
         kind.isPartOfDiscoveryChain || kind == .serviceDefaults || kind == .proxyDefaults
     }
 
@@ -37,17 +37,17 @@ struct GatewayController {
         case .httpRoute, .tcpRoute:
             return entry.map(reconcile(route:)) ?? unbinding(of: kind, name)
         case .fileSystemCertificate, .inlineCertificate:
-            return gateways.filter { $0.namesCertificate(name) }.flatMap(reconcile(gateway:))
+            return gateways.filter { $0.referencesCertificate(name) }.flatMap(reconcile(gateway:))
         default:
-            return Self.leadsToServices(kind) ? routes.flatMap(reconcile(route:)) : []
+            return Self.affectsRouting(kind) ? routes.flatMap(reconcile(route:)) : []
         }
     }
 
     // MARK: Gateways
 
     private func reconcile(gateway: ConfigEntry) -> [ConfigEntryCommand] {
-        let earlier = store.configEntries[.boundAPIGateway, gateway.name]
-        var bound = BoundGateway(gateway: gateway, earlier: earlier)
+        let existing = store.configEntries[.boundAPIGateway, gateway.name]
+        var bound = BoundGateway(gateway: gateway, existing: existing)
         let certificates = bound.bindCertificates(store)
         let areValid = certificates.allSatisfy { $0.status == "True" }
         var conditions: [GatewayCondition] = []
@@ -56,9 +56,9 @@ struct GatewayController {
 
         for route in routes {
             var routeConditions = route.conditions
-            let binding = bound.bind(route, accepted: routeConditions.holds(.routeAccepted))
+            let binding = bound.bind(route, accepted: routeConditions.hasStatus(.routeAccepted))
             for parent in route.parents where parent.name == gateway.name {
-                routeConditions.removeAll { $0.isAbout(.bound(parent)) }
+                routeConditions.removeAll { $0.hasSameTypeAndSubject(.bound(parent)) }
             }
 
             routeConditions.set(binding.conditions)
@@ -66,7 +66,7 @@ struct GatewayController {
         }
 
         conditions.set(bound.conflicts)
-        return conditions.update(gateway, at: now) + commands + bound.update(earlier)
+        return conditions.update(gateway, at: now) + commands + bound.update(existing)
     }
 
     private func deletion(ofBound name: String) -> [ConfigEntryCommand] {
@@ -102,18 +102,18 @@ struct GatewayController {
             conditions.set([.noUpstreams])
         }
 
-        let isAccepted = route.conditions.holds(.routeAccepted)
+        let isAccepted = route.conditions.hasStatus(.routeAccepted)
         var bindings: [GatewayCondition] = []
         var commands: [ConfigEntryCommand] = []
         var changes: [ConfigEntryCommand] = []
 
-        for (earlier, entry) in boundGateways {
+        for (existing, entry) in boundGateways {
             var bound = entry
             let binding = bound.bind(route, accepted: isAccepted)
             bindings += binding.conditions
 
             if binding.didChange {
-                changes += bound.update(earlier)
+                changes += bound.update(existing)
             }
 
             var gatewayConditions = bound.gateway.conditions
@@ -143,15 +143,15 @@ struct GatewayController {
     }
 
     private func unbinding(of kind: ConfigKind, _ name: String) -> [ConfigEntryCommand] {
-        boundGateways.flatMap { earlier, entry in
+        boundGateways.flatMap { existing, entry in
             var bound = entry
-            return bound.unbind(kind, name) ? bound.update(earlier) : []
+            return bound.unbind(kind, name) ? bound.update(existing) : []
         }
     }
 }
 
 extension ConfigEntry {
-    fileprivate func namesCertificate(_ name: String) -> Bool {
+    fileprivate func referencesCertificate(_ name: String) -> Bool {
         body.records("Listeners").contains { listener in
             (listener.record("TLS")?.records("Certificates") ?? []).contains { $0.text("Name") == name }
         }
@@ -159,10 +159,10 @@ extension ConfigEntry {
 }
 
 /// Reconciles the API gateways when an entry that affects them changes.
-final class GatewayUpdates: LeaderDuty {
+final class GatewayReconciler: LeaderRoutine {
     private unowned let leader: any Leader
     /// Changed entries that the gateway controller has not processed yet, in order and without duplicates.
-    private var waiting: [(kind: ConfigKind, name: String)] = []
+    private var queue: [(kind: ConfigKind, name: String)] = []
     /// True while the commands for an entry are being committed.
     private var isBusy = false
 
@@ -181,13 +181,13 @@ final class GatewayUpdates: LeaderDuty {
 
     func applied(_ command: Command, _ result: CommandResult) {
         guard case .configEntry(let command) = command,
-            GatewayController.follows(command.entry.kind)
+            GatewayController.isRelevant(command.entry.kind)
         else {
             return
         }
 
         // A rejected write changes nothing. Reconciling would only make the controller retry its own write forever.
-        if case .refused = result {
+        if case .rejected = result {
             return
         }
 
@@ -196,15 +196,15 @@ final class GatewayUpdates: LeaderDuty {
     }
 
     private func add(_ kind: ConfigKind, _ name: String) {
-        if !waiting.contains(where: { $0.kind == kind && $0.name == name }) {
-            waiting.append((kind, name))
+        if !queue.contains(where: { $0.kind == kind && $0.name == name }) {
+            queue.append((kind, name))
         }
     }
 
     /// Processes entries until one requires writes. The remaining entries wait until those writes are committed.
     private func processNext() {
-        while !isBusy, !waiting.isEmpty {
-            let (kind, name) = waiting.removeFirst()
+        while !isBusy, !queue.isEmpty {
+            let (kind, name) = queue.removeFirst()
             let controller = GatewayController(store: leader.store, now: leader.clock)
             let commands = controller.commands(after: kind, name)
             isBusy = !commands.isEmpty

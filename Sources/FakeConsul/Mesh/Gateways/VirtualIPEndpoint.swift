@@ -6,10 +6,10 @@ enum VirtualIPEndpoint: Endpoint {
         Route("/v1/internal/service-virtual-ip", countedAs: "service_virtual_ips", (.put, assign))
     ]
 
-    private static let most = 8
+    private static let maxAddresses = 8
 
     private static func assign(_ call: Call) throws(ConsulError) -> Operation {
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         let (command, datacenter) = try call.decode(.plain("structs.AssignServiceManualVIPsRequest")) { object in
             let service = object.string("Service")
             let addresses = object.strings("ManualVIPs") ?? []
@@ -39,8 +39,8 @@ enum VirtualIPEndpoint: Endpoint {
         return .write(Write(datacenter: datacenter.isEmpty ? own : datacenter, token: call.token)) {
             (view) throws(ConsulError) in
             try view.authorizer().require(.write, .mesh)
-            guard command.addresses.count <= most else {
-                throw .internal("cannot associate more than \(most) manual virtual IPs with the same service")
+            guard command.addresses.count <= maxAddresses else {
+                throw .internal("cannot associate more than \(maxAddresses) manual virtual IPs with the same service")
             }
 
             for text in command.addresses {
@@ -55,9 +55,9 @@ enum VirtualIPEndpoint: Endpoint {
     }
 
     private static func render(_ result: CommandResult) throws(ConsulError) -> Reply {
-        guard case .manualVIPs(let isFound, let losers) = result else { return .empty }
+        guard case .manualVIPs(let isFound, let unassignedFrom) = result else { return .empty }
 
-        let others = losers.map {
+        let others = unassignedFrom.map {
             ["ServiceName": ["Name": $0] as JSONMembers, "Peer": ""] as JSONMembers
         }
         return .json([

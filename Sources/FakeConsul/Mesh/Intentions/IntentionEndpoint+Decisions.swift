@@ -4,7 +4,7 @@
 extension IntentionEndpoint {
     static func match(_ call: Call) throws(ConsulError) -> Operation {
         let options = try call.queryOptions()
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         let by = call.query.all("by")
         guard by.count == 1 else { throw .notSet("by") }
         guard let side = IntentionSide(rawValue: by[0]) else {
@@ -17,23 +17,23 @@ extension IntentionEndpoint {
         let entries = try names.map { (name) throws(ConsulError) in
             try IntentionName(name, parameter: "name")
         }
-        if let refusal = refusal(call, stampsErrors: true) {
-            return refusal
+        if let rejection = connectDisabledOperation(call, stampsErrors: true) {
+            return rejection
         }
 
-        let earlier = EarlierResult<[UInt8]>([])
+        let earlier = PreviousResult<[UInt8]>([])
         return .read(
             Read(
                 options: options,
                 showsConsistency: true,
-                stampsErrors: true,
+                addsMetadataToErrors: true,
                 cacheType: "intention-match"
             )
         ) { (view) throws(ConsulError) in
             try view.requireConnect()
             let authorizer = try view.initialAuthorizer()
             for entry in entries {
-                try entry.requireOwnTenancy("match entry ")
+                try entry.requireDefaultTenancy("match entry ")
             }
 
             for entry in entries where !entry.name.isEmpty {
@@ -48,8 +48,8 @@ extension IntentionEndpoint {
             named.write(to: &json)
             let isSame = earlier.replace(by: json.bytes, isFirst: view.earlierRuns == 0)
             let isEmpty = found.allSatisfy(\.isEmpty)
-            let finding: Reply.Finding = isSame ? .unchanged : isEmpty ? .notFound : .changed
-            return .json(named, index: view.store.configEntries.index, finding: finding)
+            let finding: Reply.ChangeStatus = isSame ? .unchanged : isEmpty ? .notFound : .changed
+            return .json(named, index: view.store.configEntries.index, changeStatus: finding)
         }
     }
 
@@ -57,22 +57,22 @@ extension IntentionEndpoint {
     static func check(_ call: Call) throws(ConsulError) -> Operation {
         var options = try call.queryOptions()
         options.minIndex = 0
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         let type = call.query.has("source-type") ? call.query["source-type"] ?? "" : Intention.consul
-        let source = try call.only("source")
-        let destination = try call.only("destination")
+        let source = try call.singleValue("source")
+        let destination = try call.singleValue("destination")
         let from = type == Intention.consul ? try IntentionName(source, parameter: "source") : .plain(source)
         let target = try IntentionName(destination, parameter: "destination")
 
-        if let refusal = refusal(call) {
-            return refusal
+        if let rejection = connectDisabledOperation(call) {
+            return rejection
         }
 
-        return .read(Read(options: options, isPlain: true)) { (view) throws(ConsulError) in
+        return .read(Read(options: options, omitsIndexHeaders: true)) { (view) throws(ConsulError) in
             try view.requireConnect()
             let authorizer = try view.authorizer()
-            try from.requireOwnNamespace("source ")
-            try target.requireOwnNamespace("destination ")
+            try from.requireDefaultNamespace("source ")
+            try target.requireDefaultNamespace("destination ")
             guard type == Intention.consul else {
                 throw .internal("unsupported SourceType: \(GoQuote.quote(type))")
             }
@@ -97,23 +97,23 @@ extension IntentionEndpoint {
 
     /// Decides whether a service may accept a connection, given the client's certificate.
     static func authorize(_ call: Call) throws(ConsulError) -> Operation {
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         let shape = JSONStruct.plain("structs.ConnectAuthorizeRequest")
-        let asked = try call.decode(shape, orRefuse: Call.undecodable) { object in
+        let requested = try call.decode(shape, orReject: Call.undecodable) { object in
             _ = object.string("ClientCertSerial")
             return (target: object.string("Target"), uri: object.string("ClientCertURI"))
         }
 
-        guard !asked.target.isEmpty else { throw .badRequest("Target service must be specified") }
+        guard !requested.target.isEmpty else { throw .badRequest("Target service must be specified") }
 
-        let id = try? SpiffeID(uri: String(asked.uri.prefix { $0 != "?" && $0 != "#" }))
+        let id = try? SpiffeID(uri: String(requested.uri.prefix { $0 != "?" && $0 != "#" }))
         guard let id else { throw .badRequest("ClientCertURI not a valid Connect identifier") }
         guard case .service(_, _, let namespace, _, let client) = id else {
             throw .badRequest("ClientCertURI not a valid Service identifier")
         }
 
-        let isOwn = namespace == Intention.defaultNamespace
-        return .read(read(target: asked.target, client: isOwn ? client : nil, call))
+        let isDefaultNamespace = namespace == Intention.defaultNamespace
+        return .read(read(target: requested.target, client: isDefaultNamespace ? client : nil, call))
     }
 
     /// Returns the read of the intentions, which the agent caches for each service.

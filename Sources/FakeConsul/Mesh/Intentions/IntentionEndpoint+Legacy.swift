@@ -3,17 +3,17 @@
 /// The deprecated API, which identifies intentions by their IDs.
 extension IntentionEndpoint {
     static func createLegacy(_ call: Call) throws(ConsulError) -> Operation {
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         var intention = try call.decode(
             Intention.shape,
-            orRefuse: { .internal("Failed to decode request body: \($0)") }
+            orReject: { .internal("Failed to decode request body: \($0)") }
         ) { Intention(&$0) }
 
-        try refusePartitions(of: intention)
+        try rejectPartitions(of: intention)
         for (name, namespace) in [
             ("SourceNS", intention.sourceNamespace),
             ("DestinationNS", intention.destinationNamespace),
-        ] where !Intention.isOwn(namespace) {
+        ] where !Intention.isDefaultNamespace(namespace) {
             throw .badRequest("Invalid \(name)(\(namespace)): Namespaces is a Consul Enterprise feature")
         }
 
@@ -40,11 +40,11 @@ extension IntentionEndpoint {
     static func legacy(_ call: Call) throws(ConsulError) -> Operation {
         let id = call.tailText
         let options = try call.queryOptions()
-        if let refusal = refusal(call) {
-            return refusal
+        if let rejection = connectDisabledOperation(call) {
+            return rejection
         }
 
-        return single(options, isReworded: { $0 == notFound }) { (view) throws(ConsulError) in
+        return readOne(options, mapsToNotFound: { $0 == notFound }) { (view) throws(ConsulError) in
             if id.isEmpty {
                 return CatalogResult(index: 0, value: nil)
             }
@@ -55,13 +55,13 @@ extension IntentionEndpoint {
 
     static func updateLegacy(_ call: Call) throws(ConsulError) -> Operation {
         let id = call.tailText
-        try call.refuseNamespaces()
-        var intention = try call.decode(Intention.shape, orRefuse: Call.undecodable) { Intention(&$0) }
-        try refusePartitions(of: intention)
+        try call.rejectNamespaces()
+        var intention = try call.decode(Intention.shape, orReject: Call.undecodable) { Intention(&$0) }
+        try rejectPartitions(of: intention)
         intention.id = id
         return try write(call, peer: intention.sourcePeer) { [intention] (view) throws(ConsulError) in
             let authorizer = try view.authorizer()
-            let existing = try find(id, toDo: "modify", in: view)
+            let existing = try find(id, action: "modify", in: view)
             guard authorizer.allows(.write, .intention(existing.destinationName)) else {
                 throw .permissionDenied
             }
@@ -72,7 +72,7 @@ extension IntentionEndpoint {
                 throw .internal("Cannot modify Destination partition/namespace/name for an intention once it exists.")
             }
 
-            try updated.requireOwnNamespaces()
+            try updated.requireDefaultNamespaces()
             try updated.prepareLegacy(at: view.now)
             return propose(
                 IntentionCommand(operation: .update, source: updated.source(isLegacy: true)),
@@ -88,7 +88,7 @@ extension IntentionEndpoint {
             // Consul treats this as an intention without a destination, which no token may write.
             guard !id.isEmpty else { throw .permissionDenied }
 
-            let existing = try find(id, toDo: "delete", in: view)
+            let existing = try find(id, action: "delete", in: view)
             guard authorizer.allows(.write, .intention(existing.destinationName)) else {
                 throw .permissionDenied
             }
@@ -102,7 +102,7 @@ extension IntentionEndpoint {
 
     private static func find(
         _ id: String,
-        toDo verb: String,
+        action verb: String,
         in view: LeaderView
     ) throws(ConsulError) -> Intention {
         do {
@@ -127,7 +127,7 @@ extension IntentionEndpoint {
         }
     }
 
-    private static func refusePartitions(of intention: Intention) throws(ConsulError) {
+    private static func rejectPartitions(of intention: Intention) throws(ConsulError) {
         let partitions = [
             ("destination", intention.destinationPartition),
             ("source", intention.sourcePartition),
@@ -141,7 +141,7 @@ extension IntentionEndpoint {
 }
 
 extension Intention {
-    fileprivate static func isOwn(_ namespace: String) -> Bool {
+    fileprivate static func isDefaultNamespace(_ namespace: String) -> Bool {
         namespace.isEmpty || namespace.lowercased() == defaultNamespace
     }
 
@@ -154,9 +154,9 @@ extension Intention {
         }
     }
 
-    fileprivate func requireOwnNamespaces() throws(ConsulError) {
+    fileprivate func requireDefaultNamespaces() throws(ConsulError) {
         for (side, namespace) in [("source", sourceNamespace), ("destination", destinationNamespace)] {
-            guard !Self.isOwn(namespace) else { continue }
+            guard !Self.isDefaultNamespace(namespace) else { continue }
             throw .internal(
                 "Invalid \(side) namespace \(GoQuote.quote(namespace)): Namespaces is a Consul Enterprise feature"
             )
@@ -172,9 +172,9 @@ extension Intention {
             sourceType = Self.consul
         }
 
-        let refusals = refusals
-        if !refusals.isEmpty {
-            throw .internal(GoMultiError.text(refusals))
+        let errors = validationErrors
+        if !errors.isEmpty {
+            throw .internal(GoMultiError.text(errors))
         }
     }
 }

@@ -14,10 +14,10 @@ enum IntentionEndpoint: Endpoint {
 
     /// Returns an operation that fails if Connect is disabled, otherwise nil. Any server can return this error, not
     /// only the leader.
-    static func refusal(_ call: Call, stampsErrors: Bool = false) -> Operation? {
+    static func connectDisabledOperation(_ call: Call, stampsErrors: Bool = false) -> Operation? {
         guard !call.agent.configuration.connect.isEnabled else { return nil }
         let options = QueryOptions(datacenter: call.datacenter)
-        return .read(Read(options: options, stampsErrors: stampsErrors, needsNoLeader: true)) {
+        return .read(Read(options: options, addsMetadataToErrors: stampsErrors, needsNoLeader: true)) {
             (_) throws(ConsulError) in
             throw .connectNotEnabled
         }
@@ -27,13 +27,13 @@ enum IntentionEndpoint: Endpoint {
 
     private static func list(_ call: Call) throws(ConsulError) -> Operation {
         let options = try call.queryOptions()
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
 
-        if let refusal = refusal(call, stampsErrors: true) {
-            return refusal
+        if let rejection = connectDisabledOperation(call, stampsErrors: true) {
+            return rejection
         }
 
-        return .read(Read(options: options, stampsErrors: true)) { (view) throws(ConsulError) in
+        return .read(Read(options: options, addsMetadataToErrors: true)) { (view) throws(ConsulError) in
             try view.requireConnect()
             let filter = try CompiledFilter.compile(options, for: Intention.self)
             _ = try view.initialAuthorizer()
@@ -45,20 +45,20 @@ enum IntentionEndpoint: Endpoint {
     // MARK: By source and destination
 
     static func exact(_ call: Call) throws(ConsulError) -> Operation {
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         let options = try call.queryOptions()
-        let from = try call.only("source")
-        let to = try call.only("destination")
+        let from = try call.singleValue("source")
+        let to = try call.singleValue("destination")
         let source = try IntentionName(from, parameter: "source", allowsPeer: true)
         let destination = try IntentionName(to, parameter: "destination")
 
-        if let refusal = refusal(call) {
-            return refusal
+        if let rejection = connectDisabledOperation(call) {
+            return rejection
         }
 
-        return single(options, isReworded: { $0.contains(notFound) }) { (view) throws(ConsulError) in
-            try source.requireOwnNamespace("", quoted: "SourceNS")
-            try destination.requireOwnNamespace("", quoted: "DestinationNS")
+        return readOne(options, mapsToNotFound: { $0.contains(notFound) }) { (view) throws(ConsulError) in
+            try source.requireDefaultNamespace("", quoted: "SourceNS")
+            try destination.requireDefaultNamespace("", quoted: "DestinationNS")
             let missing = [
                 ("SourceName", source.name),
                 ("DestinationName", destination.name),
@@ -80,20 +80,20 @@ enum IntentionEndpoint: Endpoint {
     static let notFound = "Intention not found"
 
     /// Returns a read of one intention. It can block, although its responses have no index header.
-    static func single(
+    static func readOne(
         _ options: QueryOptions,
-        isReworded: @escaping (String) -> Bool,
+        mapsToNotFound: @escaping (String) -> Bool,
         _ find: @escaping (inout ReadView) throws(ConsulError) -> CatalogResult<Intention?>
     ) -> Operation {
-        let reworded = { (error: ConsulError) -> ConsulError in
+        let mapError = { (error: ConsulError) -> ConsulError in
             guard error.status == .internalServerError else { return error }
-            if isReworded(error.message) {
+            if mapsToNotFound(error.message) {
                 return .notFound(error.message)
             }
             return error.message.contains("UUID") ? .badRequest(error.message) : error
         }
 
-        return .read(Read(options: options, isPlain: true, countsAsQuery: true, rewords: reworded)) {
+        return .read(Read(options: options, omitsIndexHeaders: true, countsAsQuery: true, mapError: mapError)) {
             (view) throws(ConsulError) in
             try view.requireConnect()
             let authorizer = try view.initialAuthorizer()
@@ -111,7 +111,7 @@ enum IntentionEndpoint: Endpoint {
 
     static func putExact(_ call: Call) throws(ConsulError) -> Operation {
         let (source, destination) = try exactNames(call)
-        var intention = try call.decode(Intention.shape, orRefuse: Call.undecodable) { Intention(&$0) }
+        var intention = try call.decode(Intention.shape, orReject: Call.undecodable) { Intention(&$0) }
         intention.id = ""
         intention.sourceName = source.name
         intention.destinationName = destination.name
@@ -134,8 +134,8 @@ enum IntentionEndpoint: Endpoint {
     static func deleteExact(_ call: Call) throws(ConsulError) -> Operation {
         let (source, destination) = try exactNames(call)
         return try write(call) { (view) throws(ConsulError) in
-            let asked = Intention(sourceName: source.name, destinationName: destination.name)
-            try requireWritable(asked, in: view)
+            let requested = Intention(sourceName: source.name, destinationName: destination.name)
+            try requireWritable(requested, in: view)
             var watch = WatchSet(isRecording: false)
             let found = view.store.intention(from: source.name, to: destination.name, watch: &watch)
             guard found.value != nil else { return .reply(.bool(true)) }
@@ -143,7 +143,7 @@ enum IntentionEndpoint: Endpoint {
             let command = IntentionCommand(
                 operation: .delete,
                 destination: destination.name,
-                source: asked.source(isLegacy: false)
+                source: requested.source(isLegacy: false)
             )
 
             return propose(command, .bool(true))
@@ -166,9 +166,9 @@ enum IntentionEndpoint: Endpoint {
     private static func exactNames(
         _ call: Call
     ) throws(ConsulError) -> (source: IntentionName, destination: IntentionName) {
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         let names = try ["source", "destination"].map { (parameter) throws(ConsulError) in
-            let text = try call.only(parameter)
+            let text = try call.singleValue(parameter)
             guard !text.isEmpty else { throw .notSet(parameter) }
             return (parameter, text)
         }
@@ -187,7 +187,7 @@ enum IntentionEndpoint: Endpoint {
         peer: String = "",
         _ prepare: @escaping Write.Preparation
     ) throws(ConsulError) -> Operation {
-        try call.refuseWithoutConnect()
+        try call.requireConnectOnServer()
         let metric = MetricsKey(.intentionApply)
         return .write(Write(datacenter: call.primaryDatacenter, token: call.token, metric: metric)) {
             (view) throws(ConsulError) in
@@ -208,7 +208,7 @@ enum IntentionEndpoint: Endpoint {
 
     static func propose(_ command: IntentionCommand, _ reply: Reply) -> Prepared {
         .propose(.intention(command)) { (result) throws(ConsulError) in
-            try result.throwRefusal()
+            try result.throwIfRejected()
             return reply
         }
     }
@@ -222,7 +222,7 @@ extension ConsulError {
 
 extension Call {
     /// Returns the parameter's value. Throws unless there is exactly one.
-    func only(_ parameter: String) throws(ConsulError) -> String {
+    func singleValue(_ parameter: String) throws(ConsulError) -> String {
         let values = query.all(parameter)
         guard values.count == 1 else { throw .notSet(parameter) }
         return values[0]
@@ -246,24 +246,24 @@ struct IntentionName: Sendable {
     }
 
     init(_ text: String, parameter: String, allowsPeer: Bool = false) throws(ConsulError) {
-        func refuse(_ reason: String) -> ConsulError {
+        func invalid(_ reason: String) -> ConsulError {
             .internal("\(parameter) \(GoQuote.quote(text)) is invalid: \(reason)")
         }
 
-        let isPeers = text.hasPrefix(Self.peerPrefix)
-        if isPeers && !allowsPeer {
-            throw refuse("cannot specify a peer here")
+        let hasPeerPrefix = text.hasPrefix(Self.peerPrefix)
+        if hasPeerPrefix && !allowsPeer {
+            throw invalid("cannot specify a peer here")
         }
 
         let parts = text.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
-        guard parts.count <= 3 else { throw refuse("input can contain at most two '/'") }
+        guard parts.count <= 3 else { throw invalid("input can contain at most two '/'") }
 
         name = parts[parts.count - 1]
         if parts.count > 1 {
             namespace = parts[parts.count - 2]
         }
 
-        guard isPeers else {
+        guard hasPeerPrefix else {
             if parts.count == 3 {
                 partition = parts[0]
             }
@@ -271,7 +271,7 @@ struct IntentionName: Sendable {
         }
 
         if parts.count == 1 {
-            throw refuse("need to specify the service name as well")
+            throw invalid("need to specify the service name as well")
         }
 
         peer = String(parts[0].dropFirst(Self.peerPrefix.count))
@@ -283,16 +283,18 @@ struct IntentionName: Sendable {
     private static let peerPrefix = "peer:"
 
     /// Throws if there is a namespace other than `default`, because others need Consul Enterprise.
-    func requireOwnNamespace(_ what: String, quoted name: String = "namespace") throws(ConsulError) {
+    func requireDefaultNamespace(_ prefix: String, quoted name: String = "namespace") throws(ConsulError) {
         guard !namespace.isEmpty, namespace.lowercased() != Intention.defaultNamespace else { return }
-        throw .internal("Invalid \(what)\(name) \(GoQuote.quote(namespace)): Namespaces is a Consul Enterprise feature")
+        throw .internal(
+            "Invalid \(prefix)\(name) \(GoQuote.quote(namespace)): Namespaces is a Consul Enterprise feature"
+        )
     }
 
-    func requireOwnTenancy(_ what: String) throws(ConsulError) {
-        try requireOwnNamespace(what)
+    func requireDefaultTenancy(_ prefix: String) throws(ConsulError) {
+        try requireDefaultNamespace(prefix)
         guard !partition.isEmpty, partition.lowercased() != "default" else { return }
         throw .internal(
-            "Invalid \(what)partition \(GoQuote.quote(partition)): Partitions is a Consul Enterprise feature"
+            "Invalid \(prefix)partition \(GoQuote.quote(partition)): Partitions is a Consul Enterprise feature"
         )
     }
 }

@@ -9,16 +9,16 @@ extension LeaderView {
         _ token: PeeringToken
     ) throws(ConsulError) -> Prepared {
         try authorizer().require(.write, .peering)
-        let own: String
+        let localServerName: String
         do throws(ConsulError) {
-            own = try peeringServerName()
+            localServerName = try peeringServerName()
         } catch {
             throw .internal("failed to fetch TLS materials: \(error.message)")
         }
 
-        guard own != token.serverName else {
+        guard localServerName != token.serverName else {
             throw .internal(
-                "cannot create a peering within the same cluster \(GoQuote.quote(own)). Refer to the "
+                "cannot create a peering within the same cluster \(GoQuote.quote(localServerName)). Refer to the "
                     + "`exported-services` documentation if you want to export between partitions without peering"
             )
         }
@@ -47,7 +47,7 @@ extension LeaderView {
                     of: peering,
                     token.establishmentSecret,
                     from: leader,
-                    until: cluster.now + Cluster.establishmentTime,
+                    until: cluster.now + Cluster.establishmentTimeout,
                     done
                 ) { secret in
                     var peering = peering
@@ -58,7 +58,7 @@ extension LeaderView {
                     )
 
                     cluster.write(peering, change, on: leader, done) {
-                        cluster.later(Cluster.dialTime, at: leader) { leader.peerings?.open(peering.id) }
+                        cluster.runAfter(Cluster.dialDelay, at: leader) { leader.peerings?.open(peering.id) }
                         done(.success(.json { json in json.object { _ in } }))
                     }
                 }
@@ -69,10 +69,10 @@ extension LeaderView {
 
 extension Cluster {
     /// Consul's `establishmentTimeout`, and the delay between attempts. Jitter adds up to 25% to the delay.
-    fileprivate static let establishmentTime = Duration.seconds(3)
-    private static let retryPause = Duration.milliseconds(150)
+    fileprivate static let establishmentTimeout = Duration.seconds(3)
+    private static let retryDelay = Duration.milliseconds(150)
     /// The time that a leader takes to dial its peer. It is long enough for clients to see the state "establishing".
-    fileprivate static let dialTime = Duration.milliseconds(100)
+    fileprivate static let dialDelay = Duration.milliseconds(100)
 
     /// Writes a peering. If the write fails, completes the establish request with the error.
     fileprivate func write(
@@ -86,7 +86,7 @@ extension Cluster {
             switch outcome {
             case .failure(let error):
                 done(.failure(.internal("failed to write peering: \(error.message)")))
-            case .success(.refused(let message)):
+            case .success(.rejected(let message)):
                 done(.failure(.internal("failed to write peering: \(message)")))
             case .success:
                 proceed()
@@ -111,20 +111,20 @@ extension Cluster {
         let addresses = peering.addressesToDial
         let address = addresses[errors.count % addresses.count]
         var granted = ""
-        askPeer(at: address, from: leader, timeout: deadline - now) { (view) throws(ConsulError) in
+        sendToPeer(at: address, from: leader, timeout: deadline - now) { (view) throws(ConsulError) in
             try view.exchangePeeringSecret(peering.peerID, secret) { granted = $0 }
         } complete: { [unowned self] error in
             guard let error else { return proceed(granted) }
 
             if error.status == .forbidden {
-                let text = "a new peering token must be generated: \(error.message)"
-                return done(.failure(ConsulError(.forbidden, text)))
+                let message = "a new peering token must be generated: \(error.message)"
+                return done(.failure(ConsulError(.forbidden, message)))
             }
 
             let failure =
                 "failed to exchange peering secret through address \(GoQuote.quote(address)): \(error.message)"
-            let jitter = random.peerings.duration(upTo: Self.retryPause / 4)
-            later(Self.retryPause + jitter, at: leader) { [unowned self] in
+            let jitter = random.peerings.duration(upTo: Self.retryDelay / 4)
+            runAfter(Self.retryDelay + jitter, at: leader) { [unowned self] in
                 exchangeSecret(
                     of: peering,
                     secret,
@@ -140,27 +140,27 @@ extension Cluster {
 
     /// Runs a write on the leader of another cluster, through the server at `address`. `complete` receives nil on
     /// success, otherwise the error as gRPC reports it.
-    func askPeer(
+    func sendToPeer(
         at address: String,
         from leader: Agent,
         timeout: Duration,
         _ prepare: @escaping Write.Preparation,
         complete: @escaping (ConsulError?) -> Void
     ) {
-        let refusal = ConsulError.internal(
+        let connectionRefused = ConsulError.internal(
             "rpc error: code = Unavailable desc = connection error: desc = \"transport: Error while dialing: dial tcp "
                 + "\(address): connect: connection refused\""
         )
 
-        guard let target = peerServer(at: address, askedBy: leader) else {
-            guard requests.meetsProcesses else { return complete(refusal) }
+        guard let target = peerServer(at: address, dialedBy: leader) else {
+            guard requests.isMultiProcess else { return complete(connectionRefused) }
             // Once the processes are connected, the next attempt finds the server.
-            let number = requests.awaitReport(at: leader.number) { _ in complete(refusal) }
-            return effects.append(.meet(number, agent: leader.number, address: address, .peering))
+            let number = requests.awaitReport(at: leader.number) { _ in complete(connectionRefused) }
+            return effects.append(.connectToProcess(number, agent: leader.number, address: address, .peering))
         }
-        guard isHeard(target, by: leader) else { return complete(refusal) }
+        guard isReachable(target, by: leader) else { return complete(connectionRefused) }
 
-        askPeer(target, from: leader, timeout: timeout, prepare) { outcome in
+        sendToPeer(target, from: leader, timeout: timeout, prepare) { outcome in
             switch outcome {
             case .success:
                 complete(nil)
@@ -175,14 +175,14 @@ extension Cluster {
     }
 
     /// Sends a write to a known server of another cluster.
-    func askPeer(
+    func sendToPeer(
         _ target: Agent,
         from leader: Agent,
         timeout: Duration,
         _ prepare: @escaping Write.Preparation,
         complete: @escaping (RequestOutcome) -> Void
     ) {
-        let caller = itself(leader, purpose: "peering")
+        let caller = internalCaller(leader, purpose: "peering")
         let write = Write(datacenter: target.identity.datacenter, token: "", prepare: prepare)
         call(
             target,
@@ -196,7 +196,7 @@ extension Cluster {
     }
 
     /// Returns the server of another datacenter that serves gRPC at the address, or nil.
-    private func peerServer(at address: String, askedBy leader: Agent) -> Agent? {
+    private func peerServer(at address: String, dialedBy leader: Agent) -> Agent? {
         serverAgents.first { agent in
             let identity = agent.identity
             let ports = [agent.identity.grpcTLSPort, agent.identity.grpcPort]
@@ -234,7 +234,7 @@ extension LeaderView {
         )
 
         return .propose(.peering(.writeSecrets(change))) { (result) throws(ConsulError) in
-            try result.throwRefusal("failed to persist peering secret: ")
+            try result.throwIfRejected("failed to persist peering secret: ")
             granted(pending)
             return .empty
         }

@@ -13,37 +13,37 @@ enum PeeringEndpoint: Endpoint {
     // MARK: Reading
 
     private static func read(_ call: Call) throws(ConsulError) -> Operation {
-        let name = try call.name(orRefuse: "Must specify a name to fetch.")
-        return try reading(call, "read") { view in
+        let name = try call.name(orReject: "Must specify a name to fetch.")
+        return try makeRead(call, "read") { view in
             let (peering, index) = view.store.peerings.get(name, watch: &view.watch)
             guard let peering else {
-                let text = "Peering not found for \(GoQuote.quote(name))"
-                return Reply(.notFound, body: .text(text), index: index, finding: .notFound).with(.none)
+                let message = "Peering not found for \(GoQuote.quote(name))"
+                return Reply(.notFound, body: .text(message), index: index, changeStatus: .notFound).with(.none)
             }
             return .json(view.agent.view(of: peering), index: index)
         }
     }
 
     private static func list(_ call: Call) throws(ConsulError) -> Operation {
-        try reading(call, "list") { view in
+        try makeRead(call, "list") { view in
             let peerings = view.store.peerings.list(watch: &view.watch)
             return .json(peerings.map(view.agent.view), index: view.store.peerings.index)
         }
     }
 
-    private static func reading(
+    private static func makeRead(
         _ call: Call,
         _ operation: String,
         _ run: @escaping Read.Run
     ) throws(ConsulError) -> Operation {
-        try call.refusePartitions()
-        let (asked, refusal) = call.optionsAndError()
+        try call.rejectPartitions()
+        let (requested, optionsError) = call.optionsAndError()
         let options = QueryOptions(
             datacenter: call.agent.identity.datacenter,
-            token: asked.token,
-            minIndex: asked.minIndex,
-            maxWait: asked.maxWait,
-            consistency: asked.consistency == .consistent ? .consistent : .default
+            token: requested.token,
+            minIndex: requested.minIndex,
+            maxWait: requested.maxWait,
+            consistency: requested.consistency == .consistent ? .consistent : .default
         )
 
         return .read(
@@ -53,22 +53,22 @@ enum PeeringEndpoint: Endpoint {
                 metric: MetricsKey(.peering, [operation])
             )
         ) { (view) throws(ConsulError) in
-            try call.refuseWithoutPeering()
+            try call.requirePeering()
             try view.authorizer().require(.read, .peering)
-            return try run(&view).after(refusal)
+            return try run(&view).after(optionsError)
         }
     }
 
     // MARK: Writing
 
-    private static func undecodable(_ reason: String) -> ConsulError {
+    private static func decodingError(_ reason: String) -> ConsulError {
         .badRequest("Body decoding failed: " + reason)
     }
 
     private static func generateToken(_ call: Call) throws(ConsulError) -> Operation {
-        let asked = try call.decode(
+        let requested = try call.decode(
             .plain("api.PeeringGenerateTokenRequest"),
-            orRefuse: undecodable
+            orReject: decodingError
         ) { object in
             (
                 name: object.string("PeerName"),
@@ -78,28 +78,28 @@ enum PeeringEndpoint: Endpoint {
             )
         }
 
-        if asked.name.isEmpty {
+        if requested.name.isEmpty {
             throw .badRequest("PeerName is required in the payload when generating a new peering token.")
         }
 
-        try call.refusePartitions()
-        try call.refuseWithoutPeering()
+        try call.rejectPartitions()
+        try call.requirePeering()
 
-        if !asked.partition.isEmpty, asked.partition.lowercased() != "default" {
+        if !requested.partition.isEmpty, requested.partition.lowercased() != "default" {
             throw .internal("Partitions are a Consul Enterprise feature")
         }
 
-        try validate(name: asked.name)
-        try validate(meta: asked.meta)
-        return writing(call, "generate_token") { (view) throws(ConsulError) in
-            try view.generatePeeringToken(for: asked.name, meta: asked.meta, addresses: asked.addresses)
+        try validate(name: requested.name)
+        try validate(meta: requested.meta)
+        return makeWrite(call, "generate_token") { (view) throws(ConsulError) in
+            try view.generatePeeringToken(for: requested.name, meta: requested.meta, addresses: requested.addresses)
         }
     }
 
     private static func establish(_ call: Call) throws(ConsulError) -> Operation {
-        let asked = try call.decode(
+        let requested = try call.decode(
             .plain("api.PeeringEstablishRequest"),
-            orRefuse: undecodable
+            orReject: decodingError
         ) { object in
             let name = object.string("PeerName")
             let token = object.string("PeeringToken")
@@ -107,43 +107,43 @@ enum PeeringEndpoint: Endpoint {
             return (name: name, token: token, meta: object.sortedStringMap("Meta"))
         }
 
-        if asked.name.isEmpty {
+        if requested.name.isEmpty {
             throw .badRequest("PeerName is required in the payload when establishing a peering.")
         }
-        if asked.token.isEmpty {
+        if requested.token.isEmpty {
             throw .badRequest("PeeringToken is required in the payload when establishing a peering.")
         }
 
-        try call.refusePartitions()
-        try call.refuseWithoutPeering()
-        try validate(name: asked.name)
-        let token = try PeeringToken(encoded: asked.token)
-        try validate(meta: asked.meta)
-        return writing(call, "establish") { (view) throws(ConsulError) in
-            try view.establishPeering(with: asked.name, meta: asked.meta, token)
+        try call.rejectPartitions()
+        try call.requirePeering()
+        try validate(name: requested.name)
+        let token = try PeeringToken(encoded: requested.token)
+        try validate(meta: requested.meta)
+        return makeWrite(call, "establish") { (view) throws(ConsulError) in
+            try view.establishPeering(with: requested.name, meta: requested.meta, token)
         }
     }
 
     private static func validate(name: String) throws(ConsulError) {
-        if let refusal = Peering.refusal(ofName: name) {
-            throw .internal(refusal)
+        if let message = Peering.validationError(ofName: name) {
+            throw .internal(message)
         }
     }
 
     private static func validate(meta: StringMap?) throws(ConsulError) {
-        if let refusal = Metadata.refusal(ofNode: meta) {
-            throw .internal("meta tags failed validation: \(refusal)")
+        if let message = Metadata.validationError(ofNode: meta) {
+            throw .internal("meta tags failed validation: \(message)")
         }
     }
 
     private static func delete(_ call: Call) throws(ConsulError) -> Operation {
-        let name = try call.name(orRefuse: "Must specify a name to fetch.")
-        try call.refusePartitions()
-        try call.refuseWithoutPeering()
-        return writing(call, "delete") { (view) throws(ConsulError) in try view.deletePeering(name) }
+        let name = try call.name(orReject: "Must specify a name to fetch.")
+        try call.rejectPartitions()
+        try call.requirePeering()
+        return makeWrite(call, "delete") { (view) throws(ConsulError) in try view.deletePeering(name) }
     }
 
-    private static func writing(
+    private static func makeWrite(
         _ call: Call,
         _ operation: String,
         _ prepare: @escaping Write.Preparation
@@ -161,7 +161,7 @@ enum PeeringEndpoint: Endpoint {
 }
 
 extension Call {
-    fileprivate func refuseWithoutPeering() throws(ConsulError) {
+    fileprivate func requirePeering() throws(ConsulError) {
         guard agent.configuration.server.peeringEnabled else {
             throw .internal("peering must be enabled to use this endpoint")
         }
@@ -202,12 +202,13 @@ enum ExportedServicesEndpoint: Endpoint {
         since: Change,
         _ run: @escaping Read.Run
     ) throws(ConsulError) -> Operation {
-        try call.refusePartitions()
-        var (options, refusal) = call.optionsAndError()
+        try call.rejectPartitions()
+        var (options, optionsError) = call.optionsAndError()
         options.datacenter = call.agent.identity.datacenter
-        return .read(Read(options: options, transport: .grpc, since: since)) { [refusal] (view) throws(ConsulError) in
+        return .read(Read(options: options, transport: .grpc, since: since)) {
+            [optionsError] (view) throws(ConsulError) in
             try view.authorizer().require(.read, .mesh)
-            return try run(&view).after(refusal)
+            return try run(&view).after(optionsError)
         }
     }
 }

@@ -16,7 +16,7 @@ struct PeeringExport {
     /// The service names that were last queued for the peer; nil before the first message.
     private(set) var services: [String]?
     /// The instances last sent for each service, with the service's index at that time (nil if it had no instances).
-    private var told: [KVKey: (index: UInt64?, bytes: [UInt8])] = [:]
+    private var sent: [KVKey: (index: UInt64?, bytes: [UInt8])] = [:]
     private var serverAddresses: [String]?
     private var hasSentNames = false
     private var pending: [PeeringResource] = []
@@ -25,48 +25,48 @@ struct PeeringExport {
 
     /// The initial state for a new stream, which sends everything again. It keeps the service names only for status
     /// reports.
-    var anew: PeeringExport {
+    var restarted: PeeringExport {
         var export = PeeringExport()
         export.services = services
         return export
     }
 
     /// Queues the server addresses for the dialing peer if they have changed. An empty list is not sent.
-    mutating func look(atServers addresses: [String]) {
+    mutating func checkForChanges(inServers addresses: [String]) {
         guard !addresses.isEmpty, !areSame(serverAddresses, addresses) else { return }
         serverAddresses = addresses
         pending.append(.serverAddresses(addresses))
     }
 
     /// Queues the names if they have changed, and each service that has changed.
-    mutating func look(at names: [String], in store: StateStore) {
+    mutating func checkForChanges(inServices names: [String], in store: StateStore) {
         if !hasSentNames || !areSame(services, names) {
             hasSentNames = true
             services = names
             pending.append(.services(names))
             let keys = Set(names.map { KVKey($0) })
-            told = told.filter { keys.contains($0.key) }
+            sent = sent.filter { keys.contains($0.key) }
         }
 
         for name in names {
             let key = KVKey(name)
             let index = store.catalog.indexes.service(name)
-            if let known = told[key], known.index == index {
+            if let known = sent[key], known.index == index {
                 continue
             }
 
             let instances = store.exportedInstances(of: name)
-            let bytes = instances.binaryForm
-            if told[key]?.bytes != bytes {
+            let bytes = instances.binaryEncoding
+            if sent[key]?.bytes != bytes {
                 pending.append(.service(name, instances))
             }
 
-            told[key] = (index, bytes)
+            sent[key] = (index, bytes)
         }
     }
 
     /// Returns all resources to send next, or nil if there are none or some are still in transit.
-    mutating func begin() -> [PeeringResource]? {
+    mutating func takeBatch() -> [PeeringResource]? {
         guard !isSending, !pending.isEmpty else { return nil }
         isSending = true
         defer { pending = [] }
@@ -132,13 +132,13 @@ extension StateStore {
     /// Expands a service name from the config entry, and raises `index` to that of the result. A wildcard exports all
     /// typical services. The `consul` service is never exported.
     private func names(exportedAs name: String, _ index: inout UInt64) -> [String] {
-        guard name == "*" else { return name == Self.ownService ? [] : [name] }
+        guard name == "*" else { return name == Self.consulService ? [] : [name] }
         let all = catalog.kindNames.names(of: .typical)
         index = max(index, all.index)
-        return all.names.filter { $0 != Self.ownService }
+        return all.names.filter { $0 != Self.consulService }
     }
 
-    private static let ownService = "consul"
+    private static let consulService = "consul"
 
     /// Returns the services whose intentions have peers as sources, each with the sorted names of those peers. Consul
     /// calls them imported (`importedServicesForPartitionTxn`).

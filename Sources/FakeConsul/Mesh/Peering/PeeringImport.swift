@@ -31,7 +31,7 @@ final class PeeringImport {
     }
 
     /// Proposes the commands one at a time. It loops instead of recursing, because a write may complete synchronously.
-    func proceed() {
+    func run() {
         while true {
             guard let server = leader.server,
                 let peerings = leader.peerings,
@@ -57,7 +57,7 @@ final class PeeringImport {
 
                 isDone = true
                 if isWaiting {
-                    proceed()
+                    run()
                 }
             }
 
@@ -90,12 +90,12 @@ final class PeeringImport {
             case .services(let names):
                 services = names
                 let known = catalog.servicesByName.map(\.value.value.service.name).sortedWithoutDuplicates
-                let gone = known.filter { name in
+                let removed = known.filter { name in
                     !names.contains {
                         name.hasSameBytes(as: $0) || name.hasSameBytes(as: $0 + "-sidecar-proxy")
                     }
                 }
-                resources = gone.map { .service($0, []) } + resources
+                resources = removed.map { .service($0, []) } + resources
             case .service(let name, let instances):
                 let difference = ImportDifference(of: name, instances, from: peer, against: catalog)
                 commands = difference.commands[...]
@@ -117,21 +117,21 @@ struct ImportDifference {
     private(set) var unusedNodes: [String] = []
     private let peer: String
 
-    init(of service: String, _ told: [CheckServiceNode], from peer: String, against catalog: Catalog) {
+    init(of service: String, _ received: [CheckServiceNode], from peer: String, against catalog: Catalog) {
         self.peer = peer
         let stored = catalog.health(of: catalog.instances(of: service)).map(\.value)
-        let here = Self.byNode(stored)
-        let there = Self.byNode(told)
+        let local = Self.byNode(stored)
+        let remote = Self.byNode(received)
         var seen: Set<KVKey> = []
 
-        for instance in told {
+        for instance in received {
             let node = KVKey(instance.node.name)
             if seen.insert(node).inserted {
-                register(there[node] ?? [], over: here[node] ?? [])
+                register(remote[node] ?? [], over: local[node] ?? [])
             }
         }
 
-        remove(stored, but: there)
+        remove(stored, except: remote)
     }
 
     private static func byNode(_ instances: [CheckServiceNode]) -> [KVKey: [CheckServiceNode]] {
@@ -139,15 +139,15 @@ struct ImportDifference {
     }
 
     /// Registers the new or changed records of one node: the node itself, its instances and their checks.
-    private mutating func register(_ told: [CheckServiceNode], over before: [CheckServiceNode]) {
-        guard let node = told.first?.node else { return }
+    private mutating func register(_ received: [CheckServiceNode], over before: [CheckServiceNode]) {
+        guard let node = received.first?.node else { return }
 
         if before.last?.node.isSame(as: node) != true {
             commands.append(register(node))
         }
 
         var checks: [HealthCheck] = []
-        for instance in told {
+        for instance in received {
             let known = before.last { $0.service.id.hasSameBytes(as: instance.service.id) }
             if known?.service.isSame(as: instance.service) != true {
                 commands.append(register(node, instance.service))
@@ -171,16 +171,16 @@ struct ImportDifference {
         .register(RegisterCommand(node: node, service: service, checks: checks, peer: peer))
     }
 
-    private mutating func remove(_ stored: [CheckServiceNode], but told: [KVKey: [CheckServiceNode]]) {
+    private mutating func remove(_ stored: [CheckServiceNode], except received: [KVKey: [CheckServiceNode]]) {
         var nodeChecks: [HealthCheck] = []
         for instance in stored {
             let node = instance.node.name
-            let there = told[KVKey(node)] ?? []
-            if there.isEmpty, !(unusedNodes.last?.hasSameBytes(as: node) ?? false) {
+            let remote = received[KVKey(node)] ?? []
+            if remote.isEmpty, !(unusedNodes.last?.hasSameBytes(as: node) ?? false) {
                 unusedNodes.append(node)
             }
 
-            guard let known = there.last(where: { $0.service.id.hasSameBytes(as: instance.service.id) }) else {
+            guard let known = remote.last(where: { $0.service.id.hasSameBytes(as: instance.service.id) }) else {
                 let command = DeregisterCommand(node: node, serviceID: instance.service.id, peer: peer)
                 commands.append(.deregister(command))
                 continue

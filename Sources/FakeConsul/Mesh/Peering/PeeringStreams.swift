@@ -2,9 +2,9 @@
 
 /// A leader's streams to the leaders of other clusters. The dialing leader opens a stream and monitors it with
 /// heartbeats. The stream closes when either side deletes the peering (`consul agent/consul/leader_peering.go`).
-final class PeeringStreams: LeaderDuty {
-    private static let longestPause = Duration.seconds(64)
-    private static let redialPause = Duration.seconds(2)
+final class PeeringStreams: LeaderRoutine {
+    private static let maxRetryDelay = Duration.seconds(64)
+    private static let redialDelay = Duration.seconds(2)
 
     unowned let leader: Leadership
     /// The streams, by the local IDs of their peerings.
@@ -21,7 +21,7 @@ final class PeeringStreams: LeaderDuty {
     func begin() {
         // A peer may already have opened a stream.
         isExportScheduled = false
-        exportLater()
+        scheduleExport()
 
         for peering in leader.store.peerings.all {
             if !peering.isActive {
@@ -43,10 +43,10 @@ final class PeeringStreams: LeaderDuty {
         }
 
         if let ended {
-            leader.later(.zero) { [unowned self] in finishDeletion(of: ended) }
+            leader.runAfter(.zero) { [unowned self] in finishDeletion(of: ended) }
         }
         if command.changesExports {
-            exportLater()
+            scheduleExport()
         }
     }
 
@@ -65,7 +65,7 @@ final class PeeringStreams: LeaderDuty {
             }
 
             for id in ended {
-                cluster.later(.zero, at: other) { other.peerings?.check(id) }
+                cluster.runAfter(.zero, at: other) { other.peerings?.check(id) }
             }
         }
     }
@@ -89,10 +89,10 @@ final class PeeringStreams: LeaderDuty {
         }
 
         var status = PeeringStreamStatus(isTracked: true)
-        let heartbeat = stream.lastHeartbeat(at: leader.now)
-        status.lastHeartbeat = heartbeat
-        status.lastReceive = max(heartbeat, stream.lastReceivedAt ?? heartbeat)
-        status.lastSend = max(heartbeat, stream.lastSentAt ?? heartbeat)
+        let lastHeartbeatAt = stream.lastHeartbeat(at: leader.now)
+        status.lastHeartbeat = lastHeartbeatAt
+        status.lastReceive = max(lastHeartbeatAt, stream.lastReceivedAt ?? lastHeartbeatAt)
+        status.lastSend = max(lastHeartbeatAt, stream.lastSentAt ?? lastHeartbeatAt)
         let imported = importedServices[peering.id] ?? []
         status.importedServices = imported.isEmpty ? nil : imported
         status.exportedServices = stream.export.services.flatMap { $0.isEmpty ? nil : $0 }
@@ -102,7 +102,7 @@ final class PeeringStreams: LeaderDuty {
     // MARK: Opening
 
     /// Dials the other cluster, and retries until a stream is open.
-    func open(_ id: String, tries: Int = 0) {
+    func open(_ id: String, attempts: Int = 0) {
         guard let peering = leader.store.peerings[id: id],
             peering.isActive,
             peering.dials,
@@ -113,21 +113,21 @@ final class PeeringStreams: LeaderDuty {
         }
 
         let addresses = peering.addressesToDial
-        let address = addresses[tries % addresses.count]
+        let address = addresses[attempts % addresses.count]
         let agent = leader.agent
         let dialedAt = leader.now
         var remote: Agent?
         let complete = leader.ifStillLeading { [unowned self] (error: ConsulError?) in
             if let error {
-                failedToOpen(id, error, tries: tries)
+                failedToOpen(id, error, attempts: attempts)
             } else if let remote {
                 add(PeeringStream(to: remote, peering.peerID, at: leader.now, dialedAt: dialedAt), of: id)
-                beat(id, dialedAt: dialedAt)
+                scheduleHeartbeat(id, dialedAt: dialedAt)
                 export(through: id)
             }
         }
 
-        leader.cluster.askPeer(at: address, from: agent, timeout: .seconds(10)) { (view) throws(ConsulError) in
+        leader.cluster.sendToPeer(at: address, from: agent, timeout: .seconds(10)) { (view) throws(ConsulError) in
             remote = view.agent
             return try view.acceptStream(peering.peerID, secret, from: agent, id, dialedAt: dialedAt)
         } complete: {
@@ -135,21 +135,21 @@ final class PeeringStreams: LeaderDuty {
         }
     }
 
-    private func failedToOpen(_ id: String, _ error: ConsulError, tries: Int) {
+    private func failedToOpen(_ id: String, _ error: ConsulError, attempts: Int) {
         let now = leader.now
         var stream = streams[id] ?? PeeringStream(to: nil, "", at: now, dialedAt: now)
         stream.brokenAt = stream.brokenAt ?? now
         stream.error = error.message
         streams[id] = stream
-        let pause = min(Duration.seconds(1 << min(tries, 6)), Self.longestPause)
-        leader.later(pause) { [unowned self] in open(id, tries: tries + 1) }
+        let delay = min(Duration.seconds(1 << min(attempts, 6)), Self.maxRetryDelay)
+        leader.runAfter(delay) { [unowned self] in open(id, attempts: attempts + 1) }
     }
 
     /// Replaces the previous stream. Reads show the previous stream's status until the new stream has sent data.
     fileprivate func add(_ stream: PeeringStream, of id: String) {
         var stream = stream
         if let before = streams[id] {
-            stream.export = before.export.anew
+            stream.export = before.export.restarted
             stream.lastReceivedAt = before.lastReceivedAt
             stream.lastSentAt = before.lastSentAt
         }
@@ -160,11 +160,11 @@ final class PeeringStreams: LeaderDuty {
     // MARK: Heartbeats
 
     /// Checks the stream after each heartbeat interval. Only the dialing side does this.
-    private func beat(_ id: String, dialedAt: Instant) {
-        leader.later(PeeringStream.heartbeat) { [unowned self] in
+    private func scheduleHeartbeat(_ id: String, dialedAt: Instant) {
+        leader.runAfter(PeeringStream.heartbeatInterval) { [unowned self] in
             check(id)
             if let stream = streams[id], stream.dialedAt == dialedAt, stream.brokenAt == nil {
-                beat(id, dialedAt: dialedAt)
+                scheduleHeartbeat(id, dialedAt: dialedAt)
             }
         }
     }
@@ -174,7 +174,7 @@ final class PeeringStreams: LeaderDuty {
         guard let stream = streams[id], stream.brokenAt == nil, let remote = stream.remote else { return }
         let peerings = remote.incarnation == stream.remoteIncarnation ? remote.peerings : nil
         let isOpen = peerings.map { $0.streams[stream.remoteID]?.brokenAt == nil } ?? false
-        if !isOpen || !leader.cluster.isHeard(remote, by: leader.agent) {
+        if !isOpen || !leader.cluster.isReachable(remote, by: leader.agent) {
             markBroken(id)
         }
     }
@@ -185,7 +185,7 @@ final class PeeringStreams: LeaderDuty {
 
         streams[id]?.brokenAt = leader.now
         streams[id]?.error = "rpc error: code = Unavailable desc = error reading from server: EOF"
-        leader.later(Self.redialPause) { [unowned self] in
+        leader.runAfter(Self.redialDelay) { [unowned self] in
             if streams[id]?.dialedAt == stream.dialedAt {
                 open(id)
             }
@@ -196,7 +196,7 @@ final class PeeringStreams: LeaderDuty {
 
     private func finishDeletion(of peering: Peering) {
         if let stream = streams.removeValue(forKey: peering.id), stream.brokenAt == nil {
-            endRemotely(stream)
+            terminateRemotely(stream)
         }
 
         let delete = { [unowned self] in
@@ -219,13 +219,13 @@ final class PeeringStreams: LeaderDuty {
     }
 
     /// Notifies the other cluster that the peering is terminated.
-    private func endRemotely(_ stream: PeeringStream) {
+    private func terminateRemotely(_ stream: PeeringStream) {
         let cluster = leader.cluster
         let agent = leader.agent
         let id = stream.remoteID
-        guard let remote = stream.remote, cluster.isHeard(remote, by: agent) else { return }
+        guard let remote = stream.remote, cluster.isReachable(remote, by: agent) else { return }
 
-        cluster.askPeer(remote, from: agent, timeout: .seconds(10)) { view in
+        cluster.sendToPeer(remote, from: agent, timeout: .seconds(10)) { view in
             view.agent.peerings?.streams[id] = nil
             return .propose(.peering(.terminate(id: id))) { _ in .empty }
         } complete: { _ in
@@ -235,11 +235,11 @@ final class PeeringStreams: LeaderDuty {
     // MARK: Exports
 
     /// Schedules an export to all peers. It runs as soon as the leader has finished its current step.
-    fileprivate func exportLater() {
+    fileprivate func scheduleExport() {
         guard !streams.isEmpty, !isExportScheduled else { return }
 
         isExportScheduled = true
-        leader.later(.zero) { [unowned self] in
+        leader.runAfter(.zero) { [unowned self] in
             isExportScheduled = false
             for id in streams.keys.sorted() {
                 export(through: id)
@@ -258,10 +258,10 @@ final class PeeringStreams: LeaderDuty {
 
         var watch = WatchSet(isRecording: false)
         let names = leader.store.exportedServices(to: peering, watch: &watch).value
-        streams[id]?.export.look(at: names, in: leader.store)
+        streams[id]?.export.checkForChanges(inServices: names, in: leader.store)
 
         if !peering.dials, let addresses = try? LeaderView.serverAddresses(leader.store) {
-            streams[id]?.export.look(atServers: addresses)
+            streams[id]?.export.checkForChanges(inServers: addresses)
         }
 
         sendExports(through: id)
@@ -271,7 +271,7 @@ final class PeeringStreams: LeaderDuty {
         guard let stream = streams[id],
             stream.brokenAt == nil,
             let remote = stream.remote,
-            let resources = streams[id]?.export.begin()
+            let resources = streams[id]?.export.takeBatch()
         else {
             return
         }
@@ -291,8 +291,8 @@ final class PeeringStreams: LeaderDuty {
             }
         }
 
-        leader.cluster.askPeer(remote, from: leader.agent, timeout: .zero) { (view) throws(ConsulError) in
-            try view.takeExports(resources, of: stream.remoteID, dialedAt: stream.dialedAt, at: remote)
+        leader.cluster.sendToPeer(remote, from: leader.agent, timeout: .zero) { (view) throws(ConsulError) in
+            try view.receiveExports(resources, of: stream.remoteID, dialedAt: stream.dialedAt, at: remote)
         } complete: {
             complete($0)
         }
@@ -315,7 +315,7 @@ final class PeeringStreams: LeaderDuty {
 }
 
 extension Agent {
-    var peerings: PeeringStreams? { server?.leadership?.duty() }
+    var peerings: PeeringStreams? { server?.leadership?.routine() }
 
     /// Returns a peering for a read. Only a leader knows the state of its stream.
     func view(of peering: Peering) -> PeeringView {
@@ -348,7 +348,7 @@ extension LeaderView {
         )
 
         if known.activeStream == secret {
-            agent.peerings?.exportLater()
+            agent.peerings?.scheduleExport()
             return .reply(.empty)
         }
 
@@ -360,20 +360,20 @@ extension LeaderView {
         var dialed = peering
         dialed.remoteDatacenter = dialer.identity.datacenter
         return .propose(.peering(.write(dialed, change))) { (result) throws(ConsulError) in
-            try result.throwRefusal("failed to persist peering: ")
-            agent.peerings?.exportLater()
+            try result.throwIfRejected("failed to persist peering: ")
+            agent.peerings?.scheduleExport()
             return .empty
         }
     }
 
     /// Receives resources from the other end of a stream.
-    fileprivate func takeExports(
+    fileprivate func receiveExports(
         _ resources: [PeeringResource],
         of id: String,
         dialedAt: Instant,
-        at addressee: Agent
+        at recipient: Agent
     ) throws(ConsulError) -> Prepared {
-        guard agent === addressee, agent.peerings?.isCurrent(id, dialedAt: dialedAt) ?? true else {
+        guard agent === recipient, agent.peerings?.isCurrent(id, dialedAt: dialedAt) ?? true else {
             throw .internal("the stream is closed")
         }
 
@@ -381,7 +381,7 @@ extension LeaderView {
             leader.peerings?.received(through: id)
             PeeringImport(resources, of: id, dialedAt: dialedAt, in: cluster, on: leader) { error in
                 done(error.map { .failure($0) } ?? .success(.empty))
-            }.proceed()
+            }.run()
         }
     }
 
@@ -400,7 +400,7 @@ extension LeaderView {
         marked.manualServerAddresses = existing.manualServerAddresses
         marked.peerServerAddresses = existing.peerServerAddresses
         return .propose(.peering(.write(marked, nil))) { (result) throws(ConsulError) in
-            try result.throwRefusal()
+            try result.throwIfRejected()
             return .empty
         }
     }
@@ -424,7 +424,7 @@ struct PeeringStream {
     var lastSentAt: Instant?
 
     /// The interval between heartbeats, which both ends send.
-    static let heartbeat = Duration.seconds(15)
+    static let heartbeatInterval = Duration.seconds(15)
 
     /// Creates a stream to the current process of an agent.
     init(to remote: Agent?, _ remoteID: String, at now: Instant, dialedAt: Instant) {
@@ -438,6 +438,6 @@ struct PeeringStream {
     func lastHeartbeat(at now: Instant) -> Instant {
         let end = brokenAt ?? now
         let open = (end - openedAt).nanoseconds
-        return openedAt + .nanoseconds(open - open % Self.heartbeat.nanoseconds)
+        return openedAt + .nanoseconds(open - open % Self.heartbeatInterval.nanoseconds)
     }
 }

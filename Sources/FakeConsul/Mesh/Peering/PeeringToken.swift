@@ -46,7 +46,7 @@ extension PeeringToken {
 
         do throws(JSONError) {
             let shape = JSONStruct.plain("structs.PeeringToken", unknownFields: .ignored)
-            try JSONObjectReader.read(JSONParser.parse(bytes, .whole), shape, refusesUnknown: false) { read(&$0) }
+            try JSONObjectReader.read(JSONParser.parse(bytes, .whole), shape, rejectsUnknown: false) { read(&$0) }
         } catch {
             throw ConsulError.internal(error.message)
         }
@@ -154,7 +154,7 @@ extension LeaderView {
         let datacenter = agent.identity.datacenter
         let id = peering.id
         return .propose(.peering(.write(peering, change))) { (result) throws(ConsulError) in
-            try result.throwRefusal("failed to write peering: ")
+            try result.throwIfRejected("failed to write peering: ")
             let token = PeeringToken(
                 caPems: roots,
                 manualServerAddresses: addresses.flatMap { $0.isEmpty ? nil : $0 },

@@ -6,8 +6,8 @@ enum DiscoveryChainEndpoint: Endpoint {
 
     private static func read(_ call: Call) throws(ConsulError) -> Operation {
         let options = try call.queryOptions()
-        let name = try call.name(orRefuse: "Missing chain name")
-        try call.refuseNamespaces()
+        let name = try call.name(orReject: "Missing chain name")
+        try call.rejectNamespaces()
         var request = ChainRequest(
             service: name,
             datacenter: call.nonEmpty(call.query["compile-dc"]) ?? "",
@@ -19,11 +19,11 @@ enum DiscoveryChainEndpoint: Endpoint {
         }
 
         let isConnectEnabled = call.agent.configuration.connect.isEnabled
-        let earlier = EarlierResult<DiscoveryChain?>(nil)
+        let earlier = PreviousResult<DiscoveryChain?>(nil)
         var read = Read(
             options: options,
             showsConsistency: true,
-            stampsErrors: true,
+            addsMetadataToErrors: true,
             cacheType: "compiled-discovery-chain",
             metric: MetricsKey(.discoveryChainGet)
         ) { [request] (view) throws(ConsulError) in
@@ -39,7 +39,7 @@ enum DiscoveryChainEndpoint: Endpoint {
             let isSame = earlier.replace(by: found.chain, isFirst: view.earlierRuns == 0)
             return .json(
                 index: found.index,
-                finding: isSame ? .unchanged : found.entries.isEmpty ? .notFound : .changed
+                changeStatus: isSame ? .unchanged : found.entries.isEmpty ? .notFound : .changed
             ) { json in json.object { json in json.member("Chain", found.chain) } }
         }
 

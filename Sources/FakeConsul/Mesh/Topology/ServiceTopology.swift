@@ -64,7 +64,7 @@ struct ServiceTopology {
         findDownstreams()
     }
 
-    private mutating func move(to index: UInt64) {
+    private mutating func raiseIndex(to index: UInt64) {
         self.index = max(self.index, index)
     }
 
@@ -78,9 +78,9 @@ struct ServiceTopology {
             findGatewayProtocol(of: .apiGateway)
         default:
             protocolName = store.protocolOfService(service, watch: &watch)
-            move(to: store.configEntries.index)
+            raiseIndex(to: store.configEntries.index)
             let proxies = store.catalog.connectServiceNodes(service, watch: &watch)
-            move(to: proxies.index)
+            raiseIndex(to: proxies.index)
             let services = proxies.value.map(\.value.service)
             let transparent = services.map(\.isTransparentProxy)
             isTransparent = !transparent.isEmpty && transparent.allSatisfy { $0 }
@@ -91,7 +91,7 @@ struct ServiceTopology {
     /// The protocol of a gateway is HTTP if all its listeners use HTTP or a protocol based on it.
     private mutating func findGatewayProtocol(of kind: ConfigKind) {
         guard let entry = store.configEntries.get(kind, service, watch: &watch) else { return }
-        move(to: store.configEntries.index)
+        raiseIndex(to: store.configEntries.index)
         let listeners = entry.body.records("Listeners").map { ConfigRule.isHTTPLike($0.text("Protocol")) }
         protocolName = !listeners.isEmpty && listeners.allSatisfy { $0 } ? "http" : "tcp"
     }
@@ -100,7 +100,7 @@ struct ServiceTopology {
 
     private mutating func findUpstreams() throws(ConsulError) {
         watch.insert(.table(.meshTopology))
-        move(to: store.catalog.mesh.topology.index)
+        raiseIndex(to: store.catalog.mesh.topology.index)
         var names = store.catalog.mesh.topology.upstreams(of: service).map(\.upstream)
         if kind == .apiGateway {
             guard let bound = store.configEntries[.boundAPIGateway, service] else {
@@ -115,7 +115,7 @@ struct ServiceTopology {
 
         let intentions = store.intentions(matching: service, on: .source, watch: &watch)
         if followsIntentions {
-            addIntended(by: intentions, asDownstreams: false, to: &names)
+            addAllowedServices(by: intentions, asDownstreams: false, to: &names)
         }
 
         decide(names, on: \.upstreams, by: intentions, as: .destination)
@@ -131,7 +131,7 @@ struct ServiceTopology {
         let found = Set(upstreams.instances.map { KVKey($0.service.name) })
         for name in names where !found.contains(KVKey(name)) {
             for kind in ConfigKind.discoveryChainKinds {
-                move(to: store.configEntries.index)
+                raiseIndex(to: store.configEntries.index)
                 guard store.configEntries.get(kind, name, watch: &watch) != nil else { continue }
                 upstreams.sources[KVKey(name)] = .routing
             }
@@ -147,7 +147,7 @@ struct ServiceTopology {
         }
 
         let intentions = store.intentions(matching: service, on: .destination, watch: &watch)
-        addIntended(by: intentions, asDownstreams: true, to: &names)
+        addAllowedServices(by: intentions, asDownstreams: true, to: &names)
         decide(names, on: \.downstreams, by: intentions, as: .source)
         let all = instances(of: names)
         let following = Set(
@@ -171,7 +171,7 @@ struct ServiceTopology {
     private mutating func registeredDownstreams() -> [String] {
         var names: [String] = []
         let sources = store.servicesRouted(to: service, watch: &watch)
-        move(to: max(1, store.configEntries.index))
+        raiseIndex(to: max(1, store.configEntries.index))
 
         for source in sources {
             let links = store.catalog.mesh.topology.downstreams(of: source)
@@ -181,7 +181,7 @@ struct ServiceTopology {
         }
 
         for entry in store.configEntries.linking(to: service) where entry.kind == .boundAPIGateway {
-            move(to: entry.indexes.modify)
+            raiseIndex(to: entry.indexes.modify)
             names.append(entry.name)
         }
 
@@ -207,12 +207,12 @@ struct ServiceTopology {
     }
 
     /// Adds the services that intentions allow to connect with this one (`intentionTopologyTxn`).
-    private mutating func addIntended(
+    private mutating func addAllowedServices(
         by intentions: [Intention],
         asDownstreams: Bool,
         to names: inout [String]
     ) {
-        move(to: store.configEntries.index)
+        raiseIndex(to: store.configEntries.index)
         let side = asDownstreams ? \ServiceTopology.downstreams : \ServiceTopology.upstreams
         let other: IntentionSide = asDownstreams ? .source : .destination
         for name in candidates(asDownstreams: asDownstreams)
@@ -234,16 +234,16 @@ struct ServiceTopology {
     private mutating func candidates(asDownstreams: Bool) -> [String] {
         watch.insert(.table(.kindNames))
         let typical = store.catalog.kindNames.names(of: .typical)
-        move(to: typical.index)
+        raiseIndex(to: typical.index)
         var names = typical.names
 
         if asDownstreams {
             let gateways = store.catalog.kindNames.names(of: .ingressGateway)
-            move(to: gateways.index)
+            raiseIndex(to: gateways.index)
             names += gateways.names
         } else {
             watch.insert(.table(.virtualIPs))
-            move(to: store.catalog.mesh.manualVIPs.index)
+            raiseIndex(to: store.catalog.mesh.manualVIPs.index)
             names += store.catalog.virtualIPs.names.map { name in
                 // Consul interprets a name with a dot as `PORT.SERVICE`.
                 let parts = name.split(separator: ".", maxSplits: 1, omittingEmptySubsequences: false)
@@ -261,7 +261,7 @@ struct ServiceTopology {
         for name in names {
             let own = store.checkServiceNodes(name, watch: &watch)
             let mesh = store.catalog.checkConnectServiceNodes(name, watch: &watch)
-            move(to: max(own.index, mesh.index))
+            raiseIndex(to: max(own.index, mesh.index))
             for instance in own.value + mesh.value {
                 found[CatalogKey.of(instance.node.value.name, instance.service.id)] = instance
             }

@@ -13,9 +13,9 @@ enum UIMeshEndpoint: Endpoint {
 
     /// Returns the services behind a gateway, with their gateway addresses.
     private static func gatewayServices(_ call: Call) throws(ConsulError) -> Operation {
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         let options = try call.queryOptions()
-        let gateway = try call.name(orRefuse: "Missing gateway name")
+        let gateway = try call.name(orReject: "Missing gateway name")
         let dns = call.agent.configuration.dns
         let domains = [dns.domain, dns.alternateDomain].filter { !$0.isEmpty }
         return UIEndpoint.read(options) { (view) throws(ConsulError) in
@@ -47,15 +47,15 @@ enum UIMeshEndpoint: Endpoint {
                 }
             }
 
-            return .json(summaries.sorted(), index: index).filtered(seen.hidesSome)
+            return .json(summaries.sorted(), index: index).filtered(seen.isFiltered)
         }
     }
 
     private static func gatewayIntentions(_ call: Call) throws(ConsulError) -> Operation {
         let options = try call.queryOptions()
-        try call.refuseNamespaces()
-        let gateway = try call.name(orRefuse: "Missing gateway name")
-        return .read(Read(options: options, stampsErrors: true)) { (view) throws(ConsulError) in
+        try call.rejectNamespaces()
+        let gateway = try call.name(orReject: "Missing gateway name")
+        return .read(Read(options: options, addsMetadataToErrors: true)) { (view) throws(ConsulError) in
             try view.initialAuthorizer().require(.read, .service(gateway))
             let mappings = view.store.gatewayServices(of: gateway, watch: &view.watch)
             var index = mappings.index
@@ -82,8 +82,8 @@ enum UIMeshEndpoint: Endpoint {
 
     private static func topology(_ call: Call) throws(ConsulError) -> Operation {
         let options = try call.queryOptions()
-        try call.refuseNamespaces()
-        let name = try call.name(orRefuse: "Missing service name")
+        try call.rejectNamespaces()
+        let name = try call.name(orReject: "Missing service name")
         guard call.query.has("kind") else { throw .badRequest("Missing service kind") }
 
         let kind = ServiceKind(call.query["kind"] ?? "")
@@ -107,10 +107,10 @@ enum UIMeshEndpoint: Endpoint {
             let downstreams = try view.authorizer().visible(topology.downstreams.instances)
             topology.upstreams.instances = upstreams.elements
             topology.downstreams.instances = downstreams.elements
-            topology.isFiltered = upstreams.hidesSome || downstreams.hidesSome
+            topology.isFiltered = upstreams.isFiltered || downstreams.isFiltered
             return .json(index: topology.index) { [topology] json in
                 topology.write(to: &json, datacenter: options.datacenter)
-            }.filtered(topology.isFiltered && view.mentionsHidden)
+            }.filtered(topology.isFiltered && view.revealsFiltering)
         }
     }
 
@@ -119,24 +119,24 @@ enum UIMeshEndpoint: Endpoint {
     private static func exportedServices(_ call: Call) throws(ConsulError) -> Operation {
         let options = try call.queryOptions()
         let peer = call.query["peer"] ?? ""
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         return UIEndpoint.read(options) { (view) throws(ConsulError) in
             _ = try view.initialAuthorizer()
             guard !peer.isEmpty else { throw .internal("must provide PeerName") }
 
             let (peering, index) = view.store.peerings.get(peer, watch: &view.watch)
-            guard let peering else { return .json([ServiceListing](), index: index, finding: .notFound) }
+            guard let peering else { return .json([ServiceListing](), index: index, changeStatus: .notFound) }
 
             let exported = view.store.exportedServices(to: peering, watch: &view.watch)
             let authorizer = try view.authorizer()
-            let sees: (String) -> Bool =
+            let canRead: (String) -> Bool =
                 authorizer.allows(.write, .mesh)
                 ? { _ in true }
                 : {
                     authorizer.allows(.read, .service($0))
                 }
 
-            let names = exported.value.filter(sees)
+            let names = exported.value.filter(canRead)
             let listings = names.map { name in
                 var summary = ServiceSummary(name: name)
                 summary.datacenter = options.datacenter
@@ -144,14 +144,14 @@ enum UIMeshEndpoint: Endpoint {
             }
 
             return .json(listings, index: exported.index).filtered(
-                names.count < exported.value.count && view.mentionsHidden
+                names.count < exported.value.count && view.revealsFiltering
             )
         }
     }
 }
 
 /// A service behind a gateway, with one of its instances. The instance is nil if the service has none.
-private struct GatewayBackend: Guarded {
+private struct GatewayBackend: ACLFilterable {
     let mapping: GatewayService
     let instance: InstanceHealth?
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 /// A blocking HTTP client for the agent's API. Only for the command line.
 package struct AgentClient {
@@ -98,19 +98,19 @@ package struct AgentClient {
         _ method: String,
         _ target: String,
         _ body: [UInt8] = [],
-        patience: Duration = .seconds(600),
+        timeout: Duration = .seconds(600),
         limit: Int = .max,
-        piece take: ((ArraySlice<UInt8>) -> Bool)? = nil
-    ) throws(IOError) -> HTTPAnswer {
+        onChunk: ((ArraySlice<UInt8>) -> Bool)? = nil
+    ) throws(IOError) -> ConsulResponse {
         let descriptor = try connect()
         defer { close(descriptor) }
         let isForwarded = proxy != nil && tls == nil
         if proxy != nil && !isForwarded {
-            try openTunnel(descriptor, patience)
+            try openTunnel(descriptor, timeout)
         }
 
-        let place = isForwarded ? url(of: target) : prefix + target
-        var head = "\(method) \(place) HTTP/1.1\r\nHost: \(host)\r\nConnection: close\r\n"
+        let requestTarget = isForwarded ? url(of: target) : prefix + target
+        var head = "\(method) \(requestTarget) HTTP/1.1\r\nHost: \(host)\r\nConnection: close\r\n"
         if isForwarded {
             head += proxyHeader
         }
@@ -128,8 +128,8 @@ package struct AgentClient {
             address,
             ResponseParser(isHead: method == "HEAD"),
             limit: limit,
-            patience,
-            take
+            timeout,
+            onChunk
         )
 
         return try exchange.run(Array(head.utf8) + body, over: descriptor, tls)
@@ -139,14 +139,14 @@ package struct AgentClient {
         proxy?.authorization.map { "Proxy-Authorization: \($0)\r\n" } ?? ""
     }
 
-    private func openTunnel(_ descriptor: Int32, _ patience: Duration) throws(IOError) {
+    private func openTunnel(_ descriptor: Int32, _ timeout: Duration) throws(IOError) {
         let target = Self.withPort(address, isSecure: true)
         let request = "CONNECT \(target) HTTP/1.1\r\nHost: \(target)\r\n\(proxyHeader)\r\n"
-        let exchange = AgentExchange(address, ResponseParser(isHead: true), limit: 0, patience, nil)
-        let answer = try exchange.run(Array(request.utf8), over: descriptor, nil)
+        let exchange = AgentExchange(address, ResponseParser(isHead: true), limit: 0, timeout, nil)
+        let response = try exchange.run(Array(request.utf8), over: descriptor, nil)
 
-        if answer.status != 200 {
-            throw IOError("the proxy answers CONNECT with \(answer.status)")
+        if response.status != 200 {
+            throw IOError("the proxy answers CONNECT with \(response.status)")
         }
     }
 
@@ -159,8 +159,8 @@ package struct AgentClient {
                 return try connect(to: candidate)
             } catch {
                 let target = candidate.isIP ? candidate.text : address
-                let way = proxy == nil ? "" : "proxyconnect tcp: "
-                failure = IOError("\(way)dial \(isUnix ? "unix" : "tcp") \(target): connect: \(error.words)")
+                let errorPrefix = proxy == nil ? "" : "proxyconnect tcp: "
+                failure = IOError("\(errorPrefix)dial \(isUnix ? "unix" : "tcp") \(target): connect: \(error.message)")
             }
         }
 
@@ -220,33 +220,33 @@ private final class AgentExchange {
     private let loop = EventLoop()
     private let address: String
     private let limit: Int
-    private let patience: Duration
-    private let take: ((ArraySlice<UInt8>) -> Bool)?
+    private let timeout: Duration
+    private let onChunk: ((ArraySlice<UInt8>) -> Bool)?
     private var parser: ResponseParser
     private var head: ResponseHead?
     private var body: [UInt8] = []
-    private var result: Result<HTTPAnswer, IOError>?
+    private var result: Result<ConsulResponse, IOError>?
     private var timer: EventID?
 
     init(
         _ address: String,
         _ parser: ResponseParser,
         limit: Int,
-        _ patience: Duration,
-        _ take: ((ArraySlice<UInt8>) -> Bool)?
+        _ timeout: Duration,
+        _ onChunk: ((ArraySlice<UInt8>) -> Bool)?
     ) {
         self.address = address
         self.parser = parser
         self.limit = limit
-        self.patience = patience
-        self.take = take
+        self.timeout = timeout
+        self.onChunk = onChunk
     }
 
     func run(
         _ request: [UInt8],
         over descriptor: Int32,
         _ tls: (context: TLSContext, serverName: String)?
-    ) throws(IOError) -> HTTPAnswer {
+    ) throws(IOError) -> ConsulResponse {
         let session = tls.flatMap { TLSSession.connecting($0.context, to: $0.serverName) }
         if tls != nil && session == nil {
             throw IOError("tls: out of memory")
@@ -254,39 +254,39 @@ private final class AgentExchange {
 
         var stream: SocketStream?
         stream = SocketStream(descriptor, loop: loop, tls: session) { [unowned self] event in
-            happened(event, gotPlainHTTP: stream?.gotPlainHTTP ?? false)
+            handleEvent(event, gotPlainHTTP: stream?.gotPlainHTTP ?? false)
         }
-        wait()
+        restartTimeout()
         stream?.start()
         stream?.send(request)
         loop.run()
         loop.unwatch(descriptor)
         stream = nil
-        return try result?.get() ?? HTTPAnswer(nil)
+        return try result?.get() ?? ConsulResponse(nil)
     }
 
     /// Restarts the inactivity timeout.
-    private func wait() {
+    private func restartTimeout() {
         if let timer {
             loop.cancel(timer)
         }
 
-        timer = loop.schedule(after: patience) { [unowned self] in
+        timer = loop.schedule(after: timeout) { [unowned self] in
             var error = IOError("\(address): no answer")
             error.isTimeout = true
             end(.failure(error))
         }
     }
 
-    private func end(_ result: Result<HTTPAnswer, IOError>) {
+    private func end(_ result: Result<ConsulResponse, IOError>) {
         if self.result == nil {
             self.result = result
         }
         loop.stop()
     }
 
-    private func happened(_ event: SocketStream.Event, gotPlainHTTP: Bool) {
-        wait()
+    private func handleEvent(_ event: SocketStream.Event, gotPlainHTTP: Bool) {
+        restartTimeout()
         switch event {
         case .ready:
             return
@@ -294,19 +294,19 @@ private final class AgentExchange {
             parser.feed(bytes)
         case .ended:
             parser.end()
-        case .failed(let words):
-            return end(.failure(IOError(gotPlainHTTP ? "http: server gave HTTP response to HTTPS client" : words)))
+        case .failed(let message):
+            return end(.failure(IOError(gotPlainHTTP ? "http: server gave HTTP response to HTTPS client" : message)))
         }
 
         while result == nil {
             switch parser.next() {
-            case .head(let found):
-                head = found
+            case .head(let responseHead):
+                head = responseHead
             case .body(let bytes):
                 // The closure gets the body of a successful response, but never an error message.
-                if let take, head?.code == 200 {
-                    if !take(bytes[...]) {
-                        end(.success(answer))
+                if let onChunk, head?.code == 200 {
+                    if !onChunk(bytes[...]) {
+                        end(.success(response))
                     }
                 } else {
                     body += bytes
@@ -315,17 +315,17 @@ private final class AgentExchange {
                     }
                 }
             case .finished:
-                end(.success(answer))
-            case .failed(let words):
-                end(.failure(IOError(words)))
+                end(.success(response))
+            case .failed(let message):
+                end(.failure(IOError(message)))
             case .needsMore:
                 return
             }
         }
     }
 
-    private var answer: HTTPAnswer {
-        HTTPAnswer(head.map { Response(status: HTTPStatus($0.code), headers: $0.headers, body: body) })
+    private var response: ConsulResponse {
+        ConsulResponse(head.map { Response(status: HTTPStatus($0.code), headers: $0.headers, body: body) })
     }
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 package struct ChildProcess {
     package let id: pid_t
@@ -16,7 +16,7 @@ package struct ChildProcess {
         do throws(SystemError) {
             ends = try Sockets.pipe(blocksWriter: true)
         } catch {
-            throw IOError("pipe: \(error.words)")
+            throw IOError("pipe: \(error.message)")
         }
         defer { closeDescriptor(ends.writer) }
 
@@ -46,9 +46,9 @@ package struct ChildProcess {
     }
 
     /// Returns the next chunk of output: empty at EOF, nil if none is available yet.
-    func read(most count: Int) -> [UInt8]? {
+    func read(maxBytes count: Int) -> [UInt8]? {
         do throws(SystemError) {
-            return try Sockets.bytes(most: count) { LibC.read(output, $0.baseAddress, $0.count) }
+            return try Sockets.bytes(maxBytes: count) { FakeConsulLibC.read(output, $0.baseAddress, $0.count) }
         } catch {
             return error.isWouldBlock ? nil : []
         }
@@ -71,16 +71,16 @@ package struct ChildProcess {
     /// close their output. For the others, this polls with increasing delays.
     func collect(
         on loop: EventLoop,
-        pause: Duration = .milliseconds(1),
-        _ tell: @escaping (_ status: Int32) -> Void
+        delay: Duration = .milliseconds(1),
+        _ completion: @escaping (_ status: Int32) -> Void
     ) {
         if let status = collectStatus(afterSignal: { _ in -1 }) {
-            return tell(status)
+            return completion(status)
         }
-        loop.schedule(after: pause) { collect(on: loop, pause: min(pause * 2, Self.longestPause), tell) }
+        loop.schedule(after: delay) { collect(on: loop, delay: min(delay * 2, Self.maxPollDelay), completion) }
     }
 
-    private static let longestPause = Duration.milliseconds(50)
+    private static let maxPollDelay = Duration.milliseconds(50)
 
     /// Kills the command and its children.
     func kill() {
@@ -89,7 +89,7 @@ package struct ChildProcess {
 
     /// - Parameter id: a process, or a process group as a negative number.
     package static func send(_ signal: Int32, to id: pid_t) {
-        _ = LibC.kill(id, signal)
+        _ = FakeConsulLibC.kill(id, signal)
     }
 
     /// Finds a command like Go's `exec.LookPath`, but with the PATH of the given environment.
@@ -149,17 +149,17 @@ package struct ChildProcess {
             posix_spawnattr_destroy(&attributes)
         }
 
-        let words = arguments.map { strdup($0) }
+        let argv = arguments.map { strdup($0) }
         let variables = environment.map { strdup($0) }
         defer {
-            for text in words + variables {
+            for text in argv + variables {
                 free(text)
             }
         }
 
         var id: pid_t = 0
-        let code = posix_spawn(&id, path, &actions, &attributes, words + [nil], variables + [nil])
-        guard code == 0 else { throw IOError("fork/exec \(path): \(SystemError(code).words)") }
+        let code = posix_spawn(&id, path, &actions, &attributes, argv + [nil], variables + [nil])
+        guard code == 0 else { throw IOError("fork/exec \(path): \(SystemError(code).message)") }
         return id
     }
 }
@@ -196,7 +196,7 @@ package enum Tool {
     private static func makeFolder() throws(IOError) -> String {
         let parent = Environment["TMPDIR"] ?? "/tmp"
         var path = Array("\(parent)/fake-consul-XXXXXX".utf8CString)
-        guard mkdtemp(&path) != nil else { throw IOError("mkdtemp \(parent): \(SystemError.last.words)") }
+        guard mkdtemp(&path) != nil else { throw IOError("mkdtemp \(parent): \(SystemError.last.message)") }
         return String(decoding: path.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
     }
 
@@ -205,7 +205,7 @@ package enum Tool {
         defer { closeDescriptor(child.output) }
         var output: [UInt8] = []
         while true {
-            guard let bytes = child.read(most: 64 << 10) else {
+            guard let bytes = child.read(maxBytes: 64 << 10) else {
                 var event = pollfd(fd: child.output, events: Int16(POLLIN), revents: 0)
                 poll(&event, 1, -1)
                 continue

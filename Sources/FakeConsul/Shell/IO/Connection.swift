@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 /// One HTTP client connection. The core gets one request at a time, so responses to pipelined requests are in order.
 final class Connection: ReadinessHandler {
     /// The way to close the connection once all output has been sent.
-    private enum Ending {
+    private enum CloseMode {
         case none
         case close
         /// Half-close, and close a little later. If the client is still sending, closing immediately would cause a
@@ -15,7 +15,7 @@ final class Connection: ReadinessHandler {
         case reset
     }
 
-    private enum Life {
+    private enum State {
         case open, lingering
         /// The socket is broken and closed, but the request continues. The connection still counts toward the client's
         /// limit.
@@ -43,10 +43,10 @@ final class Connection: ReadinessHandler {
     private let client: String
     /// Nil if the client is over the limit, so that this connection is not counted.
     private let limiter: ConnectionLimiter?
-    private let secure: TLSSession?
+    private let tlsSession: TLSSession?
     /// The timeout for the TLS handshake and the first request.
     private var handshakeTimer: EventID?
-    private var hasBegun = false
+    private var hasReceivedBytes = false
     /// The next check of the read timeouts.
     private var readTimer: EventID?
     /// The time since which the server has been waiting for the rest of a request, or for the next request.
@@ -59,17 +59,17 @@ final class Connection: ReadinessHandler {
     private var sent = 0
     private var canRead = false
     /// True once the system has reported the end of the input. There may still be data to read before it.
-    private var endIsAnnounced = false
+    private var isEOFReported = false
     private var inputHasEnded = false
     /// True while requests wait for the output to drain.
-    private var isHeldBack = false
+    private var isBackpressured = false
     /// True if the core knows that the client has hung up, and will still respond.
-    private var answersAfterHangUp = false
+    private var respondsAfterHangUp = false
     private var streamIsOpen = false
     private var streamHasLength = false
-    private var staysAfterStream = false
-    private var ending = Ending.none
-    private var life = Life.open
+    private var keepsAliveAfterStream = false
+    private var closeMode = CloseMode.none
+    private var state = State.open
 
     /// No new request starts while this much output is unsent.
     private static let outputHighWater = 256 << 10
@@ -84,7 +84,7 @@ final class Connection: ReadinessHandler {
     private static let resetDelay = Duration.milliseconds(10)
     /// The handshake timeout for a client over the connection limit. Without a handshake, it cannot get the error
     /// (Consul's 10 ms).
-    private static let refusalTime = Duration.milliseconds(10)
+    private static let overLimitTimeout = Duration.milliseconds(10)
 
     /// - Parameter isAdmitted: false if the client has too many connections. It then gets an error after the TLS
     ///   handshake.
@@ -103,7 +103,7 @@ final class Connection: ReadinessHandler {
         self.listener = listener
         client = address.host
         limiter = isAdmitted ? options.limiter : nil
-        secure = options.tls?.accept()
+        tlsSession = options.tls?.accept()
         parser = RequestParser(remoteAddress: address.text, maxHeadBytes: options.maxHeadBytes)
         waitingSince = server.loop.now
 
@@ -113,27 +113,27 @@ final class Connection: ReadinessHandler {
 
         guard let tls = options.tls else { return }
 
-        let limit = isAdmitted ? tls.timeout : Self.refusalTime
-        handshakeTimer = server.loop.schedule(after: limit) { [weak self] in self?.isLate() }
+        let limit = isAdmitted ? tls.timeout : Self.overLimitTimeout
+        handshakeTimer = server.loop.schedule(after: limit) { [weak self] in self?.handshakeTimedOut() }
     }
 
     var id: RequestID { RequestID(slot: slot, serial: outstanding) }
 
-    var hasAnswerBegun: Bool { streamIsOpen }
+    var hasResponseStarted: Bool { streamIsOpen }
 
     /// True if the connection only has to send the rest of its last response.
-    var isEnding: Bool { life == .open && outstanding == 0 && ending != .none && unsent > 0 }
+    var isEnding: Bool { state == .open && outstanding == 0 && closeMode != .none && unsent > 0 }
 
-    private var unsent: Int { output.count - sent + (secure?.unsent ?? 0) }
+    private var unsent: Int { output.count - sent + (tlsSession?.unsent ?? 0) }
 
     // MARK: Reading
 
     func ready(_ readiness: Readiness) {
-        if life == .closed || life == .abandoned {
+        if state == .closed || state == .abandoned {
             return
         }
         if readiness.contains(.failed) {
-            return die()
+            return handleBrokenSocket()
         }
         if readiness.contains(.writable) && unsent > 0 {
             server.activate(self)
@@ -142,10 +142,10 @@ final class Connection: ReadinessHandler {
         guard !readiness.isDisjoint(with: [.readable, .inputEnded]) else { return }
 
         canRead = !inputHasEnded
-        endIsAnnounced = endIsAnnounced || readiness.contains(.inputEnded)
+        isEOFReported = isEOFReported || readiness.contains(.inputEnded)
         read()
 
-        if life == .open {
+        if state == .open {
             server.activate(self)
         }
     }
@@ -154,17 +154,17 @@ final class Connection: ReadinessHandler {
     /// if the system has reported EOF, another read is needed to receive it.
     private func read() {
         var budget = Self.readBudget
-        while canRead && life != .closed && life != .abandoned && wantsInput {
+        while canRead && state != .closed && state != .abandoned && wantsInput {
             guard let count = readOnce() else { return }
 
-            if count < server.loop.scratch.count && !endIsAnnounced {
+            if count < server.loop.scratch.count && !isEOFReported {
                 canRead = false
             }
-            if life == .lingering {
+            if state == .lingering {
                 continue
             }
 
-            handOver()
+            dispatchRequests()
             budget -= count
 
             if budget <= 0 {
@@ -174,10 +174,10 @@ final class Connection: ReadinessHandler {
     }
 
     private var wantsInput: Bool {
-        if life == .lingering || parser.bufferedCount < Self.readAhead {
+        if state == .lingering || parser.bufferedCount < Self.readAhead {
             return true
         }
-        return outstanding == 0 && !isHeldBack
+        return outstanding == 0 && !isBackpressured
     }
 
     /// Returns the number of bytes read, or nil if there are none or the connection has ended.
@@ -187,50 +187,50 @@ final class Connection: ReadinessHandler {
             if count == 0 {
                 endInput()
             }
-            if count > 0 && life == .open {
-                take(UnsafeRawBufferPointer(rebasing: server.loop.scratch[..<count]))
+            if count > 0 && state == .open {
+                consume(UnsafeRawBufferPointer(rebasing: server.loop.scratch[..<count]))
             }
 
             return count > 0 ? count : nil
         } catch {
             canRead = false
             if !error.isWouldBlock {
-                die()
+                handleBrokenSocket()
             }
             return nil
         }
     }
 
-    private func take(_ bytes: UnsafeRawBufferPointer) {
+    private func consume(_ bytes: UnsafeRawBufferPointer) {
         if isBetweenRequests {
             isBetweenRequests = false
             waitingSince = server.loop.now
         }
 
-        guard let secure else { return parser.feed(bytes) }
+        guard let tlsSession else { return parser.feed(bytes) }
 
-        if !hasBegun, let answer = TLSAcceptor.answerToPlainHTTP(bytes) {
-            hasBegun = true
-            _ = try? Sockets.send(descriptor, answer)
+        if !hasReceivedBytes, let response = TLSAcceptor.responseToPlainHTTP(bytes) {
+            hasReceivedBytes = true
+            _ = try? Sockets.send(descriptor, response)
             return fail("client sent an HTTP request to an HTTPS server")
         }
 
-        hasBegun = true
-        switch secure.receive(bytes, { parser.feed($0) }) {
-        case .goesOn: break
+        hasReceivedBytes = true
+        switch tlsSession.receive(bytes, { parser.feed($0) }) {
+        case .inProgress: break
         case .ended: endInput()
         case .failed(let reason): return fail(reason)
         }
 
-        if limiter == nil && secure.isEstablished && ending == .none {
-            output += ConnectionLimiter.refusal
-            ending = .close
+        if limiter == nil && tlsSession.isEstablished && closeMode == .none {
+            output += ConnectionLimiter.limitExceededResponse
+            closeMode = .close
         }
     }
 
     /// Ends the connection after a TLS error, once any alert has been sent.
     private func fail(_ reason: String) {
-        if secure?.isEstablished == false {
+        if tlsSession?.isEstablished == false {
             server.service.handshakeFailed(with: client, reason, at: listener)
         }
         if outstanding != 0 {
@@ -238,14 +238,14 @@ final class Connection: ReadinessHandler {
         }
 
         outstanding = 0
-        ending = .linger
+        closeMode = .linger
         server.activate(self)
     }
 
     /// Closes the connection because the first request has not arrived in time.
-    private func isLate() {
+    private func handshakeTimedOut() {
         handshakeTimer = nil
-        if secure?.isEstablished == false && limiter != nil {
+        if tlsSession?.isEstablished == false && limiter != nil {
             server.service.handshakeFailed(with: client, "i/o timeout", at: listener)
         }
         close()
@@ -268,36 +268,36 @@ final class Connection: ReadinessHandler {
         canRead = false
         inputHasEnded = true
 
-        if life == .lingering {
+        if state == .lingering {
             return close()
         }
 
         parser.end()
-        handOver()
+        dispatchRequests()
     }
 
     // MARK: Dispatching
 
     /// Passes the next request to the core, and further ones as long as the core responds immediately.
-    private func handOver() {
-        isHeldBack = false
-        while outstanding == 0, life == .open, ending == .none {
-            isHeldBack = unsent >= Self.outputHighWater
-            if isHeldBack {
+    private func dispatchRequests() {
+        isBackpressured = false
+        while outstanding == 0, state == .open, closeMode == .none {
+            isBackpressured = unsent >= Self.outputHighWater
+            if isBackpressured {
                 return
             }
 
             switch parser.next(bodyLimit: { server.service.bodyLimit(for: $0, at: listener) }) {
             case .needsMore:
                 if inputHasEnded {
-                    ending = .close
+                    closeMode = .close
                 }
                 return
             case .sendContinue:
                 output.append("HTTP/1.1 100 Continue\r\n\r\n")
-            case .refused(let refusal):
-                output += refusal.bytes
-                ending = .linger
+            case .rejected(let error):
+                output += error.bytes
+                closeMode = .linger
             case .request(let request, let framing):
                 begin(request, framing)
             }
@@ -306,15 +306,15 @@ final class Connection: ReadinessHandler {
 
     private func begin(_ request: Request, _ framing: MessageFraming) {
         self.framing = framing
-        answersAfterHangUp = false
+        respondsAfterHangUp = false
 
         if let timer = handshakeTimer.take() {
             server.loop.cancel(timer)
         }
 
         outstanding = server.nextSerial()
-        if let answer = request.asteriskFormResponse {
-            return respond(answer)
+        if let response = request.asteriskFormResponse {
+            return respond(response)
         }
 
         self.request = request
@@ -322,15 +322,15 @@ final class Connection: ReadinessHandler {
     }
 
     /// Handles waiting requests at the end of a loop iteration, and reports hang-ups.
-    func goOn() {
-        guard life == .open else { return }
+    func proceed() {
+        guard state == .open else { return }
 
         if outstanding == 0 {
-            handOver()
+            dispatchRequests()
             read()
         }
 
-        if (inputHasEnded || endIsAnnounced) && outstanding != 0 && !answersAfterHangUp {
+        if (inputHasEnded || isEOFReported) && outstanding != 0 && !respondsAfterHangUp {
             reportHangUp()
         }
     }
@@ -338,8 +338,8 @@ final class Connection: ReadinessHandler {
     /// Reports a hang-up only after the core has run, so a client that half-closes still gets any response that is
     /// ready.
     private func reportHangUp() {
-        answersAfterHangUp = server.service.clientHungUp(id)
-        if !answersAfterHangUp {
+        respondsAfterHangUp = server.service.clientHungUp(id)
+        if !respondsAfterHangUp {
             outstanding = 0
             close()
         }
@@ -350,12 +350,12 @@ final class Connection: ReadinessHandler {
     private var writer: ResponseWriter { ResponseWriter(framing: framing, date: server.date) }
 
     func respond(_ response: Response) {
-        finish(stays: writer.write(response, into: &output))
+        finish(keepAlive: writer.write(response, into: &output))
     }
 
     /// Sends the head of a streamed response. The body follows in chunks.
     func beginStream(_ response: Response) {
-        if life == .abandoned {
+        if state == .abandoned {
             return close()
         }
 
@@ -363,13 +363,13 @@ final class Connection: ReadinessHandler {
 
         streamIsOpen = true
         streamHasLength = response.headers[.contentLength] != nil
-        staysAfterStream = writer.begin(response, into: &output)
+        keepsAliveAfterStream = writer.begin(response, into: &output)
         server.activate(self)
     }
 
     /// Returns false if the chunk was dropped because the client reads too slowly.
     @discardableResult
-    func sendPiece(_ bytes: [UInt8]) -> Bool {
+    func sendChunk(_ bytes: [UInt8]) -> Bool {
         guard streamIsOpen, unsent < Self.streamHighWater else { return false }
         writer.writePiece(bytes, hasLength: streamHasLength, into: &output)
         server.activate(self)
@@ -380,43 +380,43 @@ final class Connection: ReadinessHandler {
         guard streamIsOpen else { return }
         streamIsOpen = false
         writer.end(hasLength: streamHasLength, into: &output)
-        finish(stays: staysAfterStream)
+        finish(keepAlive: keepsAliveAfterStream)
     }
 
     /// Ends a request with a hang-up instead of a normal response. Some modes still send all or part of the response.
-    func hangUp(_ manner: HangUp, _ response: Response = Response()) {
-        switch manner {
+    func hangUp(_ mode: HangUp, _ response: Response = Response()) {
+        switch mode {
         case .reset:
             reset()
-        case .answerAndClose:
+        case .respondAndClose:
             _ = writer.write(response, into: &output)
-            finish(stays: false)
+            finish(keepAlive: false)
         case .garbage(let bytes):
             output += bytes
-            finish(stays: false)
+            finish(keepAlive: false)
         case .emptyReply:
-            finish(stays: false)
+            finish(keepAlive: false)
         case .truncated(let count), .resetWithin(let count):
             _ = writer.write(response, into: &output)
             output.removeLast(min(output.count, max(0, response.body.count - max(0, count))))
-            finish(stays: false)
-            if case .resetWithin = manner {
-                ending = .reset
+            finish(keepAlive: false)
+            if case .resetWithin = mode {
+                closeMode = .reset
             }
         }
     }
 
-    private func finish(stays: Bool) {
+    private func finish(keepAlive: Bool) {
         outstanding = 0
-        if life == .abandoned {
+        if state == .abandoned {
             return close()
         }
 
         isBetweenRequests = parser.isIdle
         waitingSince = server.loop.now
 
-        if !stays {
-            ending = framing.mustClose ? .linger : .close
+        if !keepAlive {
+            closeMode = framing.mustClose ? .linger : .close
         }
 
         server.activate(self)
@@ -426,13 +426,13 @@ final class Connection: ReadinessHandler {
 
     /// Sends as much output as the socket accepts. The rest follows once the client has read.
     func flush() {
-        guard life == .open else { return }
+        guard state == .open else { return }
 
         do throws(SystemError) {
             guard try sendOutput() else { return }
         } catch {
             if !error.isWouldBlock {
-                die()
+                handleBrokenSocket()
             }
             return
         }
@@ -444,20 +444,20 @@ final class Connection: ReadinessHandler {
         }
 
         end()
-        if life == .open && outstanding == 0 && (isHeldBack || canRead) {
+        if state == .open && outstanding == 0 && (isBackpressured || canRead) {
             server.loop.later { [weak self] in self?.resume() }
         }
     }
 
     /// Returns true if everything has been sent.
     private func sendOutput() throws(SystemError) -> Bool {
-        if let secure {
-            secure.send(output)
+        if let tlsSession {
+            tlsSession.send(output)
             output.removeAll(keepingCapacity: true)
-            if ending == .close || ending == .linger {
-                secure.sendCloseNotify()
+            if closeMode == .close || closeMode == .linger {
+                tlsSession.sendCloseNotify()
             }
-            return try secure.flush(to: descriptor)
+            return try tlsSession.flush(to: descriptor)
         }
 
         while sent < output.count {
@@ -470,14 +470,14 @@ final class Connection: ReadinessHandler {
 
     /// Resumes input that was deferred until the output drained, or to let other connections run.
     private func resume() {
-        goOn()
-        if life == .open {
+        proceed()
+        if state == .open {
             server.activate(self)
         }
     }
 
     private func end() {
-        switch ending {
+        switch closeMode {
         case .none:
             return
         case .close:
@@ -487,7 +487,7 @@ final class Connection: ReadinessHandler {
                 return close()
             }
             Sockets.endOutput(descriptor)
-            life = .lingering
+            state = .lingering
             server.loop.schedule(after: Self.lingerTime) { [weak self] in self?.close() }
             read()
         case .reset:
@@ -496,9 +496,9 @@ final class Connection: ReadinessHandler {
     }
 
     /// Closes a broken connection, and reports the hang-up.
-    private func die() {
-        if outstanding != 0, answersAfterHangUp || server.service.clientHungUp(id), !streamIsOpen {
-            life = .abandoned
+    private func handleBrokenSocket() {
+        if outstanding != 0, respondsAfterHangUp || server.service.clientHungUp(id), !streamIsOpen {
+            state = .abandoned
             server.loop.close(descriptor)
             return
         }
@@ -509,12 +509,12 @@ final class Connection: ReadinessHandler {
 
     /// Closes the connection immediately, with a RST.
     func reset() {
-        if life == .closed {
+        if state == .closed {
             return
         }
 
         outstanding = 0
-        if life != .abandoned {
+        if state != .abandoned {
             Sockets.resetOnClose(descriptor)
         }
 
@@ -522,14 +522,14 @@ final class Connection: ReadinessHandler {
     }
 
     private func close() {
-        if life == .closed {
+        if state == .closed {
             return
         }
-        if life != .abandoned {
+        if state != .abandoned {
             server.loop.close(descriptor)
         }
 
-        life = .closed
+        state = .closed
         if let timer = handshakeTimer {
             server.loop.cancel(timer)
         }

@@ -14,7 +14,7 @@ final class DNSConnection {
     private var output: [UInt8] = []
     /// The number of messages so far.
     private var count = 0
-    private var isAnswering = false
+    private var isHandlingQuery = false
     private var inputHasEnded = false
     /// The time at which the connection is closed unless there is activity.
     private var deadline: Instant
@@ -33,7 +33,7 @@ final class DNSConnection {
         self.server = server
         self.listener = listener
         deadline = server.loop.now + Self.firstTimeout
-        stream = SocketStream(descriptor, loop: server.loop) { [weak self] in self?.happened($0) }
+        stream = SocketStream(descriptor, loop: server.loop) { [weak self] in self?.handleEvent($0) }
     }
 
     func start() {
@@ -45,8 +45,8 @@ final class DNSConnection {
         server.loop.schedule(at: deadline) { [weak self] in
             guard let self, stream != nil else { return }
 
-            if isAnswering && unsent == 0 {
-                put(off: Self.idleTimeout)
+            if isHandlingQuery && unsent == 0 {
+                extendDeadline(by: Self.idleTimeout)
             }
 
             if server.loop.now >= deadline {
@@ -57,13 +57,13 @@ final class DNSConnection {
         }
     }
 
-    private func put(off duration: Duration) {
+    private func extendDeadline(by duration: Duration) {
         deadline = server.loop.now + duration
     }
 
     private var unsent: Int { output.count + (stream?.unsent ?? 0) }
 
-    private func happened(_ event: SocketStream.Event) {
+    private func handleEvent(_ event: SocketStream.Event) {
         switch event {
         case .ready: return
         case .received(let bytes): input += bytes
@@ -72,7 +72,7 @@ final class DNSConnection {
         }
 
         server.activate(self)
-        goOn()
+        proceed()
     }
 
     /// The length of the next message, or nil if it is still incomplete.
@@ -83,10 +83,10 @@ final class DNSConnection {
     }
 
     /// Dispatches the next message unless the core is still handling one.
-    func goOn() {
+    func proceed() {
         stream?.isPaused = max(input.count, unsent) >= Self.highWater
         guard stream != nil,
-            !isAnswering,
+            !isHandlingQuery,
             count < Self.maxMessages,
             unsent < Self.highWater
         else {
@@ -97,7 +97,7 @@ final class DNSConnection {
         let message = Array(input[2..<(2 + length)])
         input.removeFirst(2 + length)
         count += 1
-        isAnswering = true
+        isHandlingQuery = true
         server.received(message, over: self)
     }
 
@@ -114,12 +114,12 @@ final class DNSConnection {
             return
         }
 
-        isAnswering = false
+        isHandlingQuery = false
         if let bytes {
             output += UInt16(truncatingIfNeeded: bytes.count).bigEndianBytes + bytes
         }
 
-        put(off: Self.idleTimeout)
+        extendDeadline(by: Self.idleTimeout)
         server.activate(self)
     }
 
@@ -130,9 +130,9 @@ final class DNSConnection {
         }
 
         if unsent > 0 {
-            put(off: Self.firstTimeout)
+            extendDeadline(by: Self.firstTimeout)
             stream?.onDrained = { [weak self] in self?.resume() }
-        } else if !isAnswering {
+        } else if !isHandlingQuery {
             if count >= Self.maxMessages {
                 return close()
             }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 /// Manages DNS listeners, their connections and their pending queries on one event loop.
 final class DNSServer {
@@ -25,7 +25,7 @@ final class DNSServer {
 
     /// The maximum number of pending queries. Further ones over UDP are dropped.
     private static let maxWaiting = 32_768
-    private static let mostConnections = 2_048
+    private static let maxConnections = 2_048
 
     init(loop: EventLoop, _ handle: @escaping Handler) {
         self.loop = loop
@@ -41,7 +41,7 @@ final class DNSServer {
         // The port that the system chooses for TCP may be in use for UDP.
         for _ in 0..<(port == 0 ? Self.portAttempts : 1) {
             let streams = try Listener(.tcp(ip: ip, port: port), on: loop) { [unowned self] in
-                admit($0, from: $1, at: id)
+                accept($0, from: $1, at: id)
             }
             let chosen = streams.port
 
@@ -59,8 +59,8 @@ final class DNSServer {
 
     private static let portAttempts = 16
 
-    private func admit(_ descriptor: Int32, from client: SocketAddress, at id: ListenerID) {
-        guard connections.count < Self.mostConnections else { return closeDescriptor(descriptor) }
+    private func accept(_ descriptor: Int32, from client: SocketAddress, at id: ListenerID) {
+        guard connections.count < Self.maxConnections else { return closeDescriptor(descriptor) }
         let connection = DNSConnection(descriptor, client: client.host, id, self)
         connections[ObjectIdentifier(connection)] = connection
         connection.start()
@@ -95,7 +95,7 @@ final class DNSServer {
     }
 
     /// Drops all pending queries and resets all TCP connections.
-    func forgetAll() {
+    func dropAll() {
         waiting = [:]
         for connection in Array(connections.values) {
             connection.reset()
@@ -113,16 +113,16 @@ final class DNSServer {
 
     func received(_ bytes: [UInt8], from address: SocketAddress, at socket: DNSDatagrams) {
         guard waiting.count < Self.maxWaiting else { return }
-        let id = note(.datagram(socket, address))
+        let id = register(.datagram(socket, address))
         handle(bytes, id, socket.listener, false, address.host)
     }
 
     func received(_ bytes: [UInt8], over connection: DNSConnection) {
-        let id = note(.stream(connection))
+        let id = register(.stream(connection))
         handle(bytes, id, connection.listener, true, connection.client)
     }
 
-    private func note(_ replyTarget: ReplyTarget) -> RequestID {
+    private func register(_ replyTarget: ReplyTarget) -> RequestID {
         lastSerial += 1
         waiting[lastSerial] = replyTarget
         return RequestID(slot: RequestID.dnsSlot, serial: lastSerial)
@@ -152,11 +152,11 @@ final class DNSServer {
 }
 
 extension DNSServer: EventLoop.Participant {
-    func handOver() -> Bool {
+    func dispatchRequests() -> Bool {
         let before = lastSerial
         var index = 0
         while index < active.count {
-            active[index].goOn()
+            active[index].proceed()
             index += 1
         }
 
@@ -184,9 +184,9 @@ final class DNSDatagrams: ReadinessHandler {
     private var isClosed = false
 
     /// The maximum number of packets to read per loop iteration, so that a flood does not starve other work.
-    private static let maxPerTurn = 256
+    private static let maxPacketsPerIteration = 256
     /// The size of the socket's receive buffer, enough for a burst of a few thousand queries.
-    private static let receiveRoom: Int32 = 1 << 20
+    private static let receiveBufferSize: Int32 = 1 << 20
 
     init(ip: String, port: UInt16, _ listener: ListenerID, _ server: DNSServer) throws(IOError) {
         guard let address = SocketAddress(ip: ip, port: port) else {
@@ -199,16 +199,16 @@ final class DNSDatagrams: ReadinessHandler {
             if address.family == AF_INET6 {
                 Sockets.set($0, Int32(IPPROTO_IPV6), IPV6_V6ONLY, ip == "::" ? 0 : 1)
             }
-            Sockets.set($0, SOL_SOCKET, SO_RCVBUF, Self.receiveRoom)
+            Sockets.set($0, SOL_SOCKET, SO_RCVBUF, Self.receiveBufferSize)
         }
 
         if server.loop.watch(descriptor, self) {
             return
         }
 
-        let words = SystemError.last.words
+        let message = SystemError.last.message
         close()
-        throw IOError("epoll_ctl: \(words)")
+        throw IOError("epoll_ctl: \(message)")
     }
 
     func ready(_ readiness: Readiness) {
@@ -217,7 +217,7 @@ final class DNSDatagrams: ReadinessHandler {
 
     private func readAll() {
         var address = SocketAddress()
-        for _ in 0..<Self.maxPerTurn {
+        for _ in 0..<Self.maxPacketsPerIteration {
             if isClosed {
                 return
             }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 /// Opens a connection like Go's `net.Dialer`: looks up the host and tries its addresses in order. If all fail, reports
 /// the first error.
@@ -49,7 +49,7 @@ final class Dialer: ReadinessHandler {
         resolver.resolve(address.host, port: address.port) { [weak self] in self?.resolved($0) }
     }
 
-    var timeoutWords: String {
+    var timeoutMessage: String {
         "dial \(network)\(current.map { " " + $0.text } ?? ": lookup \(target)"): i/o timeout"
     }
 
@@ -59,10 +59,10 @@ final class Dialer: ReadinessHandler {
         loop.closeOnce(&descriptor)
     }
 
-    private func resolved(_ answer: Resolver.Addresses) {
+    private func resolved(_ result: Resolver.Addresses) {
         guard receiver != nil else { return }
 
-        switch answer {
+        switch result {
         case .failure(let error):
             fail("dial \(network): \(error.message)")
         case .success(let addresses):
@@ -85,7 +85,7 @@ final class Dialer: ReadinessHandler {
 
                 throw .last
             } catch {
-                note(error)
+                recordFailure(error)
             }
         }
 
@@ -96,7 +96,7 @@ final class Dialer: ReadinessHandler {
         guard descriptor >= 0 else { return }
 
         if let error = Sockets.pendingError(descriptor) {
-            note(error)
+            recordFailure(error)
             return tryNext()
         }
 
@@ -106,10 +106,10 @@ final class Dialer: ReadinessHandler {
         }
     }
 
-    private func note(_ error: SystemError) {
+    private func recordFailure(_ error: SystemError) {
         let address = current.map { $0.host == "127.0.0.1" && target.hasPrefix(":") ? target : $0.text } ?? target
         if firstFailure == nil {
-            firstFailure = "dial \(network) \(address): connect: \(error.words)"
+            firstFailure = "dial \(network) \(address): connect: \(error.message)"
         }
         loop.closeOnce(&descriptor)
     }
@@ -120,8 +120,8 @@ final class Dialer: ReadinessHandler {
         receiver.take()?.connected(connected)
     }
 
-    private func fail(_ words: String) {
-        receiver.take()?.failed(words)
+    private func fail(_ message: String) {
+        receiver.take()?.failed(message)
     }
 }
 
@@ -133,25 +133,25 @@ final class Resolver: @unchecked Sendable {
 
     private let loop: EventLoop
     private var waiting: [UInt64: (Addresses) -> Void] = [:]
-    private var lastQuestion: UInt64 = 0
+    private var lastLookupID: UInt64 = 0
 
     init(loop: EventLoop) {
         self.loop = loop
     }
 
     /// Resolves a host name or a numeric address. Reports the result on the loop, possibly before this returns.
-    func resolve(_ host: String, port: UInt16, _ tell: @escaping (Addresses) -> Void) {
+    func resolve(_ host: String, port: UInt16, _ completion: @escaping (Addresses) -> Void) {
         // Without a host, Go dials the local machine.
         if let address = SocketAddress(ip: host.isEmpty ? "127.0.0.1" : host, port: port) {
-            return tell(.success([address]))
+            return completion(.success([address]))
         }
 
-        lastQuestion += 1
-        let question = lastQuestion
-        waiting[question] = tell
+        lastLookupID += 1
+        let lookupID = lastLookupID
+        waiting[lookupID] = completion
         Threads.start { [self] in
-            let answer = Self.lookUp(host, port)
-            loop.perform { [self] in waiting.removeValue(forKey: question)?(answer) }
+            let result = Self.lookUp(host, port)
+            loop.perform { [self] in waiting.removeValue(forKey: lookupID)?(result) }
         }
     }
 
@@ -167,7 +167,7 @@ final class Resolver: @unchecked Sendable {
         guard failure == 0,
             let first = found
         else {
-            return .failure(IOError("lookup \(host): \(words(failure))"))
+            return .failure(IOError("lookup \(host): \(errorMessage(failure))"))
         }
         defer { freeaddrinfo(first) }
         var addresses: [SocketAddress] = []
@@ -190,7 +190,7 @@ final class Resolver: @unchecked Sendable {
     /// `EAI_NODATA` of glibc, which Swift does not import. On macOS, no error has this number.
     private static let noAddress: Int32 = -5
 
-    private static func words(_ failure: Int32) -> String {
+    private static func errorMessage(_ failure: Int32) -> String {
         if failure == EAI_NONAME || failure == noAddress {
             return "no such host"
         }
@@ -250,7 +250,7 @@ package struct HostPort {
         return port
     }
 
-    private static func failure(_ address: String, _ words: String) -> IOError {
-        IOError(address.isEmpty ? words : "address \(address): \(words)")
+    private static func failure(_ address: String, _ message: String) -> IOError {
+        IOError(address.isEmpty ? message : "address \(address): \(message)")
     }
 }

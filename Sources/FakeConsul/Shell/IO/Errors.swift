@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 /// An error of the operating system, with Go's message.
 struct SystemError: Error {
@@ -15,7 +15,7 @@ struct SystemError: Error {
     static var last: SystemError { SystemError(errno) }
 
     /// The C library's message, but starting in lower case, as in Go: `connection refused`.
-    var words: String {
+    var message: String {
         guard let text = strerror(code) else { return "errno \(code)" }
 
         var bytes = Array(String(cString: text).utf8)
@@ -51,6 +51,6 @@ package struct IOError: Error, Equatable, CustomStringConvertible {
 
     /// Returns the error of the call that has just failed on this thread.
     static func last(_ call: String, _ path: String) -> IOError {
-        IOError("\(call) \(path): \(SystemError.last.words)")
+        IOError("\(call) \(path): \(SystemError.last.message)")
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 /// Waits for descriptors, timers and jobs on one thread, and runs their handlers there. Objects that are only used on
 /// the loop need no locks.
@@ -18,7 +18,7 @@ package final class EventLoop: @unchecked Sendable {
     /// A server or another object that takes part in every iteration, after the core.
     protocol Participant: AnyObject {
         /// Passes waiting requests to the core. Returns true if there were any, so that the core runs again.
-        func handOver() -> Bool
+        func dispatchRequests() -> Bool
         /// Sends or writes the output of this iteration.
         func flush()
     }
@@ -40,7 +40,7 @@ package final class EventLoop: @unchecked Sendable {
     private var handlers: [Registration?] = []
     private var generation: UInt32 = 0
     private var participants: [any Participant] = []
-    private var leftovers: [() -> Void] = []
+    private var deferredActions: [() -> Void] = []
     private var hasStopped = false
 
     private struct Registration {
@@ -49,7 +49,7 @@ package final class EventLoop: @unchecked Sendable {
     }
 
     /// The maximum number of times that the core runs in one iteration before output is sent.
-    private static let maxCoreRunsPerTurn = 64
+    private static let maxCoreRunsPerIteration = 64
     /// How far the core's time may lag when a request arrives. It is less than the request's network latency, so that
     /// no wait looks too short to the client.
     private static let maxCoreDelay = Duration.microseconds(100)
@@ -138,7 +138,7 @@ package final class EventLoop: @unchecked Sendable {
     /// Calls `action` in the next iteration, which then starts without waiting. Use it for work that yields to other
     /// work.
     package func later(_ action: @escaping () -> Void) {
-        leftovers.append(action)
+        deferredActions.append(action)
     }
 
     /// Calls `action` on the loop; may be called from any thread.
@@ -167,11 +167,11 @@ package final class EventLoop: @unchecked Sendable {
         later {}
 
         while !hasStopped {
-            turn()
+            runIteration()
         }
 
         participants = []
-        leftovers = []
+        deferredActions = []
 
         // Callers may be waiting for jobs that were added before the loop stopped, so run them.
         if jobs.end() {
@@ -186,7 +186,7 @@ package final class EventLoop: @unchecked Sendable {
 
     var isCurrent: Bool { jobs.isCurrent }
 
-    private func turn() {
+    private func runIteration() {
         let events = poller.wait(nanoseconds: sleepTime())
         jobs.wokeUp()
         now = clock.now
@@ -200,7 +200,7 @@ package final class EventLoop: @unchecked Sendable {
             dispatch(poller.event(index))
         }
 
-        for action in leftovers.takeAll() {
+        for action in deferredActions.takeAll() {
             action()
         }
 
@@ -213,10 +213,10 @@ package final class EventLoop: @unchecked Sendable {
         }
 
         var coreHasWork = true
-        for _ in 0..<Self.maxCoreRunsPerTurn where coreHasWork {
+        for _ in 0..<Self.maxCoreRunsPerIteration where coreHasWork {
             runCore()
             coreHasWork = false
-            for participant in participants where participant.handOver() {
+            for participant in participants where participant.dispatchRequests() {
                 coreHasWork = true
             }
         }
@@ -238,7 +238,7 @@ package final class EventLoop: @unchecked Sendable {
 
     /// Returns how long to wait for events: zero if there is work to do, nil (no timeout) if nothing is scheduled.
     private func sleepTime() -> Int64? {
-        if !leftovers.isEmpty || !jobs.mayFallAsleep() {
+        if !deferredActions.isEmpty || !jobs.mayFallAsleep() {
             return 0
         }
         guard let deadline = timers.next ?? coreDeadline else { return nil }
@@ -270,7 +270,7 @@ struct WakeUp: ~Copyable {
 
     init() {
         guard let ends = try? Sockets.pipe() else {
-            preconditionFailure("no pipe: \(SystemError.last.words)")
+            preconditionFailure("no pipe: \(SystemError.last.message)")
         }
         (descriptor, writingEnd) = ends
     }
@@ -292,7 +292,7 @@ struct WakeUp: ~Copyable {
 }
 
 extension EventLoop.Participant {
-    func handOver() -> Bool {
+    func dispatchRequests() -> Bool {
         false
     }
 }

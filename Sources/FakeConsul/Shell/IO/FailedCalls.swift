@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 /// Reports TCP connection attempts from this machine that were refused or got no response. Linux only.
 ///
@@ -14,13 +14,13 @@ final class FailedCalls: ReadinessHandler {
     }
 
     private let loop: EventLoop
-    private let tell: (Call) -> Void
+    private let onCall: (Call) -> Void
     private var descriptor: Int32
 
     /// Returns nil if the system has no such reports.
-    init?(on loop: EventLoop, _ tell: @escaping (Call) -> Void) {
+    init?(on loop: EventLoop, _ onCall: @escaping (Call) -> Void) {
         self.loop = loop
-        self.tell = tell
+        self.onCall = onCall
         descriptor = Platform.openSocketReports()
 
         if descriptor < 0 {
@@ -42,7 +42,7 @@ final class FailedCalls: ReadinessHandler {
             do throws(SystemError) {
                 let count = try Sockets.receive(descriptor, into: loop.scratch)
                 if let call = Call(report: UnsafeRawBufferPointer(rebasing: loop.scratch[..<count])) {
-                    tell(call)
+                    onCall(call)
                 }
             } catch {
                 // The system returns this error once after it has dropped reports.

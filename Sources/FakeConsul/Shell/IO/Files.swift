@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 /// The system's file calls, for Linux and macOS. Child processes do not inherit descriptors.
 package enum Files {
@@ -10,7 +10,7 @@ package enum Files {
             if status.st_mode & S_IFMT == S_IFDIR {
                 return
             }
-            throw IOError("mkdir \(path): \(SystemError(ENOTDIR).words)")
+            throw IOError("mkdir \(path): \(SystemError(ENOTDIR).message)")
         }
 
         let parent = directory(of: path)
@@ -38,7 +38,7 @@ package enum Files {
 
     static func open(_ path: String, _ flags: Int32, mode: mode_t = 0o600) throws(IOError) -> Int32 {
         while true {
-            let descriptor = LibC.open(path, flags | O_CLOEXEC, mode)
+            let descriptor = FakeConsulLibC.open(path, flags | O_CLOEXEC, mode)
             if descriptor >= 0 {
                 return descriptor
             }
@@ -71,8 +71,8 @@ package enum Files {
         var bytes: [UInt8] = []
         do throws(SystemError) {
             while true {
-                let part = try Sockets.bytes(most: chunk) {
-                    LibC.read(descriptor, $0.baseAddress, $0.count)
+                let part = try Sockets.bytes(maxBytes: chunk) {
+                    FakeConsulLibC.read(descriptor, $0.baseAddress, $0.count)
                 }
                 if part.isEmpty {
                     return bytes
@@ -85,7 +85,7 @@ package enum Files {
                 }
             }
         } catch {
-            throw IOError("read \(path): \(error.words)")
+            throw IOError("read \(path): \(error.message)")
         }
     }
 
@@ -94,7 +94,7 @@ package enum Files {
         var written = 0
         while written < bytes.count {
             let count = bytes.withUnsafeBytes { buffer in
-                LibC.write(descriptor, buffer.baseAddress! + written, buffer.count - written)
+                FakeConsulLibC.write(descriptor, buffer.baseAddress! + written, buffer.count - written)
             }
             if count > 0 {
                 written += count
@@ -137,7 +137,7 @@ package enum Files {
     /// Throws the error that `replace` would throw now, as far as that is known without writing to the file.
     package static func requireReplaceable(_ path: String) throws(IOError) {
         if isDirectory(path) {
-            throw IOError("open \(path): \(SystemError(EISDIR).words)")
+            throw IOError("open \(path): \(SystemError(EISDIR).message)")
         }
         let temporary = path + ".tmp"
         closeDescriptor(try open(temporary, O_WRONLY | O_CREAT | O_TRUNC))
@@ -145,7 +145,7 @@ package enum Files {
     }
 
     static func rename(_ path: String, to newPath: String) throws(IOError) {
-        let result = LibC.rename(path, newPath)
+        let result = FakeConsulLibC.rename(path, newPath)
         guard result == 0 else { throw .last("rename", "\(path) \(newPath)") }
     }
 

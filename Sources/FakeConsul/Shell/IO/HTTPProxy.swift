@@ -19,15 +19,15 @@ package struct HTTPProxy {
     ) throws(IOError) -> HTTPProxy? {
         let name = usesTLS ? "HTTPS_PROXY" : "HTTP_PROXY"
         guard let text = variable(name) ?? variable(name.lowercased()),
-            let place = try? HostPort(target, network: "tcp"),
-            place.host != "localhost"
+            let hostPort = try? HostPort(target, network: "tcp"),
+            hostPort.host != "localhost"
         else {
             return nil
         }
 
-        let ip = IPAddress(place.host)
+        let ip = IPAddress(hostPort.host)
         let exceptions = variable("NO_PROXY") ?? variable("no_proxy") ?? ""
-        if ip?.isLoopback ?? false || exempts(exceptions, place, ip) {
+        if ip?.isLoopback ?? false || exempts(exceptions, hostPort, ip) {
             return nil
         }
 
@@ -38,8 +38,8 @@ package struct HTTPProxy {
         let url: ClientURL
         do throws(FormatError) {
             let given = try? ClientURL(parsing: text)
-            let isWhole = given.map { !$0.scheme.isEmpty && !$0.host.isEmpty } ?? false
-            url = try ClientURL(parsing: isWhole ? text : "http://" + text)
+            let hasSchemeAndHost = given.map { !$0.scheme.isEmpty && !$0.host.isEmpty } ?? false
+            url = try ClientURL(parsing: hasSchemeAndHost ? text : "http://" + text)
         } catch {
             let quoted = GoQuote.quote(text)
             throw IOError("invalid proxy address \(quoted): parse \(quoted): \(error.message)")
@@ -69,12 +69,12 @@ package struct HTTPProxy {
                     return ip.map(network.contains) ?? false
                 }
 
-                let place = try? HostPort(entry, network: "tcp")
-                if let port = place?.port, port != target.port {
+                let hostPort = try? HostPort(entry, network: "tcp")
+                if let port = hostPort?.port, port != target.port {
                     return false
                 }
 
-                let name = place?.host ?? entry
+                let name = hostPort?.host ?? entry
                 if let address = IPAddress(name) {
                     return address == ip
                 }

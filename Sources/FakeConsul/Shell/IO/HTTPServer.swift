@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 /// Handles the requests of an `HTTPServer`. Each request is completed exactly once, immediately or later: with
 /// `respond`, as a stream, or as a hang-up.
@@ -59,7 +59,7 @@ final class HTTPServer {
         var maxHeadBytes = 0
         var tls: TLSAcceptor?
         /// If set, receives the accepted connections instead of the server.
-        var admit: ((_ accepted: Int32, _ client: SocketAddress) -> Void)?
+        var onAccept: ((_ accepted: Int32, _ client: SocketAddress) -> Void)?
     }
 
     /// Opens a listener. Returns its port, which the system chooses if the address has port 0.
@@ -69,8 +69,8 @@ final class HTTPServer {
         as id: ListenerID,
         _ options: ListenOptions = ListenOptions()
     ) throws(IOError) -> UInt16 {
-        let admit = options.admit ?? { [unowned self] in self.admit($0, from: $1, at: id, options) }
-        let listener = try Listener(address, on: loop, admit)
+        let onAccept = options.onAccept ?? { [unowned self] in self.accept($0, from: $1, at: id, options) }
+        let listener = try Listener(address, on: loop, onAccept)
         listeners[id] = listener
         return listener.port
     }
@@ -94,14 +94,14 @@ final class HTTPServer {
     }
 
     /// Resets the connections for which the closure returns true. The listeners stay open.
-    func resetConnections(where isMeant: (Connection) -> Bool = { _ in true }) {
-        for case let connection? in connections where isMeant(connection) {
+    func resetConnections(where predicate: (Connection) -> Bool = { _ in true }) {
+        for case let connection? in connections where predicate(connection) {
             connection.reset()
         }
     }
 
     /// The requests to agents that are waiting for a response, oldest first.
-    var unanswered: [(request: Request, id: RequestID, listener: ListenerID)] {
+    var pendingRequests: [(request: Request, id: RequestID, listener: ListenerID)] {
         connections
             .compactMap { connection in
                 guard let connection,
@@ -157,16 +157,16 @@ final class HTTPServer {
 
     var connectionCount: Int { connections.count - freeSlots.count }
 
-    private func admit(
+    private func accept(
         _ descriptor: Int32,
         from address: SocketAddress,
         at listener: ListenerID,
         _ options: ListenOptions
     ) {
-        let isAdmitted = options.limiter.admit(address.host)
+        let isAdmitted = options.limiter.acquire(address.host)
         // Over TLS, the client can only receive the error after the handshake.
         guard isAdmitted || options.tls != nil else {
-            _ = try? Sockets.send(descriptor, ConnectionLimiter.refusal)
+            _ = try? Sockets.send(descriptor, ConnectionLimiter.limitExceededResponse)
             return closeDescriptor(descriptor)
         }
 
@@ -222,12 +222,12 @@ final class HTTPServer {
 }
 
 extension HTTPServer: EventLoop.Participant {
-    func handOver() -> Bool {
+    func dispatchRequests() -> Bool {
         let before = lastSerial
         // `proceed` may activate further connections. They are appended, so this loop reaches them too.
         var index = 0
         while index < active.count {
-            active[index].goOn()
+            active[index].proceed()
             index += 1
         }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 /// An address at which an agent serves HTTP or DNS.
 enum ListenAddress: Sendable {
@@ -43,7 +43,7 @@ enum ListenAddress: Sendable {
         _ permissions: UnixSocketPermissions
     ) throws(IOError) -> Int32 {
         if unlink(path) != 0 && errno != ENOENT {
-            throw IOError("error removing socket file: remove \(path): \(SystemError.last.words)")
+            throw IOError("error removing socket file: remove \(path): \(SystemError.last.message)")
         }
 
         guard let address = SocketAddress(unixPath: path) else {
@@ -74,7 +74,7 @@ enum ListenAddress: Sendable {
             descriptor = try Sockets.open(address.family, kind)
         } catch {
             let advice = error.code == EMFILE ? ". Allow more with `ulimit -n 8192`, and start again" : ""
-            throw IOError("listen \(name): socket: \(error.words)\(advice)")
+            throw IOError("listen \(name): socket: \(error.message)\(advice)")
         }
 
         configure(descriptor)
@@ -82,7 +82,7 @@ enum ListenAddress: Sendable {
             try Sockets.bind(descriptor, to: address)
         } catch {
             close(descriptor)
-            throw IOError("listen \(name): bind: \(error.words)")
+            throw IOError("listen \(name): bind: \(error.message)")
         }
 
         return descriptor
@@ -94,11 +94,11 @@ enum ListenAddress: Sendable {
         _ configure: (Int32) -> Void
     ) throws(IOError) -> Int32 {
         let descriptor = try bind(.stream, to: address, as: name, configure)
-        let result = LibC.listen(descriptor, backlog)
+        let result = FakeConsulLibC.listen(descriptor, backlog)
         guard result == 0 else {
-            let words = SystemError.last.words
+            let message = SystemError.last.message
             close(descriptor)
-            throw IOError("listen \(name): listen: \(words)")
+            throw IOError("listen \(name): listen: \(message)")
         }
 
         return descriptor
@@ -150,8 +150,8 @@ struct UnixSocketPermissions: Sendable {
         }
 
         if chown(path, owner, ownersGroup) != 0 {
-            let words = "chown \(path): \(SystemError.last.words)"
-            throw IOError("failed setting ownership to \(owner):\(ownersGroup) on \"\(path)\": \(words)")
+            let message = "chown \(path): \(SystemError.last.message)"
+            throw IOError("failed setting ownership to \(owner):\(ownersGroup) on \"\(path)\": \(message)")
         }
 
         if mode.isEmpty {
@@ -161,8 +161,8 @@ struct UnixSocketPermissions: Sendable {
         guard let bits = UInt32(mode, radix: 8) else { throw IOError("invalid mode specified: \(mode)") }
 
         if chmod(path, mode_t(truncatingIfNeeded: bits)) != 0 {
-            let words = "chmod \(path): \(SystemError.last.words)"
-            throw IOError("failed setting permissions to \(bits) on \"\(path)\": \(words)")
+            let message = "chmod \(path): \(SystemError.last.message)"
+            throw IOError("failed setting permissions to \(bits) on \"\(path)\": \(message)")
         }
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 /// A socket that accepts connections.
 final class Listener: ReadinessHandler {
@@ -8,33 +8,33 @@ final class Listener: ReadinessHandler {
     private let descriptor: Int32
     private let address: ListenAddress
     /// Receives each connection, and takes ownership of its descriptor.
-    private let admit: (_ accepted: Int32, _ client: SocketAddress) -> Void
+    private let onAccept: (_ accepted: Int32, _ client: SocketAddress) -> Void
     private var isClosed = false
     /// A connection that fills the accept queue while the listener is unreachable; otherwise -1.
     private var filler: Int32 = -1
 
     /// The maximum number of connections to accept per loop iteration, so that a burst does not starve other work.
-    private static let maxAcceptedPerTurn = 128
+    private static let maxAcceptsPerIteration = 128
     /// The delay before accepting again when the process has run out of descriptors.
-    private static let exhaustionPause = Duration.milliseconds(50)
+    private static let exhaustionDelay = Duration.milliseconds(50)
 
     init(
         _ address: ListenAddress,
         on loop: EventLoop,
-        _ admit: @escaping (Int32, SocketAddress) -> Void
+        _ onAccept: @escaping (Int32, SocketAddress) -> Void
     ) throws(IOError) {
         descriptor = try address.open()
         self.address = address
         self.loop = loop
-        self.admit = admit
+        self.onAccept = onAccept
 
         if loop.watch(descriptor, self) {
             return
         }
 
-        let words = SystemError.last.words
+        let message = SystemError.last.message
         close()
-        throw IOError("epoll_ctl: \(words)")
+        throw IOError("epoll_ctl: \(message)")
     }
 
     /// The actual port; zero for the path of a socket.
@@ -95,7 +95,7 @@ final class Listener: ReadinessHandler {
     }
 
     private func acceptAll() {
-        for _ in 0..<Self.maxAcceptedPerTurn {
+        for _ in 0..<Self.maxAcceptsPerIteration {
             if isClosed || filler >= 0 {
                 return
             }
@@ -103,10 +103,10 @@ final class Listener: ReadinessHandler {
             var client = SocketAddress()
             do throws(SystemError) {
                 let accepted = try Sockets.accept(descriptor, from: &client)
-                admit(accepted, client)
+                onAccept(accepted, client)
             } catch {
                 if error.isExhaustion {
-                    loop.schedule(after: Self.exhaustionPause) { [weak self] in self?.acceptAll() }
+                    loop.schedule(after: Self.exhaustionDelay) { [weak self] in self?.acceptAll() }
                     return
                 }
 
@@ -135,11 +135,11 @@ final class ConnectionLimiter {
     private var counts: [String: Int] = [:]
 
     /// The response to a client over the limit. It is sent before the request is read.
-    static let refusal: [UInt8] = {
-        let words = "Your IP is issuing too many concurrent connections, please rate limit your calls\n"
+    static let limitExceededResponse: [UInt8] = {
+        let message = "Your IP is issuing too many concurrent connections, please rate limit your calls\n"
         return Array(
-            ("HTTP/1.1 429 Too Many Requests\r\nContent-Type: text/plain\r\nContent-Length: \(words.utf8.count)\r\n"
-                + "Connection: close\r\n\r\n\(words)").utf8
+            ("HTTP/1.1 429 Too Many Requests\r\nContent-Type: text/plain\r\nContent-Length: \(message.utf8.count)\r\n"
+                + "Connection: close\r\n\r\n\(message)").utf8
         )
     }()
 
@@ -148,7 +148,7 @@ final class ConnectionLimiter {
     }
 
     /// Counts a new connection. Returns false if the client has reached the limit.
-    func admit(_ client: String) -> Bool {
+    func acquire(_ client: String) -> Bool {
         let count = counts[client, default: 0]
         if maxPerClient > 0 && count >= maxPerClient {
             return false

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 /// Collects everything that a configuration depends on: files, the host's name and its network interfaces.
 package enum Machine {
@@ -8,11 +8,11 @@ package enum Machine {
         try flags.checkFormat()
         var warnings: [String] = []
         var files: [ConfigurationSource] = []
-        if let release = Environment[ConsulRelease.variable] {
+        if let release = Environment[ConsulRelease.environmentVariable] {
             let text = #"{"simulation": {"consul_version": \#(GoQuote.quote(release))}}"#
             files.append(
                 ConfigurationSource(
-                    name: ConsulRelease.variable,
+                    name: ConsulRelease.environmentVariable,
                     format: .json,
                     text: Array(text.utf8)
                 )
@@ -23,7 +23,7 @@ package enum Machine {
             files += try sources(at: path, as: flags.format, &warnings)
         }
 
-        return AgentConfiguration.Inputs(flags: flags, files: files, facts: facts, warnings: warnings)
+        return AgentConfiguration.Inputs(flags: flags, files: files, environment: environment, warnings: warnings)
     }
 
     /// Loads the configuration from flags and from the files that they name.
@@ -32,29 +32,29 @@ package enum Machine {
     /// - Returns: the configuration and its warnings, which include settings that a real Consul would reject.
     package static func load(
         _ flags: AgentFlags,
-        isToStart: Bool = true
+        willStart: Bool = true
     ) throws(FormatError) -> (configuration: AgentConfiguration, warnings: [String]) {
         var loaded = try AgentConfiguration.load(try inputs(flags))
-        if !isToStart {
+        if !willStart {
             loaded.warnings.removeAll { $0.hasPrefix(ConfigurationReport.noEffect) }
             return loaded
         }
 
-        loaded.configuration.tls.certificateEnd = TLSMaterial.certificateEnd(loaded.configuration.tls.internalRPC)
-        for refusal in TLSMaterial.refusals(of: loaded.configuration) {
-            loaded.warnings.append(ConfigurationReport.refusal(refusal))
+        loaded.configuration.tls.certificateExpiry = TLSMaterial.certificateExpiry(loaded.configuration.tls.internalRPC)
+        for errorMessage in TLSMaterial.validationErrors(of: loaded.configuration) {
+            loaded.warnings.append(ConfigurationReport.rejectionWarning(errorMessage))
         }
 
         return loaded
     }
 
     /// Returns true if the warning is about a setting that a real Consul rejects.
-    package static func isRefusal(_ warning: String) -> Bool {
-        warning.hasPrefix(ConfigurationReport.refusal(""))
+    package static func isRejectedByConsul(_ warning: String) -> Bool {
+        warning.hasPrefix(ConfigurationReport.rejectionWarning(""))
     }
 
-    static var facts: ConfigurationFacts {
-        ConfigurationFacts(
+    static var environment: ConfigurationEnvironment {
+        ConfigurationEnvironment(
             hostName: hostName,
             interfaces: NetworkInterfaces(
                 addresses: interfaceAddresses,
@@ -90,7 +90,7 @@ package enum Machine {
 
         var found: [ConfigurationSource] = []
         for name in try names(in: path) {
-            let file = String(decoding: GoPath.tidied(Array((path + "/" + name).utf8)), as: UTF8.self)
+            let file = String(decoding: GoPath.cleanRelative(Array((path + "/" + name).utf8)), as: UTF8.self)
             guard status(file) == .file else { continue }
             guard let format = format ?? ConfigurationFormat(fileName: file) else {
                 warnings.append("skipping file \(file), extension must be .hcl or .json, or config format must be set")
@@ -119,12 +119,12 @@ package enum Machine {
         }
     }
 
-    private static let status: @Sendable (String) -> ConfigurationFacts.PathStatus = { path in
+    private static let status: @Sendable (String) -> ConfigurationEnvironment.PathStatus = { path in
         var found = stat()
         if stat(path, &found) == 0 {
             return found.st_mode & S_IFMT == S_IFDIR ? .directory : .file
         }
-        return errno == ENOENT || errno == ENOTDIR ? .absent : .unknown(SystemError.last.words)
+        return errno == ENOENT || errno == ENOTDIR ? .absent : .unknown(SystemError.last.message)
     }
 
     private static var hostName: String {
@@ -140,7 +140,7 @@ package enum Machine {
 
     /// The IPv4 address at which other machines and containers reach this one; nil if there is none.
     static var outwardAddress: IPAddress? {
-        let all = facts.interfaces
+        let all = environment.interfaces
         let main = all.addresses.first { $0.isV4 && $0.interface == all.defaultInterface }
         return (main?.address ?? all.privateV4.first).flatMap { $0.isLoopback ? nil : $0 }
     }

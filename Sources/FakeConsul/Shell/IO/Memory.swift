@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 /// Checks that a simulation fits into the process's memory limit. Otherwise, the system would kill the process without
 /// an error message.
 package enum Memory {
     /// Returns the number of bytes that a simulation needs at startup. See `Benchmarks/README.md` for the size of an
     /// agent.
-    package static func least(agents: Int, instancesAndClients: Double = 0) -> Int {
+    package static func minimumBytes(agents: Int, instancesAndClients: Double = 0) -> Int {
         Int(max(0, min(Double(agents) * 27_000 + instancesAndClients * 4_000, 1e15)))
     }
 
@@ -30,13 +30,13 @@ package enum Memory {
             }
         }
 
-        let group = groupLimit { (try? Files.read($0)).map(GoText.string) }
+        let group = cgroupLimit { (try? Files.read($0)).map(GoText.string) }
         limits.append((group, "raise the memory limit of the container"))
         return limits.min { $0.bytes < $1.bytes } ?? limits[0]
     }()
 
     /// Returns the lowest limit of the process's cgroups and their parents, for cgroup v1 or v2.
-    static func groupLimit(reading read: (String) -> String?) -> Int {
+    static func cgroupLimit(reading read: (String) -> String?) -> Int {
         var lowest = Int.max
         for line in read("/proc/self/cgroup")?.split(separator: "\n") ?? [] {
             let fields = line.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false)

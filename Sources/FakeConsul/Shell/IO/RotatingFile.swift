@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 /// A log file that is replaced by a new one at a certain size or age. Some older files are kept
 /// (`consul logging/logfile.go`).
@@ -13,7 +13,7 @@ final class RotatingFile {
         /// The number of older files to keep. Zero for all, negative for none.
         var files = 0
         /// True if the name of the current file contains the time at which it was created.
-        var stampsName = true
+        var hasTimestampInName = true
         var mode: mode_t = 0o640
     }
 
@@ -21,7 +21,7 @@ final class RotatingFile {
     private let limits: Limits
     private let now: () -> Instant
     private var descriptor: Int32 = -1
-    private var begunAt = Instant(nanoseconds: 0)
+    private var openedAt = Instant(nanoseconds: 0)
     private var written = 0
 
     /// Opens the file, and removes old ones.
@@ -31,7 +31,7 @@ final class RotatingFile {
     ///   - defaultName: the file name to use in such a directory.
     init(
         _ path: String,
-        standardName: String = "consul.log",
+        defaultName: String = "consul.log",
         _ limits: Limits,
         now: @escaping () -> Instant
     ) throws(IOError) {
@@ -42,15 +42,15 @@ final class RotatingFile {
         var name = slash.map { String(path[$0...]) } ?? path
 
         if name.isEmpty {
-            name = standardName
+            name = defaultName
         }
 
         let dot = name.lastIndex(of: ".")
         stem = dot.map { String(name[..<$0]) } ?? name
-        suffix = dot.map { String(name[$0...]) } ?? (limits.stampsName ? ".log" : "")
+        suffix = dot.map { String(name[$0...]) } ?? (limits.hasTimestampInName ? ".log" : "")
         try Files.makeDirectories(folder.isEmpty ? "." : folder, mode: 0o755)
         try prune()
-        try begin()
+        try openNewFile()
     }
 
     deinit {
@@ -63,13 +63,13 @@ final class RotatingFile {
     func write(_ lines: [[UInt8]]) throws(IOError) {
         var waiting: [UInt8] = []
         for line in lines {
-            if isDue(after: waiting.count) {
+            if needsRotation(after: waiting.count) {
                 try put(waiting)
                 waiting = []
                 closeDescriptor(descriptor)
                 descriptor = -1
                 try prune()
-                try begin()
+                try openNewFile()
             }
 
             waiting += line
@@ -86,23 +86,23 @@ final class RotatingFile {
         written += bytes.count
     }
 
-    private func isDue(after more: Int) -> Bool {
+    private func needsRotation(after more: Int) -> Bool {
         if limits.bytes > 0 && written + more >= limits.bytes {
             return true
         }
-        return limits.age > .zero && now() - begunAt >= limits.age
+        return limits.age > .zero && now() - openedAt >= limits.age
     }
 
-    private func begin() throws(IOError) {
-        begunAt = now()
+    private func openNewFile() throws(IOError) {
+        openedAt = now()
         written = 0
-        let path = folder + stem + (limits.stampsName ? "-\(begunAt.nanoseconds)" : "") + suffix
-        let flags = O_WRONLY | O_CREAT | (limits.stampsName ? O_TRUNC : O_APPEND)
+        let path = folder + stem + (limits.hasTimestampInName ? "-\(openedAt.nanoseconds)" : "") + suffix
+        let flags = O_WRONLY | O_CREAT | (limits.hasTimestampInName ? O_TRUNC : O_APPEND)
         descriptor = try Files.open(path, flags, mode: limits.mode)
     }
 
     private func prune() throws(IOError) {
-        guard limits.files != 0, limits.stampsName else { return }
+        guard limits.files != 0, limits.hasTimestampInName else { return }
 
         let found = try Files.names(in: folder.isEmpty ? "." : folder).filter {
             $0.utf8.count > stem.utf8.count + suffix.utf8.count && $0.hasPrefix(stem + "-") && $0.hasSuffix(suffix)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 /// The address of a socket: an IP address and a port, or a path.
 struct SocketAddress: Sendable {
@@ -65,8 +65,8 @@ struct SocketAddress: Sendable {
 
     private init<Address>(_ address: Address) {
         length = socklen_t(MemoryLayout<Address>.size)
-        withUnsafeMutableBytes(of: &storage) { room in
-            withUnsafeBytes(of: address) { room.copyMemory(from: $0) }
+        withUnsafeMutableBytes(of: &storage) { buffer in
+            withUnsafeBytes(of: address) { buffer.copyMemory(from: $0) }
         }
     }
 
@@ -150,8 +150,8 @@ struct SocketAddress: Sendable {
     }
 
     private func text<Address>(_ address: Address, _ family: Int32) -> String {
-        var room = [CChar](repeating: 0, count: Int(INET6_ADDRSTRLEN))
-        _ = withUnsafeBytes(of: address) { inet_ntop(family, $0.baseAddress, &room, socklen_t(room.count)) }
-        return String(decoding: room.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
+        var buffer = [CChar](repeating: 0, count: Int(INET6_ADDRSTRLEN))
+        _ = withUnsafeBytes(of: address) { inet_ntop(family, $0.baseAddress, &buffer, socklen_t(buffer.count)) }
+        return String(decoding: buffer.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 /// The system's socket calls, for Linux and macOS. Sockets are non-blocking, and child processes do not inherit them.
 enum Sockets {
@@ -15,12 +15,12 @@ enum Sockets {
     }
 
     static func bind(_ descriptor: Int32, to address: SocketAddress) throws(SystemError) {
-        guard address.withPointer({ LibC.bind(descriptor, $0, $1) }) == 0 else { throw .last }
+        guard address.withPointer({ FakeConsulLibC.bind(descriptor, $0, $1) }) == 0 else { throw .last }
     }
 
     /// Starts to connect. Returns false if the attempt is still running. The socket becomes writable when it ends.
     static func connect(_ descriptor: Int32, to address: SocketAddress) throws(SystemError) -> Bool {
-        let result = address.withPointer { LibC.connect(descriptor, $0, $1) }
+        let result = address.withPointer { FakeConsulLibC.connect(descriptor, $0, $1) }
         if result == 0 {
             return true
         }
@@ -67,15 +67,15 @@ enum Sockets {
     }
 
     private static func sendOnce(_ descriptor: Int32, _ bytes: UnsafeRawBufferPointer) -> Int {
-        LibC.send(descriptor, bytes.baseAddress, bytes.count, Platform.sendFlags)
+        FakeConsulLibC.send(descriptor, bytes.baseAddress, bytes.count, Platform.sendFlags)
     }
 
     /// Receives the available bytes. Returns zero at the end of the input.
     static func receive(
         _ descriptor: Int32,
-        into room: UnsafeMutableRawBufferPointer
+        into buffer: UnsafeMutableRawBufferPointer
     ) throws(SystemError) -> Int {
-        try uninterrupted { recv(descriptor, room.baseAddress, room.count, 0) }
+        try uninterrupted { recv(descriptor, buffer.baseAddress, buffer.count, 0) }
     }
 
     /// Repeats a call while signals interrupt it.
@@ -92,19 +92,19 @@ enum Sockets {
     }
 
     /// Receives up to `count` bytes. Returns an empty array at the end of the input.
-    static func receive(_ descriptor: Int32, most count: Int) throws(SystemError) -> [UInt8] {
-        try bytes(most: count) { recv(descriptor, $0.baseAddress, $0.count, 0) }
+    static func receive(_ descriptor: Int32, maxBytes count: Int) throws(SystemError) -> [UInt8] {
+        try bytes(maxBytes: count) { recv(descriptor, $0.baseAddress, $0.count, 0) }
     }
 
     /// Returns the bytes that a call reads into a buffer.
     static func bytes(
-        most count: Int,
+        maxBytes count: Int,
         _ read: (UnsafeMutableBufferPointer<UInt8>) -> Int
     ) throws(SystemError) -> [UInt8] {
         var failure: SystemError?
-        let bytes = [UInt8](unsafeUninitializedCapacity: count) { room, filled in
+        let bytes = [UInt8](unsafeUninitializedCapacity: count) { buffer, filled in
             do throws(SystemError) {
-                filled = try uninterrupted { read(room) }
+                filled = try uninterrupted { read(buffer) }
             } catch {
                 failure = error
             }
@@ -120,7 +120,7 @@ enum Sockets {
     /// Opens a pipe. Child processes do not inherit it, and reading never blocks.
     static func pipe(blocksWriter: Bool = false) throws(SystemError) -> (reader: Int32, writer: Int32) {
         var ends: [Int32] = [-1, -1]
-        guard LibC.pipe(&ends) == 0 else { throw .last }
+        guard FakeConsulLibC.pipe(&ends) == 0 else { throw .last }
 
         for end in ends {
             _ = fcntl(end, F_SETFD, FD_CLOEXEC)
@@ -154,12 +154,12 @@ enum Sockets {
     /// Receives one datagram and its sender's address. Bytes that do not fit into `buffer` are lost.
     static func receive(
         _ descriptor: Int32,
-        into room: UnsafeMutableRawBufferPointer,
+        into buffer: UnsafeMutableRawBufferPointer,
         from address: inout SocketAddress
     ) throws(SystemError) -> Int {
         try uninterrupted {
             address = SocketAddress()
-            return address.mutate { recvfrom(descriptor, room.baseAddress, room.count, 0, $0, $1) }
+            return address.mutate { recvfrom(descriptor, buffer.baseAddress, buffer.count, 0, $0, $1) }
         }
     }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 /// Sends lines to syslog as datagrams (`enable_syslog`). Lines that it does not accept are lost.
 final class Syslog {
@@ -46,7 +46,7 @@ final class Syslog {
 
     /// - Parameter time: the real time.
     func write(_ line: String, at time: Instant) {
-        let message = "<\(priority)>\(Self.stamp(time)) consul[\(getpid())]: \(line)"
+        let message = "<\(priority)>\(Self.timestamp(time)) consul[\(getpid())]: \(line)"
         _ = try? Sockets.send(descriptor, Array(message.utf8))
     }
 
@@ -67,7 +67,7 @@ final class Syslog {
     }
 
     /// `Nov 24 10:00:00`
-    private static func stamp(_ time: Instant) -> String {
+    private static func timestamp(_ time: Instant) -> String {
         let time = CivilTime(nanoseconds: time.nanoseconds)
         return "\(Timestamp.monthNames[time.month - 1]) \(time.day < 10 ? " " : "")\(time.day) \(time.clock)"
     }
@@ -92,7 +92,7 @@ struct ServiceNotifier {
     }
 
     /// Sends the state. As with Consul, a message that cannot be sent is lost.
-    func tell(_ state: State) {
+    func notify(_ state: State) {
         guard let descriptor = try? Sockets.open(address.family, .datagram) else { return }
 
         var message = state.rawValue
@@ -112,15 +112,15 @@ package final class SignalSource: ReadinessHandler {
     private let loop: EventLoop
     private let readingEnd: Int32
     private let signals: [Int32]
-    private let tell: (Int32) -> Void
+    private let onSignal: (Int32) -> Void
 
     /// Handles the signals until `close`.
-    package init(_ signals: [Int32], on loop: EventLoop, _ tell: @escaping (Int32) -> Void) {
+    package init(_ signals: [Int32], on loop: EventLoop, _ onSignal: @escaping (Int32) -> Void) {
         self.loop = loop
         self.signals = signals
-        self.tell = tell
+        self.onSignal = onSignal
         guard let ends = try? Sockets.pipe() else {
-            preconditionFailure("no pipe: \(SystemError.last.words)")
+            preconditionFailure("no pipe: \(SystemError.last.message)")
         }
 
         (readingEnd, signalPipe) = ends
@@ -131,7 +131,7 @@ package final class SignalSource: ReadinessHandler {
         sigemptyset(&ours)
 
         for number in signals {
-            _ = signal(number, noteSignal)
+            _ = signal(number, handleSignal)
             sigaddset(&ours, number)
         }
 
@@ -141,7 +141,7 @@ package final class SignalSource: ReadinessHandler {
     func ready(_ readiness: Readiness) {
         var number: UInt8 = 0
         while read(readingEnd, &number, 1) == 1 {
-            tell(Int32(number))
+            onSignal(Int32(number))
         }
     }
 
@@ -160,7 +160,7 @@ package final class SignalSource: ReadinessHandler {
 private nonisolated(unsafe) var signalPipe: Int32 = -1
 
 /// Runs on whichever thread the signal interrupts, so it only writes a byte.
-private func noteSignal(_ number: Int32) {
+private func handleSignal(_ number: Int32) {
     let error = errno
     var byte = UInt8(truncatingIfNeeded: number)
     _ = write(signalPipe, &byte, 1)

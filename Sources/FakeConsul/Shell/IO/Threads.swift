@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 /// Starts threads whose stack is large enough for the core.
 package enum Threads {
@@ -54,7 +54,7 @@ package enum Threads {
         var thread = Platform.emptyThread
         let box = Unmanaged.passRetained(ThreadBody(body)).toOpaque()
         let failure = pthread_create(&thread, &attributes, { ThreadBody.run($0) }, box)
-        precondition(failure == 0, "no thread: \(SystemError(failure).words)")
+        precondition(failure == 0, "no thread: \(SystemError(failure).message)")
         pthread_attr_destroy(&attributes)
         return thread
     }
@@ -126,15 +126,15 @@ final class JobQueue: Sendable {
     func add(_ job: Job) -> Phase {
         locked { state in
             state.jobs.append(job)
-            let before = state.phase
-            if before == .asleep {
+            let previous = state.phase
+            if previous == .asleep {
                 state.phase = .awake
             }
-            if before == .ended {
+            if previous == .ended {
                 state.phase = .draining
             }
 
-            return before
+            return previous
         }
     }
 

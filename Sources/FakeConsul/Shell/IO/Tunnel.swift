@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 /// Forwards a client's connection to a program, including half-closes and resets.
 ///
@@ -31,27 +31,27 @@ final class Tunnel {
     private let dialer: Dialer
     private let client = Side(isClient: true), program = Side(isClient: false)
     private var isDialing = false
-    private var ended: ((End) -> Void)?
+    private var onClose: ((End) -> Void)?
 
     /// The maximum number of reads from one side per loop iteration, so that one connection does not starve the others.
-    private static let maxReadsPerTurn = 8
+    private static let maxReadsPerIteration = 8
 
     /// Takes ownership of the client's descriptor.
     ///
     /// - Parameters:
     ///   - target: the program's address, `host:port`.
     ///   - onClose: called once when the connection ends, but not after `reset`.
-    init(_ descriptor: Int32, to target: String, on loop: EventLoop, ended: @escaping (End) -> Void) {
+    init(_ descriptor: Int32, to target: String, on loop: EventLoop, onClose: @escaping (End) -> Void) {
         self.loop = loop
         self.target = target
-        self.ended = ended
+        self.onClose = onClose
         dialer = Dialer(loop: loop, resolver: Resolver(loop: loop))
         watch(descriptor, as: client)
     }
 
     /// Ends the connection with a RST to both sides.
     func reset() {
-        ended = nil
+        onClose = nil
         close(resets: true)
     }
 
@@ -60,7 +60,7 @@ final class Tunnel {
         side.tunnel = self
         // The first event follows immediately, because the socket is writable.
         if !loop.watch(descriptor, side) {
-            end(.unreachable("epoll_ctl: \(SystemError.last.words)"))
+            end(.unreachable("epoll_ctl: \(SystemError.last.message)"))
         }
     }
 
@@ -95,8 +95,8 @@ final class Tunnel {
         }
 
         if program.tunnel != nil {
-            pass(from: client, to: program)
-            pass(from: program, to: client)
+            forward(from: client, to: program)
+            forward(from: program, to: client)
         } else if !isDialing {
             isDialing = true
             dialer.dial(.stream, target) { [self] in
@@ -108,8 +108,8 @@ final class Tunnel {
         }
     }
 
-    private func pass(from source: Side, to target: Side) {
-        for _ in 0..<Self.maxReadsPerTurn {
+    private func forward(from source: Side, to target: Side) {
+        for _ in 0..<Self.maxReadsPerIteration {
             guard !isPaused, target.flush(), source.canRead, source.tunnel != nil else { return }
 
             do throws(SystemError) {
@@ -138,7 +138,7 @@ final class Tunnel {
             return
         }
 
-        loop.later { [self] in pass(from: source, to: target) }
+        loop.later { [self] in forward(from: source, to: target) }
     }
 
     fileprivate func end(_ end: End) {
@@ -147,7 +147,7 @@ final class Tunnel {
         } else {
             close(resets: true)
         }
-        ended.take()?(end)
+        onClose.take()?(end)
     }
 
     private func close(resets: Bool) {
@@ -172,7 +172,7 @@ private final class Side: ReadinessHandler {
     /// `isEnding` is true once the system has reported EOF, and `hasEnded` once EOF has been read.
     var isEnding = false, hasEnded = false
     /// Bytes that the socket has not accepted yet.
-    private var rest: [UInt8] = []
+    private var unsent: [UInt8] = []
 
     init(isClient: Bool) {
         self.isClient = isClient
@@ -184,11 +184,11 @@ private final class Side: ReadinessHandler {
 
     /// Returns true if nothing is left to send.
     func flush() -> Bool {
-        let waiting = rest
+        let waiting = unsent
         if !waiting.isEmpty {
             waiting.withUnsafeBytes(send)
         }
-        return rest.isEmpty
+        return unsent.isEmpty
     }
 
     func send(_ bytes: UnsafeRawBufferPointer) {
@@ -203,6 +203,6 @@ private final class Side: ReadinessHandler {
             }
         }
 
-        rest = sent < bytes.count ? Array(bytes[sent...]) : []
+        unsent = sent < bytes.count ? Array(bytes[sent...]) : []
     }
 }

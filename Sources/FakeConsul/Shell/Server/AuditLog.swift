@@ -6,8 +6,8 @@ final class AuditLog: EventLoop.Participant {
     private unowned let host: Host
     private var sinks: [(name: String, file: RotatingFile)] = []
     private var random: SeededRandom
-    private var open: [RequestID: AuditEvent] = [:]
-    private var waiting: [[UInt8]] = []
+    private var openEvents: [RequestID: AuditEvent] = [:]
+    private var pendingLines: [[UInt8]] = []
 
     init(of host: Host, _ settings: AgentConfiguration.Audit) {
         self.host = host
@@ -23,13 +23,13 @@ final class AuditLog: EventLoop.Participant {
             bytes: sink.rotateBytes,
             age: sink.rotateDuration,
             files: sink.rotateMaxFiles,
-            stampsName: rotates,
+            hasTimestampInName: rotates,
             mode: .init(truncatingIfNeeded: sink.mode)
         )
 
         do throws(IOError) {
             let clock = host.loop.clock
-            let file = try RotatingFile(sink.path, standardName: "audit.json", limits) { clock.now }
+            let file = try RotatingFile(sink.path, defaultName: "audit.json", limits) { clock.now }
             sinks.append((sink.name, file))
         } catch {
             fail(sink.name, error)
@@ -45,13 +45,13 @@ final class AuditLog: EventLoop.Participant {
         host.world.cluster.log(.error, line, of: host.ownAgent(0))
     }
 
-    func began(_ request: Request, id: RequestID, at agent: Int) {
+    func recordRequest(_ request: Request, id: RequestID, at agent: Int) {
         guard !sinks.isEmpty, request.path.starts(with: "/v1/".utf8) else { return }
 
         let event = AuditEvent(
             id: random.uuid(),
             time: host.now,
-            identity: identity(behind: request, at: agent),
+            identity: identity(of: request, at: agent),
             method: request.method.name,
             endpoint: Redaction.url(path: request.rawPath, query: request.rawQuery),
             client: request.remoteAddress,
@@ -59,23 +59,23 @@ final class AuditLog: EventLoop.Participant {
             host: request.headers[.host] ?? ""
         )
 
-        open[id] = event
-        waiting.append(event.line(.start, at: host.now))
+        openEvents[id] = event
+        pendingLines.append(event.line(.start, at: host.now))
     }
 
     /// Records a response, or the start of a streamed response.
-    func answered(_ id: RequestID, _ status: Int) {
-        guard let event = open.removeValue(forKey: id) else { return }
-        waiting.append(event.line(.complete, at: host.now, status: status))
+    func recordResponse(_ id: RequestID, _ status: Int) {
+        guard let event = openEvents.removeValue(forKey: id) else { return }
+        pendingLines.append(event.line(.complete, at: host.now, status: status))
     }
 
-    func ended(_ id: RequestID) {
-        open[id] = nil
+    func discardRequest(_ id: RequestID) {
+        openEvents[id] = nil
     }
 
     /// Returns the identity of a request's token, if the agent is a server and knows it. A client agent does not query
     /// the servers, because logging must not change the simulation.
-    private func identity(behind request: Request, at number: Int) -> AuditEvent.Identity {
+    private func identity(of request: Request, at number: Int) -> AuditEvent.Identity {
         let agent = host.ownAgent(number)
         let sent = request.sentToken.isEmpty ? agent.tokens.user : request.sentToken
         if let token = agent.server?.store.acl.token(secret: sent.isEmpty ? ACLToken.anonymousSecret : sent) {
@@ -91,9 +91,9 @@ final class AuditLog: EventLoop.Participant {
     }
 
     func flush() {
-        guard !waiting.isEmpty else { return }
+        guard !pendingLines.isEmpty else { return }
 
-        let lines = waiting.takeAll()
+        let lines = pendingLines.takeAll()
         sinks = sinks.filter { name, file in
             do throws(IOError) {
                 try file.write(lines)

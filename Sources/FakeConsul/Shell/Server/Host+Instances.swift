@@ -3,13 +3,13 @@
 /// Manages the sockets of service instances, which only their callers use.
 extension Host {
     /// Opens the listeners of all instances.
-    func listenForCalls() throws(IOError) {
+    func listenForInstances() throws(IOError) {
         for instance in world.cluster.instances.all where world.cluster.links[instance.machine] != .dead {
-            let door = prepareSite(of: instance)
+            let listener = prepareListener(of: instance)
             do throws(IOError) {
-                _ = try open(door, ListenerID(agent: instance.number, number: 0))
+                _ = try open(listener, ListenerID(agent: instance.number, number: 0))
             } catch {
-                throw IOError(Self.explain(error, instance))
+                throw IOError(Self.errorMessage(error, instance))
             }
         }
     }
@@ -18,71 +18,71 @@ extension Host {
     func listen(toInstance number: Int) {
         guard http != nil, let instance = world.cluster.instances[number] else { return }
 
-        if sites[number]?.doors.first?.address.text != instance.location {
+        if agentListeners[number]?.listeners.first?.address.text != instance.location {
             http?.close(ListenerID(agent: number, number: 0), resettingConnections: true)
-            _ = prepareSite(of: instance)
+            _ = prepareListener(of: instance)
         }
 
-        sites[number]?.closedBy.remove(.process)
+        agentListeners[number]?.closedBy.remove(.process)
         reopen(number)
         adjustConnections(to: number)
     }
 
     /// Closes the listeners of all instances, because the next world may have different instances.
     func closeInstances() {
-        for number in sites.keys where number >= Instance.first {
+        for number in agentListeners.keys where number >= Instance.first {
             http?.close(ListenerID(agent: number, number: 0), resettingConnections: true)
-            sites[number] = nil
+            agentListeners[number] = nil
         }
     }
 
-    private func prepareSite(of instance: Instance) -> AgentDoor {
+    private func prepareListener(of instance: Instance) -> AgentListener {
         let address = ListenAddress.tcp(
             ip: instance.address.description,
             port: UInt16(clamping: instance.port)
         )
 
-        var site = sites[instance.number] ?? AgentSite()
-        site.options.limiter.maxPerClient = 0
+        var entry = agentListeners[instance.number] ?? AgentListeners()
+        entry.options.limiter.maxPerClient = 0
 
         if !instance.settings.forward.isEmpty {
-            site.options.admit = { [unowned self] in openTunnel($0, from: $1, through: instance) }
+            entry.options.onAccept = { [unowned self] in openTunnel($0, from: $1, through: instance) }
         }
 
-        site.doors = [AgentDoor(service: .http, address: address)]
-        sites[instance.number] = site
-        return site.doors[0]
+        entry.listeners = [AgentListener(service: .http, address: address)]
+        agentListeners[instance.number] = entry
+        return entry.listeners[0]
     }
 
     /// Returns the error message for a listener that cannot be opened, with a suggested fix.
-    private static func explain(_ error: IOError, _ instance: Instance) -> String {
+    private static func errorMessage(_ error: IOError, _ instance: Instance) -> String {
         let stanza = "simulation { instances \"\(instance.settings.service)\" { ... } }"
-        let front = "the instance \(instance.name) cannot listen: \(error.message). "
+        let prefix = "the instance \(instance.name) cannot listen: \(error.message). "
         if error.message.contains("too many open files") {
-            return String(front.dropLast(2))
+            return String(prefix.dropLast(2))
         }
         if error.message.contains("assign requested address") {
-            return front + "Set address to one of this machine's in \(stanza), or leave it out"
+            return prefix + "Set address to one of this machine's in \(stanza), or leave it out"
         }
 
-        return front + "If another program uses the port, end it, or set another port in \(stanza)"
+        return prefix + "If another program uses the port, end it, or set another port in \(stanza)"
     }
 }
 
-extension InstancePlaces {
+extension InstanceAddressRange {
     /// Reserves addresses that no other simulation on this machine uses. If other machines or containers can reach the
     /// agents, they can reach the instances, too.
     ///
     /// - Returns: the addresses, and the socket that reserves them (-1 if all are in use).
-    static func claim(for plan: WorldPlan) -> (InstancePlaces, lock: Int32) {
-        var places = InstancePlaces()
+    static func reserve(for plan: WorldPlan) -> (InstanceAddressRange, lock: Int32) {
+        var addresses = InstanceAddressRange()
         let clients = plan.agents.first?.configuration.addresses.clients ?? []
         let outward = clients.contains { !$0.isLoopback } ? Machine.outwardAddress : nil
         for number in 0..<512 where outward == nil {
-            places.block = UInt64(0x7f40_0000 + number * size)
+            addresses.block = UInt64(0x7f40_0000 + number * size)
             let last = IPAddress(v4: UInt32(0x7f40_0000 + (number + 1) * size - 1))
             do throws(IOError) {
-                return (places, try ListenAddress.tcp(ip: last.description, port: 8400).open())
+                return (addresses, try ListenAddress.tcp(ip: last.description, port: 8400).open())
             } catch {
                 // macOS has only one loopback address.
                 if error.message.contains("assign requested address") {
@@ -92,15 +92,15 @@ extension InstancePlaces {
         }
 
         let shared = outward ?? .loopbackV4
-        places.block = UInt64(shared.v4 ?? 0)
+        addresses.block = UInt64(shared.v4 ?? 0)
 
         for port in stride(from: 16_000, to: 48_000, by: 4_000) {
-            places.port = port + 1
+            addresses.port = port + 1
             if let lock = try? ListenAddress.tcp(ip: shared.description, port: UInt16(port)).open() {
-                return (places, lock)
+                return (addresses, lock)
             }
         }
 
-        return (places, -1)
+        return (addresses, -1)
     }
 }

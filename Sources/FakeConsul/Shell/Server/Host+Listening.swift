@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: MIT
 
 /// An agent's listeners, and the reasons why they are closed.
-struct AgentSite {
+struct AgentListeners {
     var options = HTTPServer.ListenOptions()
-    var doors: [AgentDoor] = []
-    var closedBy: Set<ClosedListeners> = []
+    var listeners: [AgentListener] = []
+    var closedBy: Set<ListenerCloseReason> = []
     /// True if a retry to open the listeners is scheduled.
     fileprivate var isRetrying = false
 
-    fileprivate func addresses(for service: AgentDoor.Service) -> [String] {
-        doors.filter { $0.service == service }.map(\.address.text)
+    fileprivate func addresses(for service: AgentListener.Service) -> [String] {
+        listeners.filter { $0.service == service }.map(\.address.text)
     }
 }
 
-struct AgentDoor {
+struct AgentListener {
     enum Service {
         case http, https, dns
     }
@@ -22,18 +22,18 @@ struct AgentDoor {
     /// The address with the actual port, so that the listener reopens on the same one.
     let address: ListenAddress
 
-    fileprivate func isClosed(by reasons: Set<ClosedListeners>) -> Bool {
-        reasons.contains(.process) || reasons.contains(service == .dns ? .move : .wire)
+    fileprivate func isClosed(by reasons: Set<ListenerCloseReason>) -> Bool {
+        reasons.contains(.process) || reasons.contains(service == .dns ? .joiningWorld : .wire)
     }
 }
 
-enum ClosedListeners {
+enum ListenerCloseReason {
     /// The simulation has stopped the agent's process.
     case process
     /// A fault between the agent and its HTTP clients.
     case wire
     /// The process is joining another world. Its HTTP clients wait, but DNS clients have to retry.
-    case move
+    case joiningWorld
 }
 
 extension ListenerID {
@@ -46,11 +46,11 @@ extension ListenerID {
 
 extension Host {
     /// The delay before retrying a port that is in use.
-    private static let retryPause = Duration.milliseconds(200)
+    private static let retryDelay = Duration.milliseconds(200)
 
     /// The number of client agents per datacenter that listen at startup in a large cluster. The rest would need
     /// thousands of sockets, and are rarely used.
-    private static let listeningClients = 50
+    private static let maxListeningClients = 50
 
     /// Opens the listeners of the servers and of the first client agents.
     ///
@@ -63,31 +63,31 @@ extension Host {
                 clients[plan.identity.datacenter, default: 0] += 1
             }
 
-            let isFirst = clients[plan.identity.datacenter, default: 0] <= Self.listeningClients
-            if isFirst || self.plan.agents.count <= Cluster.mostListed {
+            let isFirst = clients[plan.identity.datacenter, default: 0] <= Self.maxListeningClients
+            if isFirst || self.plan.agents.count <= Cluster.maxListedAgents {
                 try open(agent)
             } else {
-                silentAgents.insert(agent)
+                agentsWithoutListeners.insert(agent)
                 setAddress("", of: agent)
             }
         }
     }
 
     /// Opens an agent's listeners on demand, unless it already has some.
-    func listen(asked agent: Int) throws(IOError) {
-        guard silentAgents.contains(agent) else { return }
+    func listen(onDemand agent: Int) throws(IOError) {
+        guard agentsWithoutListeners.contains(agent) else { return }
 
-        let reasons = sites[agent]?.closedBy ?? []
+        let reasons = agentListeners[agent]?.closedBy ?? []
         do throws(IOError) {
             try openAgent?(agent)
         } catch {
-            closeDoors(of: agent) { _ in true }
-            sites[agent] = AgentSite(closedBy: reasons)
+            closeListeners(of: agent) { _ in true }
+            agentListeners[agent] = AgentListeners(closedBy: reasons)
             setAddress("", of: agent)
             throw error
         }
 
-        silentAgents.remove(agent)
+        agentsWithoutListeners.remove(agent)
         // The new ports must refuse connections while the agent is dead.
         for reason in reasons {
             refuseConnections(to: agent, because: reason)
@@ -95,7 +95,7 @@ extension Host {
     }
 
     /// Opens the listeners of agents on demand, and returns a response with their addresses.
-    func listen(asked agents: [Int]) -> Response {
+    func listen(onDemand agents: [Int]) -> Response {
         // In a shared world, an agent may belong to another process, which owns its listeners.
         let own = agents.map { $0 - firstAgent }.filter(plan.agents.indices.contains)
         if own.isEmpty {
@@ -104,7 +104,7 @@ extension Host {
 
         do throws(IOError) {
             for agent in own {
-                try listen(asked: agent)
+                try listen(onDemand: agent)
             }
         } catch {
             return .text(error.message, .badRequest)
@@ -146,15 +146,15 @@ extension Host {
         of agent: Int
     ) throws(IOError) -> [String] {
         let configuration = plan.agents[agent].configuration
-        var site = AgentSite()
-        site.options.limiter = ConnectionLimiter(maxPerClient: configuration.limits.httpMaxConnectionsPerClient)
-        site.options.maxHeadBytes = configuration.http.maxHeaderBytes
-        sites[agent] = site
+        var entry = AgentListeners()
+        entry.options.limiter = ConnectionLimiter(maxPerClient: configuration.limits.httpMaxConnectionsPerClient)
+        entry.options.maxHeadBytes = configuration.http.maxHeaderBytes
+        agentListeners[agent] = entry
         try open(addresses, for: .http, of: agent)
         try open(secure, for: .https, of: agent)
-        let texts = self.addresses(of: agent)
-        setAddress(texts.first ?? "", of: agent)
-        return texts
+        let httpAddresses = self.addresses(of: agent)
+        setAddress(httpAddresses.first ?? "", of: agent)
+        return httpAddresses
     }
 
     /// Opens an agent's DNS listeners. Returns their addresses as `host:port`, each for UDP and TCP.
@@ -177,18 +177,18 @@ extension Host {
 
     private func open(
         _ addresses: [ListenAddress],
-        for service: AgentDoor.Service,
+        for service: AgentListener.Service,
         of agent: Int
     ) throws(IOError) {
         for address in addresses {
-            let number = sites[agent]?.doors.count ?? 0
+            let number = agentListeners[agent]?.listeners.count ?? 0
             let port = try open(
-                AgentDoor(service: service, address: address),
+                AgentListener(service: service, address: address),
                 ListenerID(agent: agent, number: number)
             )
 
-            sites[agent, default: AgentSite()].doors.append(
-                AgentDoor(service: service, address: address.at(port: port))
+            agentListeners[agent, default: AgentListeners()].listeners.append(
+                AgentListener(service: service, address: address.at(port: port))
             )
         }
 
@@ -202,13 +202,13 @@ extension Host {
         ownAgent(agent).identity.listeners = listeners
     }
 
-    func open(_ door: AgentDoor, _ id: ListenerID) throws(IOError) -> UInt16 {
-        if door.service == .dns, case .tcp(let ip, let port) = door.address {
+    func open(_ listener: AgentListener, _ id: ListenerID) throws(IOError) -> UInt16 {
+        if listener.service == .dns, case .tcp(let ip, let port) = listener.address {
             return try openDNS().listen(ip: ip, port: port, as: id)
         }
-        var options = sites[id.agent]?.options ?? HTTPServer.ListenOptions()
-        options.tls = door.service == .https ? tls : nil
-        return try openServer().listen(to: door.address, as: id, options)
+        var options = agentListeners[id.agent]?.options ?? HTTPServer.ListenOptions()
+        options.tls = listener.service == .https ? tls : nil
+        return try openServer().listen(to: listener.address, as: id, options)
     }
 
     /// Opens the control API's listener: at the configured address, or else on the first free default port, or else on
@@ -242,31 +242,31 @@ extension Host {
 
     /// Returns an agent's HTTP addresses, even while a fault keeps them closed.
     func addresses(of agent: Int) -> [String] {
-        sites[agent]?.addresses(for: .http) ?? []
+        agentListeners[agent]?.addresses(for: .http) ?? []
     }
 
     func secureAddresses(of agent: Int) -> [String] {
-        sites[agent]?.addresses(for: .https) ?? []
+        agentListeners[agent]?.addresses(for: .https) ?? []
     }
 
     func dnsAddresses(of agent: Int) -> [String] {
-        sites[agent]?.addresses(for: .dns) ?? []
+        agentListeners[agent]?.addresses(for: .dns) ?? []
     }
 
     func refusesConnections(to agent: Int) -> Bool {
-        sites[agent].map { !$0.closedBy.isDisjoint(with: [.process, .wire]) } ?? false
+        agentListeners[agent].map { !$0.closedBy.isDisjoint(with: [.process, .wire]) } ?? false
     }
 
     /// Closes an agent's listeners and resets their connections. If its process has died, in-process requests fail too.
-    func refuseConnections(to agent: Int, because reason: ClosedListeners) {
-        sites[agent, default: AgentSite()].closedBy.insert(reason)
-        if reason != .move {
+    func refuseConnections(to agent: Int, because reason: ListenerCloseReason) {
+        agentListeners[agent, default: AgentListeners()].closedBy.insert(reason)
+        if reason != .joiningWorld {
             // Send the responses that the agent produced earlier, possibly in this iteration of the loop.
             flushDirectories()
             http?.flush()
         }
 
-        closeDoors(of: agent) { $0.isClosed(by: [reason]) }
+        closeListeners(of: agent) { $0.isClosed(by: [reason]) }
         if reason == .process {
             requests.dropAll(to: firstAgent + agent)
         }
@@ -274,10 +274,10 @@ extension Host {
         resetTunnels(to: agent)
     }
 
-    private func closeDoors(of agent: Int, where isChosen: (AgentDoor) -> Bool) {
-        for (number, door) in (sites[agent]?.doors ?? []).enumerated() where isChosen(door) {
+    private func closeListeners(of agent: Int, where predicate: (AgentListener) -> Bool) {
+        for (number, listener) in (agentListeners[agent]?.listeners ?? []).enumerated() where predicate(listener) {
             let id = ListenerID(agent: agent, number: number)
-            if door.service == .dns {
+            if listener.service == .dns {
                 dns?.close(id)
             } else {
                 http?.close(id, resettingConnections: true)
@@ -286,16 +286,16 @@ extension Host {
     }
 
     /// Reopens an agent's listeners, unless another reason keeps them closed.
-    func acceptConnections(to agent: Int, despite reason: ClosedListeners) {
-        if sites[agent]?.closedBy.remove(reason) != nil {
+    func acceptConnections(to agent: Int, clearing reason: ListenerCloseReason) {
+        if agentListeners[agent]?.closedBy.remove(reason) != nil {
             reopen(agent)
         }
     }
 
     /// Reopens the listeners of all agents, regardless of why they were closed.
     func acceptAllConnections() {
-        for agent in sites.keys.sorted() where sites[agent]?.closedBy.isEmpty == false {
-            sites[agent]?.closedBy = []
+        for agent in agentListeners.keys.sorted() where agentListeners[agent]?.closedBy.isEmpty == false {
+            agentListeners[agent]?.closedBy = []
             reopen(agent)
         }
     }
@@ -303,17 +303,17 @@ extension Host {
     /// Reopens an agent's closed listeners. If another process has taken a port, logs the error and retries later.
     func reopen(_ agent: Int) {
         // Both are nil after shutdown.
-        guard http != nil || dns != nil, let site = sites[agent] else { return }
+        guard http != nil || dns != nil, let entry = agentListeners[agent] else { return }
 
         var failure: String?
-        for (number, door) in site.doors.enumerated() where !door.isClosed(by: site.closedBy) {
+        for (number, listener) in entry.listeners.enumerated() where !listener.isClosed(by: entry.closedBy) {
             let id = ListenerID(agent: agent, number: number)
             if http?.isListening(id) == true || dns?.isListening(id) == true {
                 continue
             }
 
             do throws(IOError) {
-                _ = try open(door, id)
+                _ = try open(listener, id)
             } catch {
                 failure = error.message
             }
@@ -324,13 +324,13 @@ extension Host {
         let line = AgentLog.Line("agent", "cannot listen again", ["error": failure])
         world.cluster.log(.error, line, of: ownAgent(world.cluster.instances[agent]?.agent ?? agent))
 
-        if site.isRetrying {
+        if entry.isRetrying {
             return
         }
 
-        sites[agent]?.isRetrying = true
-        loop.schedule(after: Self.retryPause) { [weak self] in
-            self?.sites[agent]?.isRetrying = false
+        agentListeners[agent]?.isRetrying = true
+        loop.schedule(after: Self.retryDelay) { [weak self] in
+            self?.agentListeners[agent]?.isRetrying = false
             self?.reopen(agent)
         }
     }

@@ -4,59 +4,59 @@
 struct LiveClients {
     var readers: [RequestID: HistoryReader] = [:]
     /// The state that was last sent to the streams: the cluster's event count and the clock.
-    var told: (events: Int, clock: ClockState?) = (0, nil)
-    var quietRounds = 0
+    var lastSent: (events: Int, clock: ClockState?) = (0, nil)
+    var idleIntervals = 0
     /// The requests that were forwarded to agents, keyed by the original control API request.
     var forwarded: [RequestID: RequestID] = [:]
 }
 
 extension Host {
-    private static let mostStreams = 32
-    private static let round = Duration.milliseconds(200)
+    private static let maxStreams = 32
+    private static let updateInterval = Duration.milliseconds(200)
     /// The number of intervals without updates after which the streams get a keep-alive message.
-    private static let mostQuietRounds = 25
+    private static let maxIdleIntervals = 25
 
     /// Starts a stream of cluster updates.
-    func watch(_ id: RequestID) -> FaultRefusal? {
-        guard live.readers.count < Self.mostStreams else {
-            return FaultRefusal("there are already \(Self.mostStreams) streams")
+    func watch(_ id: RequestID) -> FaultError? {
+        guard live.readers.count < Self.maxStreams else {
+            return FaultError("there are already \(Self.maxStreams) streams")
         }
 
         let isFirst = live.readers.isEmpty
         live.readers[id] = HistoryReader(from: world.readyAt)
         let headers = HTTPHeaders([(.contentType, "text/event-stream"), (.cacheControl, "no-store")])
         http?[id]?.beginStream(Response(headers: headers))
-        tell(id)
+        sendUpdate(id)
 
         if isFirst {
-            loop.schedule(after: Self.round) { [weak self] in self?.tellNews() }
+            loop.schedule(after: Self.updateInterval) { [weak self] in self?.broadcastUpdates() }
         }
 
         return nil
     }
 
-    private func tellNews() {
+    private func broadcastUpdates() {
         guard !live.readers.isEmpty else { return }
 
-        loop.schedule(after: Self.round) { [weak self] in self?.tellNews() }
+        loop.schedule(after: Self.updateInterval) { [weak self] in self?.broadcastUpdates() }
         run()
         var clock = clockState
         clock.now = world.readyAt
         clock.nextEvent = nil
         let events = world.cluster.trace.recorded
-        live.quietRounds += 1
-        guard live.told != (events, clock) || live.quietRounds == Self.mostQuietRounds else { return }
+        live.idleIntervals += 1
+        guard live.lastSent != (events, clock) || live.idleIntervals == Self.maxIdleIntervals else { return }
 
-        live.told = (events, clock)
-        live.quietRounds = 0
+        live.lastSent = (events, clock)
+        live.idleIntervals = 0
 
         for id in live.readers.keys {
-            tell(id)
+            sendUpdate(id)
         }
     }
 
     /// Sends a client the changes since its last message.
-    private func tell(_ id: RequestID) {
+    private func sendUpdate(_ id: RequestID) {
         guard var reader = live.readers[id] else { return }
 
         var json = JSONWriter()
@@ -67,7 +67,7 @@ extension Host {
         }
 
         live.readers[id] = reader
-        let isSent = http?[id]?.sendPiece(Array("data: ".utf8) + json.bytes + Array("\n\n".utf8)) ?? false
+        let isSent = http?[id]?.sendChunk(Array("data: ".utf8) + json.bytes + Array("\n\n".utf8)) ?? false
         if !isSent {
             live.readers[id] = nil
         }
@@ -78,7 +78,7 @@ extension Host {
         for id in live.readers.keys {
             live.readers[id] = HistoryReader(from: world.readyAt)
         }
-        live.told.clock = nil
+        live.lastSent.clock = nil
     }
 
     /// Forwards a request to an agent, and relays its response.
@@ -89,23 +89,23 @@ extension Host {
         var request = request
         if request.body.count > world.api.bodyLimit(path: request.path, at: world.cluster.agents[agent]) {
             request.body = []
-            request.bodyFault = .tooLong
+            request.bodyError = .tooLong
         }
 
-        var isAnswered = false
-        let forwarded = send(request, to: agent, onPiece: nil) { [unowned self] _, response in
-            isAnswered = true
+        var hasResponded = false
+        let forwarded = send(request, to: agent, onChunk: nil) { [unowned self] _, response in
+            hasResponded = true
             live.forwarded[id] = nil
             respond(id, response ?? .badGateway)
         }
 
-        if !isAnswered {
+        if !hasResponded {
             live.forwarded[id] = forwarded
         }
     }
 
     /// Cancels a control API client's stream or forwarded request. Returns false if the ID belongs to neither.
-    func endsLive(_ id: RequestID) -> Bool {
+    func cancelLiveRequest(_ id: RequestID) -> Bool {
         if let request = live.forwarded.removeValue(forKey: id) {
             hangUp(request)
             return true
@@ -114,17 +114,17 @@ extension Host {
     }
 
     /// Runs a scenario or a recording on a separate thread, and responds with its history.
-    func play(_ film: Film, for id: RequestID) {
-        let shelf = scenarios
-        switch film {
+    func play(_ playback: PlaybackSource, for id: RequestID) {
+        let library = scenarios
+        switch playback {
         case .list:
-            let entries = (shelf?.entries() ?? []).map { name, about in
+            let entries = (library?.entries() ?? []).map { name, about in
                 JSONValue.object([("name", .string(name)), ("about", .string(about))])
             }
             respond(id, .json(Array(JSONValue.array(entries).pretty(indentation: "    ").utf8)))
         case .scenario(let name, let seed):
-            guard let shelf else { return respond(id, .text("there are no scenarios here", .notFound)) }
-            play(for: id) { Array(try shelf.play(name, seed).utf8) }
+            guard let library else { return respond(id, .text("there are no scenarios here", .notFound)) }
+            play(for: id) { Array(try library.play(name, seed).utf8) }
         case .recording(let file):
             play(for: id) { try Replay.history(of: file) }
         }
@@ -154,7 +154,7 @@ extension Host {
 }
 
 /// The scenarios that the web UI offers. They are defined in a module that depends on this one.
-package struct ScenarioShelf: Sendable {
+package struct ScenarioLibrary: Sendable {
     package typealias Entry = (name: String, about: String)
     /// Runs a scenario and returns its report as JSON.
     package typealias Play = @Sendable (_ name: String, _ seed: UInt64) throws -> String

@@ -26,17 +26,17 @@ extension Host: HTTPService {
         }
 
         // The request waits in its connection.
-        if isBetweenWorlds {
+        if isJoiningWorld {
             return
         }
 
         lastTraffic = loop.now
-        audit?.began(request, id: id, at: listener.agent)
+        audit?.recordRequest(request, id: id, at: listener.agent)
         world.received(request, id: id, at: ownAgent(listener.agent).number)
     }
 
     private func receivedControl(_ request: Request, id: RequestID) {
-        guard isBetweenWorlds, request.method != .get else {
+        guard isJoiningWorld, request.method != .get else {
             return world.receivedControl(request, id: id, access: simAccess)
         }
         // A control command must apply to the world that this process is about to join, so retry later.
@@ -49,16 +49,16 @@ extension Host: HTTPService {
             return false
         }
 
-        if endsLive(id) {
+        if cancelLiveRequest(id) {
             return false
         }
 
-        let isAnswered = world.clientHungUp(id)
-        if !isAnswered {
-            audit?.ended(id)
+        let willRespond = world.clientHungUp(id)
+        if !willRespond {
+            audit?.discardRequest(id)
         }
 
-        return isAnswered
+        return willRespond
     }
 
     func date(wallClock: Instant) -> Instant {
@@ -75,49 +75,49 @@ extension Host: HTTPService {
 extension Host {
     /// Executes a control command and responds to it. For an advance or a sleep, the response is sent once the clock
     /// has reached its target.
-    func carryOut(_ pending: PendingOrder) {
-        let answer = { [unowned self] (outcome: Result<Void, FaultRefusal>) in
-            respond(pending.id, pending.answer(outcome.map { clockState }))
+    func perform(_ pending: PendingControlCommand) {
+        let complete = { [unowned self] (outcome: Result<Void, FaultError>) in
+            respond(pending.id, pending.completion(outcome.map { clockState }))
         }
-        if carryOutShared(pending.order, answer) {
+        if performShared(pending.command, complete) {
             return
         }
 
-        switch pending.order {
+        switch pending.command {
         case .readClock:
-            answer(.success(()))
+            complete(.success(()))
         case .pause:
             clock.pause(at: loop.clock.now)
-            answer(.success(()))
+            complete(.success(()))
         case .resume(let rate):
             clock.resume(at: loop.clock.now, rate: rate)
-            answer(.success(()))
+            complete(.success(()))
         case .reset:
             reset()
-            answer(.success(()))
+            complete(.success(()))
         case .export(let target):
             ExporterScrape.run(target, on: self) { [unowned self] in respond(pending.id, $0) }
         case .watch:
-            if let refusal = watch(pending.id) {
-                answer(.failure(refusal))
+            if let error = watch(pending.id) {
+                complete(.failure(error))
             }
-        case .play(let film):
-            play(film, for: pending.id)
+        case .play(let playback):
+            play(playback, for: pending.id)
         case .listen(let agents):
-            respond(pending.id, listen(asked: agents))
+            respond(pending.id, listen(onDemand: agents))
         case .forward(let request, let agent):
             forward(request, to: agent, for: pending.id)
         case .advance(let duration, let heartbeats):
-            jump(.by(duration), heartbeats, landed: answer)
+            advanceClock(.by(duration), heartbeats, completion: complete)
         case .advanceToNextEvent(let heartbeats):
-            guard let next = nextEvent else { return answer(.failure(.noNextEvent)) }
-            jump(.nextEvent(limit: next), heartbeats, landed: answer)
+            guard let next = nextEvent else { return complete(.failure(.noNextEvent)) }
+            advanceClock(.nextEvent(limit: next), heartbeats, completion: complete)
         case .sleep(let duration):
-            sleepingClients[pending.id] = sleep(until: now + duration) { [unowned self] isOver in
+            sleepingClients[pending.id] = sleep(until: now + duration) { [unowned self] reachedDeadline in
                 sleepingClients[pending.id] = nil
-                sleepers.runs()
-                if isOver {
-                    answer(.success(()))
+                sleepers.markRunning()
+                if reachedDeadline {
+                    complete(.success(()))
                 }
             }
         }
@@ -125,8 +125,8 @@ extension Host {
 
     var clockState: ClockState { ClockState(clock, at: loop.clock.now, nextEvent: nextEvent) }
 
-    func inject(_ injection: Injection) throws(FaultRefusal) -> FaultState {
-        try change(as: .control("POST", "/sim/v1/faults", injection.write(to:))) { (world) throws(FaultRefusal) in
+    func inject(_ injection: Injection) throws(FaultError) -> FaultState {
+        try change(as: .control("POST", "/sim/v1/faults", injection.write(to:))) { (world) throws(FaultError) in
             try world.cluster.inject(injection)
         }
     }
@@ -136,12 +136,12 @@ extension Host {
     /// - Parameter input: the equivalent control API request, for recordings. Nil if `change` only reads.
     @discardableResult
     func change<Result, Failure: Error>(
-        as order: @autoclosure () -> Fact?,
+        as input: @autoclosure () -> Input?,
         _ change: (World) throws(Failure) -> Result
     ) throws(Failure) -> Result {
         run()
-        if let recorder = world.recorder, let order = order() {
-            recorder.note(order)
+        if let recorder = world.recorder, let input = input() {
+            recorder.record(input)
         }
         defer {
             world.cluster.settle()
@@ -158,9 +158,9 @@ extension Host: WorldDriver {
     @discardableResult
     func after(_ delay: Duration, _ work: @escaping () -> Void) -> EventID {
         // A client that wakes up late counts from its own deadline. A shared cluster's time only moves with its events.
-        let start = sharing?.keepsOrder == true ? now : min(now, world.cluster.now)
-        return sleepers.add(until: start + delay, actsAtOnce: true) { isOver in
-            if isOver {
+        let start = replication?.usesReplicatedLog == true ? now : min(now, world.cluster.now)
+        return sleepers.add(until: start + delay, isSynchronous: true) { reachedDeadline in
+            if reachedDeadline {
                 work()
             }
         }
@@ -171,5 +171,5 @@ extension Host: WorldDriver {
     }
 
     /// Does nothing, because the current iteration of the event loop performs all effects.
-    func carryOut() {}
+    func perform() {}
 }

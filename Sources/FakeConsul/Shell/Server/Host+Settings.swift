@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 /// Applies the settings that concern the shell: certificates, connection limits, audit log and metrics.
 extension Host {
@@ -12,7 +12,7 @@ extension Host {
         tls = try TLSAcceptor(
             configuration.tls.https,
             timeout: configuration.limits.httpsHandshakeTimeout,
-            autoTLS: configuration.isGivenCertificates ? autoTLS : nil
+            autoTLS: configuration.usesAutoTLS ? autoTLS : nil
         )
     }
 
@@ -22,39 +22,39 @@ extension Host {
     func reload(_ agent: Int) -> String? {
         let old = ownAgent(agent).configuration
         var new = old
-        new.tls.certificateEnd = TLSMaterial.certificateEnd(old.tls.internalRPC)
+        new.tls.certificateExpiry = TLSMaterial.certificateExpiry(old.tls.internalRPC)
         world.reload(
             ownAgent(agent).number,
-            with: new.tls.certificateEnd == old.tls.certificateEnd ? nil : new
+            with: new.tls.certificateExpiry == old.tls.certificateExpiry ? nil : new
         )
 
         let agent = ownAgent(agent)
-        probeTLS.forget()
+        probeTLS.removeAll()
 
         do throws(IOError) {
             try tls?.reload(agent.configuration.tls.https)
             return nil
         } catch {
-            let words = "Failed reloading tls configuration: \(error.message)"
+            let message = "Failed reloading tls configuration: \(error.message)"
             world.cluster.log(
                 .error,
-                AgentLog.Line("agent", "Reload config failed", ["error": words]),
+                AgentLog.Line("agent", "Reload config failed", ["error": message]),
                 of: agent
             )
 
-            return words
+            return message
         }
     }
 
     /// Gives an agent a new configuration, and rereads its data directory, which an operator may have changed. Health
     /// checks reload their certificates.
     func reload(_ agent: Int, with new: AgentConfiguration) throws(IOError) {
-        if isBetweenWorlds {
+        if isJoiningWorld {
             throw IOError("the agent is entering another cluster. Try again")
         }
         world.reload(ownAgent(agent).number, with: new, try directories[agent]?.registrations())
-        probeTLS.forget()
-        sites[agent]?.options.limiter.maxPerClient = new.limits.httpMaxConnectionsPerClient
+        probeTLS.removeAll()
+        agentListeners[agent]?.options.limiter.maxPerClient = new.limits.httpMaxConnectionsPerClient
     }
 
     /// Opens the audit log and starts sending metrics, if they are configured.
@@ -62,13 +62,13 @@ extension Host {
         if configuration.audit.isEnabled && !configuration.audit.sinks.isEmpty {
             let log = AuditLog(of: self, configuration.audit)
             audit = log
-            record(log)
+            addParticipant(log)
         }
 
         guard configuration.telemetry.sendsMetrics else { return }
 
         for agent in plan.agents.indices {
-            record(MetricsSender(of: self, agent: agent))
+            addParticipant(MetricsSender(of: self, agent: agent))
         }
     }
 
@@ -76,21 +76,21 @@ extension Host {
 
     /// Lets the core read files that an operator creates for it, such as `acl-bootstrap-reset`.
     func readDataFiles() {
-        world.cluster.readDataFile = { [directories, administratorFolder, unowned world] agent, name in
-            guard let folder = directories[agent]?.path ?? administratorFolder else { return nil }
+        world.cluster.readDataFile = { [directories, operatorDirectory, unowned world] agent, name in
+            guard let folder = directories[agent]?.path ?? operatorDirectory else { return nil }
             let file = (try? Files.read(folder + "/" + name)) ?? nil
-            world.recorder?.note(.file(file))
+            world.recorder?.record(.file(file))
             return file
         }
     }
 
     /// Writes or removes an agent's file. Without a data directory, this only removes operator-provided files.
-    func carryOut(_ file: LocalFile, of agent: Int) throws(IOError) {
+    func perform(_ file: LocalFile, of agent: Int) throws(IOError) {
         if let directory = directories[agent] {
-            return try directory.carryOut(file)
+            return try directory.perform(file)
         }
-        guard case .remove(.data, let name) = file, let administratorFolder else { return }
-        try Files.remove(administratorFolder + "/" + name)
+        guard case .remove(.data, let name) = file, let operatorDirectory else { return }
+        try Files.remove(operatorDirectory + "/" + name)
     }
 
     /// Empties an agent's data directory. The agent restarts as a new node.
@@ -99,7 +99,7 @@ extension Host {
 
         do throws(IOError) {
             try directory.wipe()
-            try directory.keep(nodeID: ownAgent(agent).identity.nodeID)
+            try directory.store(nodeID: ownAgent(agent).identity.nodeID)
         } catch {
             fail(error)
         }
@@ -109,10 +109,10 @@ extension Host {
     /// the world stops as if its process had died.
     func flushDirectories() {
         world.recorder?.flush()
-        eachDirectory { (directory) throws(IOError) in try directory.flush() }
+        forEachDirectory { (directory) throws(IOError) in try directory.flush() }
     }
 
-    func eachDirectory(_ body: (DataDirectory) throws(IOError) -> Void) {
+    func forEachDirectory(_ body: (DataDirectory) throws(IOError) -> Void) {
         for (_, directory) in directories.sorted(by: { $0.key < $1.key }) {
             do throws(IOError) {
                 try body(directory)
@@ -142,7 +142,7 @@ extension Host {
             ("CONSUL_HTTP_TOKEN", token),
             ("CONSUL_SIM_ADDR", simAddress),
             ("CONSUL_SIM_TOKEN", configuration.simulation.token),
-            (ConsulRelease.variable, release == .standard ? nil : release.description),
+            (ConsulRelease.environmentVariable, release == .defaultRelease ? nil : release.description),
             ("PATH", Self.searchPath),
         ]
 
@@ -168,8 +168,8 @@ extension Host {
         guard let path, program.contains("/"), let location = realpath(program, nil) else { return path }
         defer { free(location) }
         let folder = Files.directory(of: String(cString: location))
-        let isThere = path.split(separator: ":").contains { $0 == folder }
-        return isThere || folder.contains(":") ? path : path + ":" + folder
+        let isOnPath = path.split(separator: ":").contains { $0 == folder }
+        return isOnPath || folder.contains(":") ? path : path + ":" + folder
     }
 
     /// The variables that Consul clients would use to reach a different Consul.

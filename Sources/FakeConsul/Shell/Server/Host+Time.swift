@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-struct Jump {
+struct ClockAdvance {
     enum Goal {
         case by(Duration)
         /// To the next event, but no further than the limit.
@@ -11,16 +11,16 @@ struct Jump {
     let heartbeats: Heartbeats
     /// The maximum number of events between two stops.
     let limit: Int
-    let landed: (Result<Void, FaultRefusal>) -> Void
+    let completion: (Result<Void, FaultError>) -> Void
     /// Set when the advance starts.
     var target: Instant?
 }
 
 /// The pending clock advances. They run one after another.
-struct Jumps {
-    var queue: [Jump] = []
+struct ClockAdvanceQueue {
+    var queue: [ClockAdvance] = []
     /// The number of ticks left for woken clients to go back to sleep. Nil while the clock is not waiting for them.
-    var turnsLeft: Int?
+    var ticksLeft: Int?
     /// The serial number of the current wait, so that late timers of earlier waits are ignored.
     var wait = 0
 }
@@ -56,20 +56,20 @@ extension Host {
         }
 
         let id = sleepers.add(until: deadline, wake: wake)
-        if sleepers.awake == 0, jumps.turnsLeft != nil {
-            jumps.turnsLeft = nil
-            loop.later { [weak self] in self?.continueJump() }
+        if sleepers.awake == 0, advances.ticksLeft != nil {
+            advances.ticksLeft = nil
+            loop.later { [weak self] in self?.continueAdvance() }
         }
 
         return id
     }
 
     /// Records that a woken client is running, which starts its time limit for going back to sleep.
-    func sleeperRuns() {
+    func sleeperDidResume() {
         // Otherwise, a client that never waits could restart the time limit forever.
-        guard sleepers.withoutThread > 0 else { return }
-        sleepers.runs()
-        if jumps.turnsLeft != nil, sleepers.withoutThread == 0 {
+        guard sleepers.awaitingThread > 0 else { return }
+        sleepers.markRunning()
+        if advances.ticksLeft != nil, sleepers.awaitingThread == 0 {
             waitForSleepers()
         }
     }
@@ -93,47 +93,47 @@ extension Host {
     private func step(to time: Instant) {
         world.cluster.advance(to: time)
         while sleepers.count > 0 {
-            carryOutEffects()
+            performEffects()
             guard let wake = sleepers.takeNext(upTo: time) else { return }
             wake(true)
         }
     }
 
     /// Ends all sleeps and advances, because the simulation is stopping.
-    func endSleepsAndJumps() {
+    func endSleepsAndAdvances() {
         while let wake = sleepers.takeNext(upTo: Instant(nanoseconds: .max)) {
             wake(false)
         }
 
-        let left = jumps.queue
-        jumps = Jumps()
+        let left = advances.queue
+        advances = ClockAdvanceQueue()
 
-        for jump in left {
-            jump.landed(.success(()))
+        for advance in left {
+            advance.completion(.success(()))
         }
 
-        tellWatchers()
+        notifyWatchers()
     }
 
     // MARK: Changes
 
     /// Calls `handler` after the next event in the cluster, or after a few milliseconds at the latest, because the
     /// caller may also be waiting for a client's own state.
-    func onChange(_ tell: @escaping () -> Void) {
-        watchers.append(tell)
+    func onChange(_ handler: @escaping () -> Void) {
+        watchers.append(handler)
         watchedTrace = world.cluster.trace.recorded
-        loop.schedule(after: Self.turn * 2) { [weak self] in self?.tellWatchers() }
+        loop.schedule(after: Self.tick * 2) { [weak self] in self?.notifyWatchers() }
     }
 
-    func tellWatchersOfChange() {
+    func notifyWatchersIfChanged() {
         if !watchers.isEmpty, watchedTrace != world.cluster.trace.recorded {
-            tellWatchers()
+            notifyWatchers()
         }
     }
 
-    private func tellWatchers() {
-        for tell in watchers.takeAll() {
-            tell()
+    private func notifyWatchers() {
+        for handler in watchers.takeAll() {
+            handler()
         }
     }
 
@@ -141,31 +141,31 @@ extension Host {
 
     /// Advances the clock. Everything that falls due happens in order. When a sleeping client wakes up, the clock waits
     /// for it to act and go back to sleep.
-    func jump(
-        _ goal: Jump.Goal,
+    func advanceClock(
+        _ goal: ClockAdvance.Goal,
         _ heartbeats: Heartbeats = .lapse,
-        limit: Int = World.maxEventsPerMove,
-        landed: @escaping (Result<Void, FaultRefusal>) -> Void
+        limit: Int = World.maxEventsPerAdvance,
+        completion: @escaping (Result<Void, FaultError>) -> Void
     ) {
-        jumps.queue.append(Jump(goal: goal, heartbeats: heartbeats, limit: limit, landed: landed))
-        if jumps.queue.count == 1 {
-            continueJump()
+        advances.queue.append(ClockAdvance(goal: goal, heartbeats: heartbeats, limit: limit, completion: completion))
+        if advances.queue.count == 1 {
+            continueAdvance()
         }
     }
 
-    private func continueJump() {
-        while let jump = jumps.queue.first, jumps.turnsLeft == nil {
+    private func continueAdvance() {
+        while let advance = advances.queue.first, advances.ticksLeft == nil {
             if sleepers.awake > 0 {
                 return waitForSleepers()
             }
 
-            guard let target = jump.target else {
-                begin(jump)
+            guard let target = advance.target else {
+                begin(advance)
                 continue
             }
 
-            do throws(FaultRefusal) {
-                try move(to: min(target, sleepers.next ?? target), atMost: jump.limit)
+            do throws(FaultError) {
+                try move(to: min(target, sleepers.next ?? target), atMost: advance.limit)
             } catch {
                 end(.failure(error))
                 continue
@@ -178,46 +178,46 @@ extension Host {
         }
     }
 
-    private func begin(_ jump: Jump) {
+    private func begin(_ advance: ClockAdvance) {
         run()
         // Any event may end the simulation, which also empties the queue.
-        guard !jumps.queue.isEmpty else { return }
+        guard !advances.queue.isEmpty else { return }
 
-        do throws(FaultRefusal) {
-            try world.cluster.check(jump.heartbeats)
+        do throws(FaultError) {
+            try world.cluster.check(advance.heartbeats)
         } catch {
-            return jumps.queue.removeFirst().landed(.failure(error))
+            return advances.queue.removeFirst().completion(.failure(error))
         }
 
-        jumps.queue[0].target = target(of: jump.goal)
-        world.startHeartbeats(jump.heartbeats)
+        advances.queue[0].target = target(of: advance.goal)
+        world.startHeartbeats(advance.heartbeats)
     }
 
-    private func end(_ outcome: Result<Void, FaultRefusal>) {
+    private func end(_ outcome: Result<Void, FaultError>) {
         world.stopHeartbeats()
         run()
-        if !jumps.queue.isEmpty {
-            jumps.queue.removeFirst().landed(outcome)
+        if !advances.queue.isEmpty {
+            advances.queue.removeFirst().completion(outcome)
         }
     }
 
-    private func move(to target: Instant, atMost limit: Int) throws(FaultRefusal) {
-        defer { followCluster() }
-        try world.move(to: target, atMost: limit) {
-            followCluster()
-            carryOutEffects()
+    private func move(to target: Instant, atMost limit: Int) throws(FaultError) {
+        defer { syncClockToCluster() }
+        try world.advance(to: target, atMost: limit) {
+            syncClockToCluster()
+            performEffects()
         }
     }
 
     /// Advances the clock to the time that the cluster has reached.
-    private func followCluster() {
+    private func syncClockToCluster() {
         let ahead = world.cluster.now - now
         if ahead > .zero {
             clock.advance(by: ahead, at: loop.clock.now)
         }
     }
 
-    private func target(of goal: Jump.Goal) -> Instant {
+    private func target(of goal: ClockAdvance.Goal) -> Instant {
         switch goal {
         case .by(let duration): now + duration
         case .nextEvent(let limit): min(limit, max(now, nextEvent ?? limit))
@@ -225,45 +225,45 @@ extension Host {
     }
 
     /// The number of ticks that the clock waits for woken clients that are running: 250 ms in total.
-    private static let turns = 50
+    private static let graceTicks = 50
     /// The number of ticks that it waits while a client's task has not been given a thread: 10 s in total.
-    private static let turnsForThread = 2000
-    private static let turn = Duration.milliseconds(5)
+    private static let graceTicksForThread = 2000
+    private static let tick = Duration.milliseconds(5)
     /// The maximum length of a tick.
-    private static let slowTurn = Duration.milliseconds(600)
+    private static let maxTick = Duration.milliseconds(600)
 
     private func waitForSleepers() {
-        jumps.turnsLeft = sleepers.withoutThread > 0 ? Self.turnsForThread : Self.turns
-        jumps.wait += 1
-        takeTurn(jumps.wait)
+        advances.ticksLeft = sleepers.awaitingThread > 0 ? Self.graceTicksForThread : Self.graceTicks
+        advances.wait += 1
+        startTick(advances.wait)
     }
 
-    private func takeTurn(_ wait: Int) {
-        guard let left = jumps.turnsLeft else { return }
+    private func startTick(_ wait: Int) {
+        guard let left = advances.ticksLeft else { return }
         guard left > 0 else {
             // The client has exited or is busy with something else, so the clock continues without it.
-            sleepers.forgetAwake()
-            jumps.turnsLeft = nil
-            return continueJump()
+            sleepers.resetAwakeCounts()
+            advances.ticksLeft = nil
+            return continueAdvance()
         }
 
         let end: @Sendable () -> Void = { [loop] in
-            loop.perform { (loop.core as? Host)?.endTurn(wait, left) }
+            loop.perform { (loop.core as? Host)?.endTick(wait, left) }
         }
-        loop.schedule(after: Self.turn) {
+        loop.schedule(after: Self.tick) {
             // In-process clients run on Swift's thread pool, so a tick lasts until the pool has a free thread.
             // Higher-priority tasks have their own queue, which can be busy while the default one is free.
             Task.detached(priority: .userInitiated) { _ = Task.detached(operation: end) }
         }
 
-        loop.schedule(after: Self.slowTurn, end)
+        loop.schedule(after: Self.maxTick, end)
     }
 
     /// Ends a tick, unless it has already ended.
-    private func endTurn(_ wait: Int, _ left: Int) {
-        guard jumps.wait == wait, jumps.turnsLeft == left else { return }
-        jumps.turnsLeft = left - 1
-        takeTurn(wait)
+    private func endTick(_ wait: Int, _ left: Int) {
+        guard advances.wait == wait, advances.ticksLeft == left else { return }
+        advances.ticksLeft = left - 1
+        startTick(wait)
     }
 }
 
@@ -275,7 +275,7 @@ struct Sleepers {
     private struct Sleeper {
         let wake: Wake
         /// True if the client acts within `wake`, so that the clock need not wait for it.
-        let actsAtOnce: Bool
+        let isSynchronous: Bool
     }
 
     private var queue = EventQueue<Sleeper>()
@@ -283,7 +283,7 @@ struct Sleepers {
     /// time.
     private(set) var awake = 0
     /// The number of woken clients whose tasks have not started running yet.
-    private(set) var withoutThread = 0
+    private(set) var awaitingThread = 0
 
     var count: Int { queue.count }
     var next: Instant? { queue.next }
@@ -291,13 +291,13 @@ struct Sleepers {
     @discardableResult
     mutating func add(
         until deadline: Instant,
-        actsAtOnce: Bool = false,
+        isSynchronous: Bool = false,
         wake: @escaping Wake
     ) -> EventID {
-        if !actsAtOnce {
+        if !isSynchronous {
             awake = max(0, awake - 1)
         }
-        return queue.schedule(at: deadline, Sleeper(wake: wake, actsAtOnce: actsAtOnce))
+        return queue.schedule(at: deadline, Sleeper(wake: wake, isSynchronous: isSynchronous))
     }
 
     mutating func remove(_ id: EventID) {
@@ -307,19 +307,19 @@ struct Sleepers {
     /// Removes the client with the earliest deadline and returns its closure, if that deadline has been reached.
     mutating func takeNext(upTo time: Instant) -> Wake? {
         guard let (_, sleeper) = queue.popNext(upTo: time) else { return nil }
-        if !sleeper.actsAtOnce {
+        if !sleeper.isSynchronous {
             awake += 1
-            withoutThread += 1
+            awaitingThread += 1
         }
         return sleeper.wake
     }
 
-    mutating func runs() {
-        withoutThread = max(0, withoutThread - 1)
+    mutating func markRunning() {
+        awaitingThread = max(0, awaitingThread - 1)
     }
 
-    mutating func forgetAwake() {
+    mutating func resetAwakeCounts() {
         awake = 0
-        withoutThread = 0
+        awaitingThread = 0
     }
 }

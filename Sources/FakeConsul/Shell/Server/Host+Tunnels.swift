@@ -13,7 +13,7 @@ struct InstanceTunnels {
     fileprivate var lastSerial: UInt64 = 0
     fileprivate var failedCalls: FailedCalls?
     /// True if a check is scheduled to determine whether `failedCalls` is still needed.
-    fileprivate var isReviewDue = false
+    fileprivate var isCheckScheduled = false
     /// The instances whose program is unreachable, so that the error is logged only once.
     fileprivate var unreachable: Set<Int> = []
 }
@@ -63,7 +63,7 @@ extension Host {
     }
 
     /// Performs an effect if it applies to a tunnel. Otherwise returns false.
-    func carryOutTunnel(_ effect: Effect) -> Bool {
+    func performTunnelEffect(_ effect: Effect) -> Bool {
         switch effect {
         case .begin(let id, _) where tunnels.open[id] != nil:
             tunnels.open[id]?.isOpen = true
@@ -104,18 +104,18 @@ extension Host {
         }
 
         // A test may call an instance as soon as it has broken it.
-        if changed.contains(where: { $0.map(missesCalls) ?? false }) {
+        if changed.contains(where: { $0.map(isUnavailable) ?? false }) {
             return watchForFailedCalls()
         }
-        if tunnels.isReviewDue {
+        if tunnels.isCheckScheduled {
             return
         }
 
-        tunnels.isReviewDue = true
-        loop.later { [weak self] in self?.reviewFailedCalls() }
+        tunnels.isCheckScheduled = true
+        loop.later { [weak self] in self?.updateFailedCallMonitor() }
     }
 
-    private func missesCalls(_ instance: Instance) -> Bool {
+    private func isUnavailable(_ instance: Instance) -> Bool {
         world.cluster.links[instance.machine] == .dead || !isReachable(instance)
             || world.refusingAgents.contains(instance.number)
     }
@@ -128,13 +128,13 @@ extension Host {
         let instance = entry.instance
         let links = world.cluster.links
         var delay = instance.settings.delay
-        var isStuck = links[instance.machine] == .frozen
+        var isStalled = links[instance.machine] == .frozen
 
         if case .stall(let time)? = instance.faults.gray {
             if let time {
                 delay += time
             } else {
-                isStuck = true
+                isStalled = true
             }
         }
 
@@ -144,14 +144,14 @@ extension Host {
         }
 
         entry.tunnel.delay = delay
-        entry.tunnel.isPaused = !entry.isOpen || isStuck || !isReachable(instance)
+        entry.tunnel.isPaused = !entry.isOpen || isStalled || !isReachable(instance)
     }
 
     /// Watches for failed calls as long as any instance is dead, is unreachable or has changed its address.
-    private func reviewFailedCalls() {
-        tunnels.isReviewDue = false
+    private func updateFailedCallMonitor() {
+        tunnels.isCheckScheduled = false
         let instances = world.cluster.instances
-        if instances.haveMoved || instances.all.contains(where: missesCalls) {
+        if instances.haveMoved || instances.all.contains(where: isUnavailable) {
             return watchForFailedCalls()
         }
         tunnels.failedCalls.take()?.close()
@@ -169,7 +169,7 @@ extension Host {
                 return
             }
 
-            world.missed(location, by: "127.0.0.1:\(call.clientPort)")
+            world.recordMissedCall(location, by: "127.0.0.1:\(call.clientPort)")
         }
     }
 }

@@ -7,17 +7,17 @@ final class Host {
     let loop: EventLoop
     var world: World
     /// Nil unless other processes can join this one.
-    var sharing: SharingShell?
+    var replication: ReplicationTransport?
     var clock: VirtualClock { didSet { sharedClock { $0 = clock } } }
     /// A copy of the clock for other threads.
     let sharedClock: Locked<VirtualClock>
     var sleepers = Sleepers()
     /// Pending requests to sleep, with their timers.
     var sleepingClients: [RequestID: EventID] = [:]
-    var jumps = Jumps()
+    var advances = ClockAdvanceQueue()
     var live = LiveClients()
     /// The scenarios that control API clients can run; nil for none.
-    var scenarios: ScenarioShelf?
+    var scenarios: ScenarioLibrary?
     /// True while a scenario or a recording is being played.
     var isPlaying = false
     /// Closures to call after the next event in the cluster, and the trace's length when the last one was added.
@@ -26,15 +26,15 @@ final class Host {
     /// The real time of the last request or response over a socket.
     var lastTraffic = Instant(nanoseconds: 0)
     /// Control API commands that need the shell and have not been executed yet.
-    private(set) var orders: [PendingOrder] = []
+    private(set) var pendingCommands: [PendingControlCommand] = []
     var plan: WorldPlan
     private(set) var http: HTTPServer?
     var audit: AuditLog?
     var tls: TLSAcceptor?
     private(set) var dns: DNSServer?
-    var sites: [Int: AgentSite] = [:]
+    var agentListeners: [Int: AgentListeners] = [:]
     /// The agents whose listeners are only opened on demand.
-    var silentAgents: Set<Int> = []
+    var agentsWithoutListeners: Set<Int> = []
     /// Opens the listeners of an agent.
     var openAgent: ((Int) throws(IOError) -> Void)?
     /// The address of the control API, as `host:port`. Empty until `listenForControl` has been called.
@@ -46,7 +46,7 @@ final class Host {
     var tunnels = InstanceTunnels()
     private(set) var directories: [Int: DataDirectory]
     /// The directory in which agents without a data directory look for operator-provided files; nil for none.
-    let administratorFolder: String?
+    let operatorDirectory: String?
 
     /// The TLS contexts for health checks. All agents have the same certificates.
     private(set) lazy var probeTLS = ProbeTLSContexts { [unowned self] in
@@ -57,9 +57,9 @@ final class Host {
     /// True if the world comes from a recording. It must not probe or execute anything, because recordings are
     /// untrusted.
     private let isReplay: Bool
-    private var recorders: [any EventLoop.Participant] = []
+    private var participants: [any EventLoop.Participant] = []
     /// A socket that keeps other simulations from using the same addresses for their instances; -1 for none.
-    var placeLock: Int32 = -1
+    var instanceAddressLock: Int32 = -1
     /// The file error that stopped the world, if any.
     private(set) var failure: String?
     /// Called once if a file error stops the world, after all its sockets have been closed.
@@ -69,7 +69,7 @@ final class Host {
     /// Called with an exit status when the only agent has left its cluster or failed to join one, so the process exits.
     var onStop: ((Int32) -> Void)?
     /// The number of pending in-process calls that may auto-advance a paused clock.
-    var hurriedCalls = 0
+    var autoAdvanceCount = 0
 
     /// Starts a world. Clients can reach it after `listen`, once the loop runs.
     ///
@@ -81,7 +81,7 @@ final class Host {
         loop: EventLoop,
         plan: WorldPlan,
         directories: [Int: DataDirectory] = [:],
-        administratorFolder: String? = nil,
+        operatorDirectory: String? = nil,
         world: World? = nil
     ) {
         self.loop = loop
@@ -89,15 +89,15 @@ final class Host {
 
         // Faults can add instances later.
         if world == nil {
-            (plan.places, placeLock) = InstancePlaces.claim(for: plan)
+            (plan.instanceAddresses, instanceAddressLock) = InstanceAddressRange.reserve(for: plan)
         }
 
         self.plan = plan
         self.directories = directories
-        self.administratorFolder = administratorFolder
+        self.operatorDirectory = operatorDirectory
         isReplay = world != nil
         let start = loop.clock.now
-        var clock = VirtualClock(outside: start, inside: world?.cluster.now ?? start)
+        var clock = VirtualClock(realTime: start, virtualTime: world?.cluster.now ?? start)
 
         if plan.startsPaused || world != nil {
             clock.pause(at: start)
@@ -107,7 +107,7 @@ final class Host {
         sharedClock = Locked(clock)
         self.world = world ?? World(plan, now: start)
         readDataFiles()
-        self.plan.forgetData()
+        self.plan.discardData()
         loop.core = self
 
         // Must be added before the HTTP and DNS servers, which send the responses.
@@ -146,8 +146,8 @@ final class Host {
         _ = run(upTo: loop.clock.now)
     }
 
-    private func report(_ fact: Fact) {
-        world.report(fact)
+    private func report(_ input: Input) {
+        world.report(input)
         run()
     }
 
@@ -156,9 +156,9 @@ final class Host {
     /// Recreates the world from its plan and deletes all stored data. Only the time is kept, because it never goes
     /// back.
     func reset() {
-        drop()
+        cancelPendingWork()
         closeInstances()
-        eachDirectory { (directory) throws(IOError) in try directory.wipe() }
+        forEachDirectory { (directory) throws(IOError) in try directory.wipe() }
         world = World(plan, now: now)
         restartStreams()
         readDataFiles()
@@ -169,37 +169,37 @@ final class Host {
     /// Stops the world and closes all sockets. Must be called only once.
     func close() {
         flushDirectories()
-        end()
+        shutDown()
     }
 
     /// Adds a participant to the event loop until the world stops.
-    func record(_ recorder: any EventLoop.Participant) {
-        recorders.append(recorder)
-        loop.add(recorder)
+    func addParticipant(_ participant: any EventLoop.Participant) {
+        participants.append(participant)
+        loop.add(participant)
     }
 
-    private func end() {
-        sharing?.close()
-        world.share = nil
-        endSleepsAndJumps()
-        drop()
+    private func shutDown() {
+        replication?.close()
+        world.replicate = nil
+        endSleepsAndAdvances()
+        cancelPendingWork()
         world.recorder?.end()
 
-        for recorder in recorders.takeAll() {
-            recorder.flush()
-            loop.remove(recorder)
+        for participant in participants.takeAll() {
+            participant.flush()
+            loop.remove(participant)
         }
 
         // Cleared only now, because the participants need it to find this process's agents.
-        sharing = nil
+        replication = nil
         audit = nil
         http?.closeAll()
         http = nil
         dns?.closeAll()
         dns = nil
 
-        if placeLock >= 0 {
-            closeDescriptor(placeLock)
+        if instanceAddressLock >= 0 {
+            closeDescriptor(instanceAddressLock)
         }
 
         loop.remove(self)
@@ -213,20 +213,20 @@ final class Host {
     func fail(_ error: IOError) {
         guard failure == nil else { return }
         failure = error.message
-        end()
+        shutDown()
         onFailure?(error.message)
     }
 
     /// Cancels all probes, commands and requests, and resets clients' connections.
     ///
     /// - Parameter keepingClients: true to keep the connections of clients whose response has not started.
-    func drop(keepingClients: Bool = false) {
+    func cancelPendingWork(keepingClients: Bool = false) {
         externalTasks.cancelAll()
-        dns?.forgetAll()
+        dns?.dropAll()
         requests.dropAll()
         requests.dropQuestions()
         resetTunnels()
-        http?.resetConnections { $0.listener != .control && (!keepingClients || $0.hasAnswerBegun) }
+        http?.resetConnections { $0.listener != .control && (!keepingClients || $0.hasResponseStarted) }
     }
 
     // MARK: In-process requests
@@ -235,15 +235,15 @@ final class Host {
     ///
     /// - Parameter completion: called once. The response is nil if the connection broke, for example because the
     ///   agent's process died.
-    func send(_ request: Request, to agent: Int = 0, answer: @escaping (Response?) -> Void) {
-        guard failure == nil else { return answer(nil) }
+    func send(_ request: Request, to agent: Int = 0, completion: @escaping (Response?) -> Void) {
+        guard failure == nil else { return completion(nil) }
 
         run()
-        guard !refusesConnections(to: agent) else { return answer(nil) }
+        guard !refusesConnections(to: agent) else { return completion(nil) }
 
         let id = requests.add(to: agent) { [unowned self] _, response in
             flushDirectories()
-            answer(failure == nil ? response : nil)
+            completion(failure == nil ? response : nil)
         }
 
         world.received(request, id: id, at: agent)
@@ -253,100 +253,100 @@ final class Host {
 
 extension Host: EventLoop.Core {
     func run(upTo now: Instant) -> Instant? {
-        if let sharing, sharing.keepsOrder {
-            return run(upTo: now, with: sharing)
+        if let replication, replication.usesReplicatedLog {
+            return run(upTo: now, with: replication)
         }
 
         catchUp(to: clock.time(at: now))
         settleRequests(at: now)
-        carryOutEffects()
-        carryOutOrders()
-        tellWatchersOfChange()
-        return nextEvent.flatMap { clock.moment(of: $0) }
+        performEffects()
+        performCommands()
+        notifyWatchersIfChanged()
+        return nextEvent.flatMap { clock.realDeadline(of: $0) }
     }
 
-    func carryOutOrders() {
-        while !orders.isEmpty {
-            carryOut(orders.removeFirst())
-            carryOutEffects()
+    func performCommands() {
+        while !pendingCommands.isEmpty {
+            perform(pendingCommands.removeFirst())
+            performEffects()
         }
     }
 
-    func carryOutEffects() {
-        world.carryOutEffects { carryOut($0) }
+    func performEffects() {
+        world.performEffects { perform($0) }
     }
 
     func respond(_ id: RequestID, _ response: Response) {
         lastTraffic = loop.now
-        audit?.answered(id, response.status.code)
+        audit?.recordResponse(id, response.status.code)
         http?[id]?.respond(response)
     }
 
     /// Completes client requests that are only waiting for RPCs between agents, so that clients don't have to wait for
     /// them. While the clock runs, the cluster may only get slightly ahead of it.
     private func settleRequests(at now: Instant) {
-        let end = clock.time(at: now) + (clock.isPaused ? Self.longestSettling : Cluster.longestLead)
-        world.cluster.settleRequests(upTo: end, includingDelays: hurriedCalls > 0 && clock.isPaused)
-        keepUpWithCluster(at: now)
+        let deadline = clock.time(at: now) + (clock.isPaused ? Self.maxSettleTime : Cluster.maxClockLead)
+        world.cluster.settleRequests(upTo: deadline, includingDelays: autoAdvanceCount > 0 && clock.isPaused)
+        catchUpClock(at: now)
     }
 
-    private static let longestSettling = Duration.seconds(600)
+    private static let maxSettleTime = Duration.seconds(600)
 
     /// Advances the clock if the cluster is too far ahead of it. A paused clock would never catch up by itself.
-    func keepUpWithCluster(at now: Instant) {
-        let lead = clock.isPaused ? .zero : Cluster.longestLead
+    func catchUpClock(at now: Instant) {
+        let lead = clock.isPaused ? .zero : Cluster.maxClockLead
         let excess = world.cluster.now - clock.time(at: now) - lead
         if excess > .zero {
             clock.advance(by: excess, at: now)
         }
     }
 
-    func carryOut(_ effect: Effect) {
-        guard let effect = ownPart(of: effect) else { return }
+    func perform(_ effect: Effect) {
+        guard let effect = localEffect(of: effect) else { return }
 
-        if requests.carryOut(effect, of: world) || isReplay && world.carryOutAlone(effect) {
+        if requests.perform(effect, of: world) || isReplay && world.performIsolated(effect) {
             return
         }
-        if carryOutTunnel(effect) {
+        if performTunnelEffect(effect) {
             return
         }
 
         switch effect {
-        case .keep(let agent, let change):
+        case .persist(let agent, let change):
             do throws(IOError) {
-                try directories[agent]?.keep(change)
+                try directories[agent]?.store(change)
             } catch {
                 fail(error)
             }
         case .respond(let id, let response):
-            if let sharing {
-                sharing.answer(id, response)
+            if let replication {
+                replication.respond(id, response)
             } else {
                 respond(id, response)
             }
-        case .control(let id, let order, let answer):
-            orders.append(PendingOrder(id: id, order: order, answer: answer))
+        case .control(let id, let command, let makeResponse):
+            pendingCommands.append(PendingControlCommand(id: id, command: command, completion: makeResponse))
         case .begin(let id, let response):
-            audit?.answered(id, response.status.code)
+            audit?.recordResponse(id, response.status.code)
             http?[id]?.beginStream(response)
-        case .send(let id, let piece):
-            if http?[id]?.sendPiece(piece) != true {
+        case .send(let id, let chunk):
+            if http?[id]?.sendChunk(chunk) != true {
                 _ = world.clientHungUp(id)
             }
         case .end(let id):
             http?[id]?.endStream()
-        case .hangUp(let id, let manner, let response):
-            audit?.ended(id)
-            http?[id]?.hangUp(manner, response)
+        case .hangUp(let id, let mode, let response):
+            audit?.discardRequest(id)
+            http?[id]?.hangUp(mode, response)
         case .probe(let id, let request):
             externalTasks.start(request, as: id) { [unowned self] in report(.probe(id, $0)) }
         case .cancelProbe(let id):
             externalTasks.cancel(.probe(id))
-        case .command(let id, let order):
-            externalTasks.carryOut(order, of: id) { [unowned self] in report(.command(id, $0)) }
+        case .command(let id, let command):
+            externalTasks.perform(command, of: id) { [unowned self] in report(.command(id, $0)) }
         case .file(let agent, let file):
             do throws(IOError) {
-                try carryOut(file, of: agent)
+                try perform(file, of: agent)
             } catch {
                 fail(error)
             }
@@ -354,7 +354,7 @@ extension Host: EventLoop.Core {
             if id.slot == RequestID.dnsSlot {
                 dns?.respond(id, nil)
             } else {
-                audit?.ended(id)
+                audit?.discardRequest(id)
                 http?[id]?.hangUp(.reset)
             }
         case .relay(let id, let request):
@@ -363,22 +363,22 @@ extension Host: EventLoop.Core {
             externalTasks.start(request, for: agent) { [unowned self] in
                 report(.fetched(agent: agent, request, $0))
             }
-        case .meet(let number, _, let address, let purpose):
-            sharing?.meet(address, for: purpose) { [weak self, weak world] reason in
+        case .connectToProcess(let number, _, let address, let purpose):
+            replication?.join(address, for: purpose) { [weak self, weak world] reason in
                 // A request from an earlier world has been resubmitted in this one, so ignore the old result.
                 guard let self, self.world === world else { return }
-                report(.reported(number, reason))
+                report(.effectCompleted(number, reason))
             }
-        case .answerDNS(let id, let bytes):
+        case .respondDNS(let id, let bytes):
             dns?.respond(id, bytes)
-        case .askResolver(let call):
+        case .queryResolver(let call):
             externalTasks.start(call) { [unowned self] in report(.resolverAnswer(call.number, $0)) }
         case .acceptConnections(let number) where number >= Instance.first:
             listen(toInstance: number)
         case .refuseConnections(let agent):
             refuseConnections(to: agent, because: .process)
         case .acceptConnections(let agent):
-            acceptConnections(to: agent, despite: .process)
+            acceptConnections(to: agent, clearing: .process)
         case .wipe(let agent):
             wipe(agent)
         case .adjustConnections(let number):
@@ -388,10 +388,10 @@ extension Host: EventLoop.Core {
         case .closePort(let agent):
             refuseConnections(to: agent, because: .wire)
         case .openPort(let agent):
-            acceptConnections(to: agent, despite: .wire)
+            acceptConnections(to: agent, clearing: .wire)
         case .reload(let number, let agent):
             let failure = onReload.map { $0(agent) } ?? reload(agent)
-            world.report(.reported(number, failure))
+            world.report(.effectCompleted(number, failure))
         case .stop(let agent, let status):
             stop(agent, status)
         }

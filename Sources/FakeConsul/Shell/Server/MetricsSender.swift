@@ -6,7 +6,7 @@ final class MetricsSender: EventLoop.Participant {
     private unowned let host: Host
     private let agent: Int
     private let naming: MetricsLine.Naming
-    private var outlets: [MetricsOutlet] = []
+    private var sinks: [MetricsSink] = []
 
     private static let gaugeInterval = Duration.seconds(10)
 
@@ -22,11 +22,11 @@ final class MetricsSender: EventLoop.Participant {
         )
 
         let resolver = Resolver(loop: host.loop)
-        func add(_ address: String, _ kind: Sockets.Kind, _ format: MetricsOutlet.Format) {
+        func add(_ address: String, _ kind: Sockets.Kind, _ format: MetricsSink.Format) {
             if address.isEmpty {
                 return
             }
-            outlets.append(MetricsOutlet(address, kind, format, loop: host.loop, resolver: resolver))
+            sinks.append(MetricsSink(address, kind, format, loop: host.loop, resolver: resolver))
         }
 
         add(telemetry.statsiteAddress, .stream, .statsd)
@@ -49,17 +49,17 @@ final class MetricsSender: EventLoop.Participant {
     private func send(_ events: [MetricsEvent]) {
         guard !events.isEmpty else { return }
 
-        for outlet in outlets {
+        for sink in sinks {
             let lines = events.map {
-                outlet.format == .statsd ? MetricsLine.statsd($0, naming) : MetricsLine.dogstatsd($0, naming)
+                sink.format == .statsd ? MetricsLine.statsd($0, naming) : MetricsLine.dogstatsd($0, naming)
             }
-            outlet.send(lines)
+            sink.send(lines)
         }
     }
 }
 
 /// The connection to one collector, and the metrics queued for it.
-final class MetricsOutlet {
+final class MetricsSink {
     enum Format {
         case statsd, dogstatsd
     }
@@ -70,14 +70,14 @@ final class MetricsOutlet {
     private let loop: EventLoop
     private let dialer: Dialer
     private var stream: SocketStream?
-    private var waiting: [[UInt8]] = []
+    private var queue: [[UInt8]] = []
     private var retryAt = Instant(nanoseconds: 0)
 
     /// The maximum size of a datagram in bytes, which statsd recommends for most networks.
     private static let packetSize = 1400
     /// The maximum number of bytes queued for a collector. Further metrics are dropped.
-    private static let maxWaiting = 256 << 10
-    private static let retryPause = Duration.seconds(5)
+    private static let maxQueuedBytes = 256 << 10
+    private static let retryDelay = Duration.seconds(5)
 
     init(_ address: String, _ kind: Sockets.Kind, _ format: Format, loop: EventLoop, resolver: Resolver) {
         self.address = address
@@ -93,17 +93,17 @@ final class MetricsOutlet {
     }
 
     func send(_ lines: [String]) {
-        var size = waiting.reduce(stream?.unsent ?? 0) { $0 + $1.count }
+        var size = queue.reduce(stream?.unsent ?? 0) { $0 + $1.count }
         for bytes in lines.map({ Array($0.utf8) }) {
             size += bytes.count
-            if size > Self.maxWaiting {
+            if size > Self.maxQueuedBytes {
                 break
             }
 
-            if let last = waiting.last, last.count + bytes.count <= Self.packetSize {
-                waiting[waiting.count - 1] += bytes
+            if let last = queue.last, last.count + bytes.count <= Self.packetSize {
+                queue[queue.count - 1] += bytes
             } else {
-                waiting.append(bytes)
+                queue.append(bytes)
             }
         }
 
@@ -115,7 +115,7 @@ final class MetricsOutlet {
     }
 
     private func flush() {
-        for packet in waiting.takeAll() {
+        for packet in queue.takeAll() {
             stream?.send(packet)
         }
     }
@@ -124,7 +124,7 @@ final class MetricsOutlet {
         if loop.now < retryAt {
             return
         }
-        retryAt = loop.clock.now + Self.retryPause
+        retryAt = loop.clock.now + Self.retryDelay
         dialer.cancel()
         dialer.dial(kind, address, { [weak self] in self?.connected($0) }, failed: { _ in })
     }
@@ -168,7 +168,7 @@ enum MetricsLine {
 
         parts.append(event.name)
         parts += event.key.labelValues
-        return "\(flat(parts.joined(separator: "."))):\(fixed(event.value))|\(letter(event.key.metric.kind))\n"
+        return "\(sanitize(parts.joined(separator: "."))):\(fixed(event.value))|\(typeCode(event.key.metric.kind))\n"
     }
 
     /// Returns a line like `consul.kvs.apply:1.5|ms|#tag:value`.
@@ -181,12 +181,12 @@ enum MetricsLine {
         }
 
         let tags = naming.tags + event.key.labels.map { "\($0):\($1)" }
-        let name = flat("\(naming.prefix).\(event.name)")
+        let name = sanitize("\(naming.prefix).\(event.name)")
         let end = tags.isEmpty ? "" : "|#" + tags.joined(separator: ",")
-        return "\(name):\(value)|\(letter(event.key.metric.kind))\(end)\n"
+        return "\(name):\(value)|\(typeCode(event.key.metric.kind))\(end)\n"
     }
 
-    private static func letter(_ kind: Metric.Kind) -> String {
+    private static func typeCode(_ kind: Metric.Kind) -> String {
         switch kind {
         case .counter: "c"
         case .gauge: "g"
@@ -194,7 +194,7 @@ enum MetricsLine {
         }
     }
 
-    static func flat(_ name: String) -> String {
+    static func sanitize(_ name: String) -> String {
         String(name.map { $0 == ":" || $0 == " " || $0 == "\n" ? "_" : $0 })
     }
 
@@ -219,10 +219,10 @@ extension MetricsSummary {
     func lines(since processStart: Instant) -> [String] {
         let time = Timestamp.goString(nanoseconds: start.nanoseconds)
         func lines(_ kind: Character, _ key: MetricsKey, _ value: String) -> [String] {
-            let front = kind == "G" && !hostname.isEmpty ? "\(prefix).\(hostname)" : prefix
+            let namePrefix = kind == "G" && !hostname.isEmpty ? "\(prefix).\(hostname)" : prefix
             return key.names.map { name in
-                let flat = MetricsLine.flat(([front, name] + key.labelValues).joined(separator: "."))
-                return "[\(time)][\(kind)] '\(flat)': \(value)"
+                let flatName = MetricsLine.sanitize(([namePrefix, name] + key.labelValues).joined(separator: "."))
+                return "[\(time)][\(kind)] '\(flatName)': \(value)"
             }
         }
 
@@ -241,7 +241,7 @@ extension MetricsAggregate {
         let numbers =
             standardDeviation == 0
             ? [("Sum", sum)]
-            : [("Min", least), ("Mean", mean), ("Max", most), ("Stddev", standardDeviation), ("Sum", sum)]
+            : [("Min", minimum), ("Mean", mean), ("Max", maximum), ("Stddev", standardDeviation), ("Sum", sum)]
 
         parts += numbers.map { "\($0): \(MetricsLine.fixed($1, digits: 3))" }
         let monotonic = MetricsLine.fixed(Double((updated - processStart).nanoseconds) / 1e9, digits: 9)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 /// Writes the agents' logs to standard output, and to the log file and syslog if they are configured, at the end of
 /// every event loop iteration. With several agents, each line names its agent. In a large cluster, only the servers'
@@ -14,29 +14,29 @@ final class ProcessLog: EventLoop.Participant {
     /// True if the last write to standard output would have blocked.
     private var isFull = false
     /// How long to wait for a slow reader, in milliseconds.
-    private static let patience: Int32 = 1000
+    private static let writeTimeout: Int32 = 1000
     private let json: Bool
     private var file: RotatingFile?
     private let syslog: Syslog?
     /// The position in each agent's log: the agent's number in this process, its incarnation, and the number of entries
     /// written so far.
-    private var written: [(number: Int, agent: Agent, process: Int, count: UInt64)]
+    private var cursors: [(number: Int, agent: Agent, process: Int, count: UInt64)]
 
     /// Consul's default: a new file every day.
-    private static let standardAge = Duration.seconds(24 * 3600)
+    private static let defaultMaxAge = Duration.seconds(24 * 3600)
 
     init(of host: Host, _ configuration: AgentConfiguration) throws(IOError) {
         self.host = host
         let settings = configuration.log
-        let isLarge = host.plan.agents.count > Cluster.mostListed
-        written = host.ownAgents.enumerated().filter { !isLarge || $1.identity.isServer }.map {
+        let isLarge = host.plan.agents.count > Cluster.maxListedAgents
+        cursors = host.ownAgents.enumerated().filter { !isLarge || $1.identity.isServer }.map {
             ($0, $1, $1.incarnation, isLarge ? $1.log.count : 0)
         }
         json = settings.json
         syslog = configuration.agent.enableSyslog ? try Syslog(facility: configuration.agent.syslogFacility) : nil
         guard !settings.file.isEmpty else { return }
 
-        let age = settings.rotateDuration == .zero ? Self.standardAge : settings.rotateDuration
+        let age = settings.rotateDuration == .zero ? Self.defaultMaxAge : settings.rotateDuration
         let limits = RotatingFile.Limits(
             bytes: settings.rotateBytes,
             age: age,
@@ -52,17 +52,17 @@ final class ProcessLog: EventLoop.Participant {
     }
 
     /// Skips everything that has been logged so far.
-    func forget() {
-        for place in written.indices {
-            written[place].count = written[place].agent.log.count
+    func skipPending() {
+        for index in cursors.indices {
+            cursors[index].count = cursors[index].agent.log.count
         }
     }
 
     func flush() {
         var lines: [(time: Instant, bytes: [UInt8])] = []
         let agents = host.ownAgents
-        for (place, last) in written.enumerated() where last.number < agents.count {
-            write(agents[agents.startIndex + last.number], place, to: &lines)
+        for (index, last) in cursors.enumerated() where last.number < agents.count {
+            write(agents[agents.startIndex + last.number], index, to: &lines)
         }
 
         guard !lines.isEmpty else { return }
@@ -89,10 +89,10 @@ final class ProcessLog: EventLoop.Participant {
     /// agent with a pipe and never drains it.
     private func print(_ bytes: [UInt8]) {
         // A writable pipe accepts this much without blocking.
-        let pieceSize = 4096
-        for start in stride(from: 0, to: bytes.count, by: pieceSize) {
+        let chunkSize = 4096
+        for start in stride(from: 0, to: bytes.count, by: chunkSize) {
             var output = pollfd(fd: STDOUT_FILENO, events: Int16(POLLOUT), revents: 0)
-            isFull = poll(&output, 1, isFull ? 0 : Self.patience) == 0
+            isFull = poll(&output, 1, isFull ? 0 : Self.writeTimeout) == 0
 
             if isFull {
                 return
@@ -100,14 +100,14 @@ final class ProcessLog: EventLoop.Participant {
 
             _ = try? Files.write(
                 STDOUT_FILENO,
-                Array(bytes[start..<min(start + pieceSize, bytes.count)]),
+                Array(bytes[start..<min(start + chunkSize, bytes.count)]),
                 "stdout"
             )
         }
     }
 
-    private func write(_ agent: Agent, _ place: Int, to lines: inout [(time: Instant, bytes: [UInt8])]) {
-        let last = written[place]
+    private func write(_ agent: Agent, _ index: Int, to lines: inout [(time: Instant, bytes: [UInt8])]) {
+        let last = cursors[index]
         // A restarted agent starts a new log. A checkpoint replaces the agent object, but keeps its log.
         let isResumed = last.agent.startedAt == agent.startedAt && last.count <= agent.log.count
         let isSame = last.agent === agent ? last.process == agent.incarnation : isResumed
@@ -116,13 +116,13 @@ final class ProcessLog: EventLoop.Participant {
         }
 
         var entries = agent.log.entries(from: isSame ? last.count : 0)[...]
-        if last.agent !== agent, !isSame, host.sharing?.core.mark != nil {
+        if last.agent !== agent, !isSame, host.replication?.core.joinID != nil {
             // The agent has restarted in the world that it joined. The real process has not, so skip the startup lines.
             let start = entries.firstIndex { $0.line.message == "Consul agent running!" }
             entries = entries.dropFirst(start.map { $0 + 1 } ?? 0)
         }
 
-        written[place] = (last.number, agent, agent.incarnation, agent.log.count)
+        cursors[index] = (last.number, agent, agent.incarnation, agent.log.count)
         let name = host.plan.agents.count > 1 ? host.plan.agents[last.number].name : ""
         let level = agent.configuration.log.level ?? .info
         for logged in entries where logged.level >= level {

@@ -15,10 +15,10 @@ package struct RunningSimulation {
     package static func addresses(among all: [String] = ports.map { "127.0.0.1:\($0)" }) -> [String] {
         all.filter { address in
             do throws(IOError) {
-                let answer = try ask(address, "/sim/v1/seed")
+                let response = try sendRequest(address, "/sim/v1/seed")
                 // A simulation that other machines can reach requires a token.
-                return JSONValue.reading(answer.body)?["seed"] != nil
-                    || answer.status == 403 && answer.text.contains("CONSUL_SIM_TOKEN")
+                return JSONValue.reading(response.body)?["seed"] != nil
+                    || response.status == 403 && response.text.contains("CONSUL_SIM_TOKEN")
             } catch {
                 // It may be busy, for example advancing its clock.
                 return error.isTimeout
@@ -28,8 +28,8 @@ package struct RunningSimulation {
 
     /// Queries the simulation at an address for its agents.
     package init(at address: String) {
-        let answer = try? Self.ask(address, "/sim/v1/cluster")
-        let cluster = answer.flatMap { JSONValue.reading($0.body) }
+        let response = try? Self.sendRequest(address, "/sim/v1/cluster")
+        let cluster = response.flatMap { JSONValue.reading($0.body) }
         let agents = cluster?.list("agents") ?? []
         let groups = cluster?.list("groups") ?? []
         self.address = address
@@ -43,8 +43,8 @@ package struct RunningSimulation {
     }
 
     /// Sends no token, because any program can listen at these ports.
-    private static func ask(_ address: String, _ target: String) throws(IOError) -> HTTPAnswer {
-        try AgentClient(address: address).send("GET", target, patience: .seconds(2), limit: 64 << 20)
+    private static func sendRequest(_ address: String, _ target: String) throws(IOError) -> ConsulResponse {
+        try AgentClient(address: address).send("GET", target, timeout: .seconds(2), limit: 64 << 20)
     }
 }
 
@@ -52,11 +52,11 @@ package struct RunningSimulation {
 package enum CommandLog {
     /// Returns a warning line for a component, with the current time.
     package static func warning(
-        _ part: String,
+        _ component: String,
         _ message: String,
         _ values: KeyValuePairs<String, String>
     ) -> String {
-        let line = AgentLog.Line(part, message, values)
+        let line = AgentLog.Line(component, message, values)
         return AgentLog.Entry(time: WallClock().now, level: .warn, line: line).text
     }
 }

@@ -3,11 +3,11 @@
 /// Faults of agents and links. The fault table has the intended state, and the functions here apply it.
 extension Cluster {
     /// The agents and instances against which selectors are resolved.
-    var roster: Roster {
+    var directory: AgentDirectory {
         let leaders = Set(Set(serverAgents.map(\.identity.datacenter)).compactMap { leader(of: $0)?.number })
-        return Roster(
+        return AgentDirectory(
             members: agents.map { agent in
-                Roster.Member(
+                AgentDirectory.Member(
                     name: agent.name,
                     datacenter: agent.identity.datacenter,
                     isServer: agent.identity.isServer,
@@ -15,8 +15,8 @@ extension Cluster {
                     isRunning: links[agent.machine] != .dead
                 )
             },
-            programs: instances.all.filter(\.exists).map {
-                Roster.Program(
+            instances: instances.all.filter(\.exists).map {
+                AgentDirectory.ServiceInstance(
                     number: $0.number,
                     name: $0.name,
                     service: $0.settings.service,
@@ -37,14 +37,14 @@ extension Cluster {
     /// Applies a fault now.
     ///
     /// - Throws: `FaultError` if the fault is invalid. In that case nothing has changed, not even the random stream.
-    func inject(_ injection: Injection) throws(FaultRefusal) -> FaultState {
-        try injection.check()
+    func inject(_ injection: Injection) throws(FaultError) -> FaultState {
+        try injection.validate()
         guard faults.active.count < FaultTable.maxActiveFaults else {
-            throw FaultRefusal("there are already \(FaultTable.maxActiveFaults) faults: undo some first")
+            throw FaultError("there are already \(FaultTable.maxActiveFaults) faults: undo some first")
         }
 
-        var aim = Aim(at: roster, random: random.faults)
-        let target = try injection.fault.target(&aim)
+        var resolver = SelectorResolver(at: directory, random: random.faults)
+        let target = try injection.fault.target(&resolver)
         try checkProcesses(of: target.agents, for: injection.fault)
 
         if case .transferLeadership = injection.fault {
@@ -52,13 +52,13 @@ extension Cluster {
         }
 
         if case .scale(let service, let count) = injection.fault,
-            instances.all.count + count - instances.of(service).count > InstanceSettings.mostInstances
+            instances.all.count + count - instances.of(service).count > InstanceSettings.maxInstances
         {
-            throw FaultRefusal("count: there can be at most \(InstanceSettings.mostInstances) instances")
+            throw FaultError("count: there can be at most \(InstanceSettings.maxInstances) instances")
         }
 
-        if case .scale = injection.fault, requests.meetsProcesses, agents.count > 1 {
-            throw FaultRefusal(
+        if case .scale = injection.fault, requests.isMultiProcess, agents.count > 1 {
+            throw FaultError(
                 "scale: instances cannot live in several processes: start one with more agents, such as -sim-clients 2"
             )
         }
@@ -67,9 +67,9 @@ extension Cluster {
             try checkUpgrade(of: target.agents, to: release)
         }
 
-        random.faults = aim.stream
+        random.faults = resolver.stream
         let fault = ActiveFault(
-            id: faults.takeID(),
+            id: faults.allocateID(),
             injection: injection,
             since: now,
             until: injection.lifetime.map { now + $0 },
@@ -77,11 +77,11 @@ extension Cluster {
             links: target.links
         )
 
-        note(.fault(fault, isOver: false))
+        record(.fault(fault, isOver: false))
         var state = self.state(of: fault)
         apply(fault)
         state.waitsFor = faults[fault.id]?.waitsFor
-        state.notes = faults[fault.id]?.notes ?? []
+        state.advisories = faults[fault.id]?.advisories ?? []
         return state
     }
 
@@ -107,11 +107,11 @@ extension Cluster {
     /// - Returns: the faults that were active, in the order of injection.
     @discardableResult
     func healAll() -> [FaultState] {
-        let held = faults.active
-        for fault in held.reversed() {
+        let active = faults.active
+        for fault in active.reversed() {
             undo(fault.id)
         }
-        return held.map(state)
+        return active.map(state)
     }
 
     func state(of fault: ActiveFault) -> FaultState {
@@ -122,11 +122,11 @@ extension Cluster {
             until: fault.until,
             agents: fault.agents.map(name),
             waitsFor: fault.waitsFor,
-            notes: fault.notes
+            advisories: fault.advisories
         )
 
         if case .deploy = fault.fault, faults[fault.id] != nil {
-            state.waitsFor = fault.agents.lazy.compactMap { [self] in instances[$0]?.obstacle }.first
+            state.waitsFor = fault.agents.lazy.compactMap { [self] in instances[$0]?.deploymentBlocker }.first
         }
 
         return state
@@ -144,7 +144,7 @@ extension Cluster {
                 hasNewAddress: atNewAddress
             )
 
-            if !fault.fault.isMomentary {
+            if !fault.fault.isInstantaneous {
                 faults.insert(fault)
             }
 
@@ -155,7 +155,7 @@ extension Cluster {
                 }
 
                 endFaults(thatStop: number)
-                if fault.fault.isMomentary {
+                if fault.fault.isInstantaneous {
                     kill(number)
                     startAgain(number, restart)
                 } else {
@@ -176,7 +176,7 @@ extension Cluster {
         case .scale(let service, let count):
             scale(service, to: count)
         default:
-            precondition(!fault.fault.isMomentary, "nothing carries out \(fault.fault.kind)")
+            precondition(!fault.fault.isInstantaneous, "nothing carries out \(fault.fault.kind)")
             let before = conditions(of: fault.agents)
 
             // A crash replaces a pause.
@@ -267,7 +267,7 @@ extension Cluster {
             machines.cancel(expiry)
         }
 
-        note(.fault(fault, isOver: true))
+        record(.fault(fault, isOver: true))
         guard let changed = fault.links else { return }
 
         if case .onLinks = fault.fault.effect {
@@ -319,7 +319,7 @@ extension Cluster {
     private func applyFaults(_ agent: Agent, before: AgentFaults) {
         let state = faults.state(of: agent.number)
         agent.faults = state
-        equip(agent)
+        applyFaultSettings(agent)
 
         if before.isDown, !state.isDown {
             if links[agent.machine] != .dead, agent.hasBegunLeave {
@@ -361,32 +361,32 @@ extension Cluster {
     /// Makes servers start an election.
     ///
     /// - Returns: the names of the candidates.
-    func forceElection(of selector: Selector) throws(FaultRefusal) -> [String] {
-        var aim = Aim(at: roster, random: random.faults)
-        let candidates = try aim.agents(selector).map { agents[$0] }
+    func forceElection(of selector: Selector) throws(FaultError) -> [String] {
+        var resolver = SelectorResolver(at: directory, random: random.faults)
+        let candidates = try resolver.agents(selector).map { agents[$0] }
         for agent in candidates {
             guard let raft = agent.server?.raft else {
-                throw FaultRefusal("candidate: \(agent.name) is not a server")
+                throw FaultError("candidate: \(agent.name) is not a server")
             }
             guard links[agent.machine] == .running else {
-                throw FaultRefusal("candidate: \(agent.name) is not running")
+                throw FaultError("candidate: \(agent.name) is not running")
             }
             guard raft.role != .leader else {
-                throw FaultRefusal("candidate: \(agent.name) is already the leader")
+                throw FaultError("candidate: \(agent.name) is already the leader")
             }
             guard raft.membership.latest.hasVote(raft.id) else {
-                throw FaultRefusal("candidate: \(agent.name) has no vote, so it cannot lead")
+                throw FaultError("candidate: \(agent.name) has no vote, so it cannot lead")
             }
 
             let peers = candidates.filter { $0.identity.datacenter == agent.identity.datacenter }
             guard peers.count == 1 else {
-                throw FaultRefusal("candidate: must name one server, not \(peers.map(\.name).joined(separator: ", "))")
+                throw FaultError("candidate: must name one server, not \(peers.map(\.name).joined(separator: ", "))")
             }
         }
 
-        random.faults = aim.stream
+        random.faults = resolver.stream
         for agent in candidates {
-            tell(agent) { $0.becomeCandidate(byTransfer: true) }
+            withRaft(agent) { $0.becomeCandidate(byTransfer: true) }
         }
 
         return candidates.map(\.name)
@@ -394,10 +394,10 @@ extension Cluster {
 
     // MARK: Validation
 
-    private func checkProcesses(of numbers: [Int], for fault: Fault) throws(FaultRefusal) {
+    private func checkProcesses(of numbers: [Int], for fault: Fault) throws(FaultError) {
         if case .resume = fault, !numbers.contains(where: { links[MachineID($0)] == .frozen }) {
             let names = numbers.map(name).joined(separator: ", ")
-            throw FaultRefusal("nothing to resume: \(names) \(numbers.count == 1 ? "is" : "are") not paused")
+            throw FaultError("nothing to resume: \(names) \(numbers.count == 1 ? "is" : "are") not paused")
         }
 
         let isDead = { [unowned self] in links[MachineID($0)] == .dead && instances[$0]?.start == nil }
@@ -407,42 +407,42 @@ extension Cluster {
             let isDead = instances[number] == nil ? isDead(number) : allAreDead
             switch fault {
             case .crash where isDead && !faults.state(of: number).isDown:
-                throw FaultRefusal("\(name(of: number)) cannot crash: it is not running")
+                throw FaultError("\(name(of: number)) cannot crash: it is not running")
             case .pause where isDead, .leave where isDead:
-                throw FaultRefusal("\(name(of: number)) cannot \(fault.kind): it is not running")
+                throw FaultError("\(name(of: number)) cannot \(fault.kind): it is not running")
             case .recover where agents[number].server?.raft.log.isEmpty != false:
-                throw FaultRefusal("\(name(of: number)) cannot be recovered: it has no Raft data")
+                throw FaultError("\(name(of: number)) cannot be recovered: it has no Raft data")
             case .leave where links[MachineID(number)] == .frozen:
-                throw FaultRefusal("\(name(of: number)) cannot leave: it is paused")
+                throw FaultError("\(name(of: number)) cannot leave: it is paused")
             default:
                 break
             }
         }
     }
 
-    private func checkUpgrade(of numbers: [Int], to release: ConsulRelease) throws(FaultRefusal) {
+    private func checkUpgrade(of numbers: [Int], to release: ConsulRelease) throws(FaultError) {
         guard let first = numbers.first(where: { agents[$0].identity.release != release }) else {
-            throw FaultRefusal(
-                "to: \(roster.names(of: numbers)) \(numbers.count == 1 ? "has" : "have") \(release) already"
+            throw FaultError(
+                "to: \(directory.names(of: numbers)) \(numbers.count == 1 ? "has" : "have") \(release) already"
             )
         }
 
-        if let refusal = agents[first].configuration.refusal(by: release) {
-            throw FaultRefusal("to: Consul \(release) would not start: \(refusal)")
+        if let configurationError = agents[first].configuration.validationError(by: release) {
+            throw FaultError("to: Consul \(release) would not start: \(configurationError)")
         }
 
         let chosen = Set(numbers)
         if let other = faults.active.first(where: { $0.fault.kind == "upgrade" && !chosen.isDisjoint(with: $0.agents) })
         {
-            throw FaultRefusal("the upgrade \(other.id) of these agents is not over: wait for it, or undo it")
+            throw FaultError("the upgrade \(other.id) of these agents is not over: wait for it, or undo it")
         }
     }
 
     /// Transfers leadership to the given servers, or in every datacenter to the server with the most complete log.
-    private func transferLeadership(to numbers: [Int]) throws(FaultRefusal) {
+    private func transferLeadership(to numbers: [Int]) throws(FaultError) {
         let targets = numbers.map { agents[$0] }
-        var orders: [(leader: Agent, target: Agent?)] = []
-        for datacenter in roster.datacenters {
+        var transfers: [(leader: Agent, target: Agent?)] = []
+        for datacenter in directory.datacenters {
             guard let leader = leader(of: datacenter) else { continue }
 
             let target = targets.first { $0.identity.datacenter == datacenter }
@@ -451,20 +451,20 @@ extension Cluster {
             }
 
             guard let raft = leader.server?.raft, raft.transfer == nil else {
-                throw FaultRefusal("\(leader.name) is already transferring its leadership")
+                throw FaultError("\(leader.name) is already transferring its leadership")
             }
             guard raft.followers.contains(where: \.hasVote) else {
-                throw FaultRefusal("\(leader.name) cannot transfer its leadership: no other server has a vote")
+                throw FaultError("\(leader.name) cannot transfer its leadership: no other server has a vote")
             }
 
             if let target, !raft.membership.latest.hasVote(target.server?.id ?? raft.id) {
-                throw FaultRefusal("to: \(target.name) has no vote, so it cannot lead")
+                throw FaultError("to: \(target.name) has no vote, so it cannot lead")
             }
 
-            orders.append((leader, target))
+            transfers.append((leader, target))
         }
 
-        for order in orders {
+        for order in transfers {
             transferLeadership(from: order.leader, to: order.target?.server?.id) { _ in }
         }
     }

@@ -4,28 +4,28 @@
 extension Cluster {
     /// Rejects unknown names of dead clients. With a misspelled name, all sessions would be renewed and the test would
     /// prove nothing.
-    func check(_ wanted: Heartbeats) throws(FaultRefusal) {
-        if wanted.dead.isSubset(of: heartbeats.dead) {
+    func check(_ requested: Heartbeats) throws(FaultError) {
+        if requested.dead.isSubset(of: heartbeats.dead) {
             return
         }
 
         let sessions = serverAgents.flatMap { $0.server?.store.sessions.all ?? [] }
         let checks = agents.flatMap { $0.local.runners.all.filter { $0.kind == .ttl }.map(\.run.checkID) }
         let known = heartbeats.dead.union(sessions.flatMap { [$0.id, $0.name] } + checks)
-        if let stranger = wanted.dead.subtracting(known).min() {
+        if let unknown = requested.dead.subtracting(known).min() {
             let names = Set(sessions.map { $0.name.isEmpty ? $0.id : $0.name } + checks).sorted()
             let all = names.isEmpty ? "; there are none" : "; there are " + names.prefix(20).joined(separator: ", ")
-            let hint = NearestWord.hint(for: stranger, among: names) ?? all
-            throw FaultRefusal("dead: no session and no TTL check is called \(GoQuote.quote(stranger))\(hint)")
+            let hint = SpellingSuggestion.hint(for: unknown, among: names) ?? all
+            throw FaultError("dead: no session and no TTL check is called \(GoQuote.quote(unknown))\(hint)")
         }
 
-        heartbeats.dead = wanted.dead.union(heartbeats.dead)
+        heartbeats.dead = requested.dead.union(heartbeats.dead)
     }
 
     /// Renews sessions and TTL checks immediately, and then at half of each TTL until `stopHeartbeats`.
-    func startHeartbeats(_ wanted: Heartbeats) {
-        guard wanted.clients != .lapse else { return }
-        heartbeats.clients = sessionHearts(wanted) + checkHearts(wanted)
+    func startHeartbeats(_ requested: Heartbeats) {
+        guard requested.clients != .lapse else { return }
+        heartbeats.clients = sessionClients(requested) + checkClients(requested)
         for index in heartbeats.clients.indices {
             heartbeat(index)
         }
@@ -34,31 +34,31 @@ extension Cluster {
 
     /// Renews everything once more, so that every client has its full TTL left.
     func stopHeartbeats() {
-        for heart in heartbeats.clients.takeAll() {
-            if let event = heart.next {
+        for client in heartbeats.clients.takeAll() {
+            if let event = client.next {
                 machines.cancel(event)
             }
-            beat(heart)
+            renew(client)
         }
 
         settle()
     }
 
     private func heartbeat(_ index: Int) {
-        beat(heartbeats.clients[index])
+        renew(heartbeats.clients[index])
         let due = now + heartbeats.clients[index].interval
         heartbeats.clients[index].next = machines.schedule(at: due) { [unowned self] in heartbeat(index) }
     }
 
-    private func beat(_ heart: HeartbeatClient) {
+    private func renew(_ client: HeartbeatClient) {
         // A client cannot renew while its agent is unresponsive.
-        guard links[heart.agent.machine] == .running else { return }
+        guard links[client.agent.machine] == .running else { return }
 
-        switch heart.target {
+        switch client.target {
         case .check(let id):
-            withLocal(of: heart.agent) { $0.renew(check: id, at: now) }
+            withLocal(of: client.agent) { $0.renew(check: id, at: now) }
         case .session(let id):
-            write(from: heart.agent, as: "", "heartbeat") { view in
+            write(from: client.agent, as: "", "heartbeat") { view in
                 if let session = view.store.sessions[id] {
                     view.renewedSessions.append(session)
                 }
@@ -68,7 +68,7 @@ extension Cluster {
         }
     }
 
-    private func sessionHearts(_ wanted: Heartbeats) -> [HeartbeatClient] {
+    private func sessionClients(_ requested: Heartbeats) -> [HeartbeatClient] {
         let datacenters = Set(agents.map(\.identity.datacenter)).sorted()
         let sessions = datacenters.flatMap { datacenter in
             (leader(of: datacenter)?.server?.store.sessions.all ?? []).map { (datacenter, $0) }
@@ -76,8 +76,8 @@ extension Cluster {
         return sessions.compactMap { datacenter, session in
             guard let ttl = session.ttlDuration,
                 ttl > .zero,
-                !wanted.dead.contains(session.id),
-                !wanted.dead.contains(session.name)
+                !requested.dead.contains(session.id),
+                !requested.dead.contains(session.name)
             else {
                 return nil
             }
@@ -93,19 +93,19 @@ extension Cluster {
             let local = agents.first {
                 $0.identity.datacenter == datacenter && $0.identity.nodeName == session.node
             }
-            guard wanted.clients == .all, let agent = local ?? leader(of: datacenter) else { return nil }
+            guard requested.clients == .all, let agent = local ?? leader(of: datacenter) else { return nil }
             return HeartbeatClient(target: .session(session.id), agent: agent, interval: ttl / 2)
         }
     }
 
-    private func checkHearts(_ wanted: Heartbeats) -> [HeartbeatClient] {
+    private func checkClients(_ requested: Heartbeats) -> [HeartbeatClient] {
         agents.flatMap { agent in
             agent.local.runners.all.compactMap { runner in
                 let id = runner.run.checkID
                 guard runner.kind == .ttl,
                     runner.type.ttl > .zero,
-                    !wanted.dead.contains(id),
-                    runner.hasClient || wanted.clients == .all
+                    !requested.dead.contains(id),
+                    runner.hasClient || requested.clients == .all
                 else {
                     return nil
                 }

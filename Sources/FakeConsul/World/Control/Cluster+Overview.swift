@@ -22,47 +22,47 @@ struct AgentGroup: Hashable, JSONConvertible, JSONWritable {
 }
 
 /// The common properties of client agents in the same group.
-private struct Look: Hashable {
+private struct GroupKey: Hashable {
     let datacenter: String
     let process: MachineCondition
-    let isHit, listens: Bool
+    let hasFault, listens: Bool
 }
 
 extension Cluster {
     /// The largest number of agents that are listed one by one.
-    static let mostListed = 60
+    static let maxListedAgents = 60
     /// The largest number of client agents with the same problem that a large cluster lists one by one.
-    private static let mostAlike = 10
+    private static let maxListedPerGroup = 10
 
     /// The cluster's state. In a large cluster, client agents are summarized in groups, except for the few that are
     /// affected by a fault.
     var overview: ClusterState {
-        guard agents.count > Self.mostListed else { return state }
+        guard agents.count > Self.maxListedAgents else { return state }
 
-        let hit = Set(faults.active.flatMap(\.agents))
+        let faulted = Set(faults.active.flatMap(\.agents))
         let clients = agents.filter { !$0.identity.isServer }
-        let looks = Dictionary(grouping: clients) { agent in
-            Look(
+        let agentsByKey = Dictionary(grouping: clients) { agent in
+            GroupKey(
                 datacenter: agent.identity.datacenter,
                 process: links[agent.machine],
-                isHit: hit.contains(agent.number),
+                hasFault: faulted.contains(agent.number),
                 listens: !agent.identity.httpAddress.isEmpty
             )
         }
 
         var listed = serverAgents
         var groups: [AgentGroup] = []
-        for (look, alike) in looks.sorted(by: { $0.value[0].number < $1.value[0].number }) {
-            if alike.count <= Self.mostAlike, look.isHit || look.process != .running {
-                listed += alike
+        for (key, members) in agentsByKey.sorted(by: { $0.value[0].number < $1.value[0].number }) {
+            if members.count <= Self.maxListedPerGroup, key.hasFault || key.process != .running {
+                listed += members
             } else {
                 groups.append(
                     AgentGroup(
-                        agents: Self.names(of: alike),
-                        count: alike.count,
-                        datacenter: look.datacenter,
-                        process: look.process,
-                        http: alike[0].identity.httpAddress
+                        agents: Self.names(of: members),
+                        count: members.count,
+                        datacenter: key.datacenter,
+                        process: key.process,
+                        http: members[0].identity.httpAddress
                     )
                 )
             }
@@ -76,13 +76,13 @@ extension Cluster {
     /// Returns the agents with these names.
     ///
     /// - Parameter field: the parameter that has the names, for the error about an unknown one.
-    func agents(named names: [String], in field: String) throws(FaultRefusal) -> [Agent] {
-        try names.map { (name) throws(FaultRefusal) in
+    func agents(named names: [String], in field: String) throws(FaultError) -> [Agent] {
+        try names.map { (name) throws(FaultError) in
             if let agent = agents.first(where: { $0.name == name }) {
                 return agent
             }
-            let near = NearestWord.hint(for: name, among: agents.map(\.name)) ?? ""
-            throw FaultRefusal("\(field): there is no agent \(GoQuote.quote(name))\(near)")
+            let hint = SpellingSuggestion.hint(for: name, among: agents.map(\.name)) ?? ""
+            throw FaultError("\(field): there is no agent \(GoQuote.quote(name))\(hint)")
         }
     }
 

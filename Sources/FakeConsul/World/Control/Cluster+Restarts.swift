@@ -40,7 +40,7 @@ extension Cluster {
             return start(instance)
         }
         if restart.hasNewAddress {
-            agents[number].identity.move()
+            agents[number].identity.changeAddress()
         }
 
         self.restart(agents[number], wipingData: restart.wipesData)

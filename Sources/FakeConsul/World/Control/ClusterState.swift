@@ -99,7 +99,7 @@ public struct InstanceState: Hashable, Sendable, JSONConvertible, JSONWritable {
     /// The number of calls that got an error or no response, since the simulation started or the journal was cleared.
     public var failed: Int
     /// A description of suspicious calls, such as `212 calls after its death, for 9s`; empty if there are none.
-    public var note: String
+    public var diagnostic: String
 
     /// The URL of the instance, `http://127.64.0.2:8080`.
     public var url: String { "http://" + address }
@@ -114,7 +114,7 @@ public struct InstanceState: Hashable, Sendable, JSONConvertible, JSONWritable {
             "since": since,
             "calls": calls,
             "failed": failed,
-            "note": note,
+            "note": diagnostic,
         ])
     }
 }
@@ -203,7 +203,7 @@ public struct FaultState: Hashable, Sendable, JSONConvertible, JSONWritable {
     /// The reason why a deployment or an upgrade is waiting, such as `web-2, whose check service:web-2 is critical`.
     public var waitsFor: String?
     /// The warnings and advice of an upgrade so far, oldest first.
-    public var notes: [String] = []
+    public var advisories: [String] = []
 
     var document: JSONValue {
         let injection = Injection(fault, lifetime: until.map { $0 - since }).json.members
@@ -211,7 +211,7 @@ public struct FaultState: Hashable, Sendable, JSONConvertible, JSONWritable {
         let wait: JSONMembers = waitsFor.map { ["waits_for": $0] } ?? [:]
         return .object(
             [("id", .string(id.description))] + injection + times.document.members + [("agents", agents.document)]
-                + wait.document.members + (notes.isEmpty ? [] : [("notes", notes.document)])
+                + wait.document.members + (advisories.isEmpty ? [] : [("notes", advisories.document)])
         )
     }
 }
@@ -239,7 +239,7 @@ extension Cluster {
 
     /// Returns the state of the cluster, with some of its agents.
     func state(of listed: [Agent]) -> ClusterState {
-        let roster = roster
+        let roster = directory
         return ClusterState(
             now: now,
             agents: listed.map { state(of: $0, isLeader: roster.members[$0.number].isLeader) },
@@ -267,16 +267,16 @@ extension Cluster {
                 since: $0.since,
                 calls: $0.calls.count,
                 failed: journal.failures[$0.number] ?? 0,
-                note: note(on: $0, lastCall: lastCalls[$0.settings.service])
+                diagnostic: diagnostic(on: $0, lastCall: lastCalls[$0.settings.service])
             )
         }
     }
 
     /// - Parameter lastCall: the last call to any instance of the service.
-    private func note(on instance: Instance, lastCall: Instant?) -> String {
+    private func diagnostic(on instance: Instance, lastCall: Instant?) -> String {
         let count = { (calls: CallCount) in "\(calls.count) call\(calls.count == 1 ? "" : "s")" }
-        if instance.strays.count > 0, instance.calls.count == 0 || links[instance.machine] == .running {
-            return count(instance.strays) + " to addresses that it has left"
+        if instance.staleCalls.count > 0, instance.calls.count == 0 || links[instance.machine] == .running {
+            return count(instance.staleCalls) + " to addresses that it has left"
         }
         if instance.start != nil {
             return instance.calls.count == 0 ? "" : "starts; \(count(instance.calls)) too early"
@@ -315,7 +315,7 @@ extension Cluster {
             raftMultiplier: agent.configuration.performance.raftMultiplier,
             http: agent.identity.httpAddress,
             raft: isRunning ? agent.server.map(raftState) : nil,
-            members: !isRunning || agents.count > Self.mostListed
+            members: !isRunning || agents.count > Self.maxListedAgents
                 ? []
                 : members(seenBy: agent).map { MemberState(name: $0.name, status: $0.status.state) }
         )
@@ -341,14 +341,14 @@ extension Cluster {
     /// Returns the links that are cut or changed. In a large cluster, a single partition cuts thousands, so only those
     /// among these agents and the servers count.
     private func linkStates(among listed: [Agent]) -> [LinkState] {
-        guard agents.count > Self.mostListed else { return linkStates(atMost: 1_000) }
+        guard agents.count > Self.maxListedAgents else { return linkStates(atMost: 1_000) }
 
         let ends = Set((serverAgents + listed.prefix(100)).map(\.machine)).sorted { $0.number < $1.number }
         return
             ends
             .flatMap { source in ends.map { state(of: LinkEnds(source: source, target: $0)) } }
             .filter {
-                $0.isCut || LinkQuality(latency: $0.latency, jitter: $0.jitter, loss: $0.loss) != links.usual
+                $0.isCut || LinkQuality(latency: $0.latency, jitter: $0.jitter, loss: $0.loss) != links.defaultQuality
             }
     }
 
@@ -377,7 +377,7 @@ extension Cluster {
     }
 
     /// Returns true if a query for healthy instances would return this one.
-    func lists(_ instance: Instance) -> Bool {
+    func isListedHealthy(_ instance: Instance) -> Bool {
         let agent = agents[instance.agent].identity
         let node = agent.nodeName
         guard let catalog = leader(of: agent.datacenter)?.server?.store.catalog,
@@ -420,5 +420,5 @@ package enum AgentPhase: String, Sendable {
 
 extension Agent {
     /// The server that a client agent tries first; nil for a server.
-    var askedServer: Int? { identity.isServer ? nil : self.servers.first }
+    var preferredServer: Int? { identity.isServer ? nil : self.servers.first }
 }

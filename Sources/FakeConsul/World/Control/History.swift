@@ -17,11 +17,11 @@ final class History {
     /// The states of agents and instances, oldest first.
     private(set) var states: [State] = []
     /// The number of states that have been discarded.
-    private(set) var forgottenStates = 0
+    private(set) var droppedStates = 0
     /// The partitioned or degraded links after each change, as `[from, to, change]`.
     private(set) var links: [(since: Instant, changed: [[String]])] = []
-    private(set) var faults = Episodes()
-    private(set) var locks = Episodes()
+    private(set) var faults = IntervalLog()
+    private(set) var locks = IntervalLog()
 
     private var latest: [Int: State] = [:]
     /// The index of the last change to services and checks that this history knows.
@@ -32,47 +32,47 @@ final class History {
     private var openLocks: [String: [String]] = [:]
     /// The time of a fault that may have changed links; nil if the recorded links are current.
     private var linksChangedAt: Instant?
-    private static let mostStates = 10_000
-    private static let mostLinks = 300
-    private static let mostLinkChanges = 1_000
-    private static let mostLocks = 200
+    private static let maxStates = 10_000
+    private static let maxLinks = 300
+    private static let maxLinkChanges = 1_000
+    private static let maxLocks = 200
 
     /// Records the state of every agent when the world is ready.
     func begin(_ cluster: Cluster) {
         for agent in cluster.agents {
-            noteState(of: agent, in: cluster)
+            recordState(of: agent, in: cluster)
         }
     }
 
-    func note(_ observation: Observation, in cluster: Cluster) {
+    func record(_ observation: Observation, in cluster: Cluster) {
         updateLinks(of: cluster)
         switch observation {
-        case .answered(Instance.first..., _):
+        case .responded(Instance.first..., _):
             break
         case .process(let number, _) where number >= Instance.first:
             if let instance = cluster.instances[number] {
-                noteState(of: instance, in: cluster)
+                recordState(of: instance, in: cluster)
             }
         case .became(let agent, _, _), .process(let agent, _):
-            noteState(of: cluster.agents[agent], in: cluster)
+            recordState(of: cluster.agents[agent], in: cluster)
         case .applied(let agent, _, _), .restored(let agent, _):
-            noteLocks(of: cluster.agents[agent], at: cluster.now)
-            noteCatalog(of: cluster.agents[agent], in: cluster)
+            recordLocks(of: cluster.agents[agent], at: cluster.now)
+            recordCatalog(of: cluster.agents[agent], in: cluster)
         case .fault(let fault, let isOver):
             linksChangedAt = cluster.now
             if isOver {
-                faults.ended(fault.id.path, at: cluster.now)
+                faults.recordEnd(fault.id.path, at: cluster.now)
             } else {
-                began(fault, in: cluster)
+                recordStart(fault, in: cluster)
             }
         case .saw(_, let member, _) where !cluster.agents[member].identity.isServer:
             break
-        case .saw(let agent, _, _), .answered(let agent, _):
+        case .saw(let agent, _, _), .responded(let agent, _):
             // After a gossip event or a failed RPC, a client agent may switch to another server.
             if !cluster.agents[agent].identity.isServer {
-                noteState(of: cluster.agents[agent], in: cluster)
+                recordState(of: cluster.agents[agent], in: cluster)
             }
-        case .followed, .asked:
+        case .followed, .receivedRequest:
             break
         }
     }
@@ -80,13 +80,13 @@ final class History {
     /// Records each client agent's preferred server, which background RPCs can also change.
     func updateClients(of cluster: Cluster) {
         for agent in cluster.agents where !agent.identity.isServer {
-            noteState(of: agent, in: cluster)
+            recordState(of: agent, in: cluster)
         }
     }
 
-    private func noteState(of agent: Agent, in cluster: Cluster) {
+    private func recordState(of agent: Agent, in cluster: Cluster) {
         let (phase, term) = cluster.phase(of: agent)
-        let server = agent.askedServer
+        let server = agent.preferredServer
         if let last = latest[agent.number],
             last.phase == phase,
             last.term == term,
@@ -98,9 +98,9 @@ final class History {
         add(State(agent: agent.number, since: cluster.now, phase: phase, term: term, server: server))
     }
 
-    private func noteState(of instance: Instance, in cluster: Cluster) {
+    private func recordState(of instance: Instance, in cluster: Cluster) {
         let phase = cluster.phase(of: instance)
-        let isListed = phase == .running || cluster.lists(instance)
+        let isListed = phase == .running || cluster.isListedHealthy(instance)
         if let last = latest[instance.number], last.phase == phase, last.term == 1 || isListed {
             return
         }
@@ -117,7 +117,7 @@ final class History {
     }
 
     /// Records when the leader's catalog stops listing dead instances.
-    private func noteCatalog(of agent: Agent, in cluster: Cluster) {
+    private func recordCatalog(of agent: Agent, in cluster: Cluster) {
         guard !cluster.instances.isEmpty,
             agent.isLeader,
             let indexes = agent.server?.store.catalog.indexes,
@@ -128,17 +128,17 @@ final class History {
 
         catalogIndex = max(indexes.services, indexes.checks)
         for instance in cluster.instances.all where cluster.links[instance.machine] != .running {
-            noteState(of: instance, in: cluster)
+            recordState(of: instance, in: cluster)
         }
     }
 
     private func add(_ state: State) {
-        if states.count >= max(Self.mostStates, 4 * latest.count) {
+        if states.count >= max(Self.maxStates, 4 * latest.count) {
             // Keep the latest state of every agent and instance.
             let old = states.prefix(states.count / 4)
             let kept = old.filter { latest[$0.agent]?.since == $0.since }
             states.replaceSubrange(..<old.count, with: kept)
-            forgottenStates += old.count - kept.count
+            droppedStates += old.count - kept.count
         }
 
         latest[state.agent] = state
@@ -149,13 +149,13 @@ final class History {
     func updateLinks(of cluster: Cluster) {
         guard let since = linksChangedAt.take() else { return }
 
-        let changed = cluster.linkStates(atMost: Self.mostLinks).map { link in
-            [link.from, link.to, link.change(from: cluster.links.usual)]
+        let changed = cluster.linkStates(atMost: Self.maxLinks).map { link in
+            [link.from, link.to, link.change(from: cluster.links.defaultQuality)]
         }
         if changed == links.last?.changed ?? [] {
             return
         }
-        if links.count == Self.mostLinkChanges {
+        if links.count == Self.maxLinkChanges {
             links.removeFirst()
         }
 
@@ -164,9 +164,9 @@ final class History {
 
     // MARK: Faults
 
-    private func began(_ fault: ActiveFault, in cluster: Cluster) {
+    private func recordStart(_ fault: ActiveFault, in cluster: Cluster) {
         let names = fault.agents.map(cluster.name)
-        faults.began(
+        faults.recordStart(
             fault.id.path,
             fault.fault.kind,
             detail: fault.fault.detail,
@@ -175,15 +175,15 @@ final class History {
             until: fault.until
         )
 
-        if fault.fault.isMomentary {
-            faults.ended(fault.id.path, at: cluster.now)
+        if fault.fault.isInstantaneous {
+            faults.recordEnd(fault.id.path, at: cluster.now)
         }
     }
 
-    func began(_ rule: WireRuleTable.Entry) {
+    func recordStart(_ rule: WireRuleTable.Entry) {
         let until = rule.rule.lifetime.map { rule.addedAt + $0 }
         let agents = rule.rule.match.agent.map { [$0] } ?? []
-        faults.began(
+        faults.recordStart(
             rule.path,
             "wire rule",
             detail: rule.rule.detail,
@@ -193,23 +193,23 @@ final class History {
         )
     }
 
-    func ended(_ rule: WireRuleTable.Entry, at now: Instant) {
-        faults.ended(rule.path, at: now)
+    func recordEnd(_ rule: WireRuleTable.Entry, at now: Instant) {
+        faults.recordEnd(rule.path, at: now)
     }
 
     /// Records which faults and rules a known failure consists of.
-    func began(_ failure: FailureSetup) {
+    func recordStart(_ failure: FailureSetup) {
         for id in failure.faults {
-            faults.belongs(id.path, to: failure.name)
+            faults.assign(id.path, to: failure.name)
         }
         for rule in failure.rules {
-            faults.belongs(WireRuleTable.Entry.path(of: rule), to: failure.name)
+            faults.assign(WireRuleTable.Entry.path(of: rule), to: failure.name)
         }
     }
 
     // MARK: Locks
 
-    private func noteLocks(of agent: Agent, at now: Instant) {
+    private func recordLocks(of agent: Agent, at now: Instant) {
         let datacenter = agent.identity.datacenter
         guard agent.isLeader,
             let store = agent.server?.store,
@@ -219,14 +219,14 @@ final class History {
         }
 
         lockVersions[datacenter] = store.kv.holderVersion
-        let held = store.kv.holders(upTo: Self.mostLocks)
+        let held = store.kv.holders(upTo: Self.maxLocks)
         let ids = held.map { "\(datacenter) \($0.session) \($0.key.text)" }
         for id in openLocks[datacenter] ?? [] where !ids.contains(id) {
-            locks.ended(id, at: now)
+            locks.recordEnd(id, at: now)
         }
 
         for (lock, id) in zip(held, ids) where openLocks[datacenter]?.contains(id) != true {
-            locks.began(id, lock.key.text, [store.sessions[lock.session]?.holderName ?? ""], at: now)
+            locks.recordStart(id, lock.key.text, [store.sessions[lock.session]?.holderName ?? ""], at: now)
         }
 
         openLocks[datacenter] = ids
@@ -259,23 +259,23 @@ extension LinkState {
 
         let delay = latency - usual.latency
         let percent = 100 * Double(loss.numerator) / Double(loss.denominator)
-        let words = [
+        let summary = [
             delay > .zero ? "+\(GoDuration.format(delay))" : nil,
             jitter > usual.jitter ? "± \(GoDuration.format(jitter))" : nil,
             percent > 0 ? "\(GoFloat.json(percent))% lost" : nil,
         ]
 
-        return words.compactMap { $0 }.joined(separator: ", ")
+        return summary.compactMap { $0 }.joined(separator: ", ")
     }
 }
 
 /// Time intervals, such as those of faults or locks. Only the newest ones are kept.
-struct Episodes {
-    struct Episode {
+struct IntervalLog {
+    struct Interval {
         /// For a fault or a rule, its path below `/sim/v1/`.
         let id: String
         /// The kind of event, such as `crash`; for a lock, its key.
-        let what: String
+        let kind: String
         /// Further details of a fault, such as `latency 200ms`.
         let detail: String
         /// The affected agents; for a lock, its holder.
@@ -291,28 +291,28 @@ struct Episodes {
         fileprivate(set) var change: Int
     }
 
-    private(set) var all: [Episode] = []
+    private(set) var all: [Interval] = []
     /// The number of changes so far.
     private(set) var changes = 0
-    private static let most = 1_000
+    private static let maxCount = 1_000
 
-    mutating func began(
+    mutating func recordStart(
         _ id: String,
-        _ what: String,
+        _ kind: String,
         detail: String = "",
         _ names: [String],
         at now: Instant,
         until: Instant? = nil
     ) {
         changes += 1
-        if all.count == Self.most {
+        if all.count == Self.maxCount {
             all.removeFirst(all.count / 4)
         }
 
         all.append(
-            Episode(
+            Interval(
                 id: id,
-                what: what,
+                kind: kind,
                 detail: detail,
                 names: names,
                 from: now,
@@ -322,52 +322,52 @@ struct Episodes {
         )
     }
 
-    mutating func ended(_ id: String, at now: Instant) {
-        guard let place = all.lastIndex(where: { $0.id == id && $0.to == nil }) else { return }
+    mutating func recordEnd(_ id: String, at now: Instant) {
+        guard let index = all.lastIndex(where: { $0.id == id && $0.to == nil }) else { return }
         changes += 1
-        all[place].to = now
-        all[place].change = changes
+        all[index].to = now
+        all[index].change = changes
     }
 
-    mutating func belongs(_ id: String, to failure: String) {
-        guard let place = all.lastIndex(where: { $0.id == id }) else { return }
+    mutating func assign(_ id: String, to failure: String) {
+        guard let index = all.lastIndex(where: { $0.id == id }) else { return }
         changes += 1
-        all[place].failure = failure
-        all[place].change = changes
+        all[index].failure = failure
+        all[index].change = changes
     }
 
     /// Returns the intervals that have changed after the given change number.
-    func after(_ change: Int) -> [Episode] {
+    func after(_ change: Int) -> [Interval] {
         change == changes ? [] : all.filter { $0.change > change }
     }
 }
 
 extension Fault {
     /// The fault's fields other than its agents, such as `to s2, latency 200ms`.
-    package var detail: String { Injection(self).json.words(without: ["kind", "selector", "groups"]) }
+    package var detail: String { Injection(self).json.summary(without: ["kind", "selector", "groups"]) }
 }
 
 extension WireRule {
     /// The rule's action and its requests: `delay from 1s to 2s, path /v1/kv/*`.
     package var detail: String {
         let effects = (json["actions"]?.elements ?? []).map {
-            String($0.words().map { $0 == "_" ? " " : $0 })
+            String($0.summary().map { $0 == "_" ? " " : $0 })
         }
-        let requests = json["match"]?.words(without: ["token"]) ?? ""
+        let requests = json["match"]?.summary(without: ["token"]) ?? ""
         return (effects + [requests]).filter { !$0.isEmpty }.joined(separator: ", ")
     }
 }
 
 extension JSONValue {
     /// Returns a short, human-readable rendering of the value.
-    fileprivate func words(without names: Set<String> = [], separator: String = ", ") -> String {
+    fileprivate func summary(without names: Set<String> = [], separator: String = ", ") -> String {
         switch self {
         case .array(let elements):
-            elements.map { $0.words() }.joined(separator: ",")
+            elements.map { $0.summary() }.joined(separator: ",")
         case .object(let members):
             members
                 .filter { !names.contains($0.name) }
-                .map { "\($0.name) \($0.value.words(separator: " "))" }
+                .map { "\($0.name) \($0.value.summary(separator: " "))" }
                 .joined(separator: separator)
         default:
             text

@@ -68,9 +68,9 @@ struct HistoryReader {
         of cluster: Cluster,
         to json: inout JSONWriter
     ) {
-        let news = history.states.dropFirst(max(0, seenStates - history.forgottenStates))
+        let updates = history.states.dropFirst(max(0, seenStates - history.droppedStates))
         json.array("instances") { json in
-            for number in Set(news.map(\.agent)).sorted() {
+            for number in Set(updates.map(\.agent)).sorted() {
                 guard let instance = cluster.instances[number] else { continue }
 
                 json.members([
@@ -84,7 +84,7 @@ struct HistoryReader {
         }
 
         json.array("states") { json in
-            for state in news {
+            for state in updates {
                 let start = seconds(state.since)
                 let phase = state.phase.rawValue
                 if let server = state.server {
@@ -95,32 +95,32 @@ struct HistoryReader {
             }
         }
 
-        seenStates = history.forgottenStates + history.states.count
+        seenStates = history.droppedStates + history.states.count
     }
 
-    private func write(_ episodes: [Episodes.Episode], as name: StaticString, to json: inout JSONWriter) {
+    private func write(_ intervals: [IntervalLog.Interval], as name: StaticString, to json: inout JSONWriter) {
         json.array(name) { json in
-            for episode in episodes {
+            for interval in intervals {
                 json.object { json in
-                    json.member("id", episode.id)
-                    json.member("what", episode.what)
-                    json.member("detail", episode.detail)
-                    json.member("names", episode.names)
+                    json.member("id", interval.id)
+                    json.member("what", interval.kind)
+                    json.member("detail", interval.detail)
+                    json.member("names", interval.names)
 
-                    if let failure = episode.failure {
+                    if let failure = interval.failure {
                         json.member("failure", failure)
                     }
 
-                    json.member("from", seconds(episode.from))
+                    json.member("from", seconds(interval.from))
                     json.key("to")
 
-                    if let end = episode.to {
+                    if let end = interval.to {
                         json.double(seconds(end))
                     } else {
                         json.null()
                     }
 
-                    if let end = episode.until {
+                    if let end = interval.until {
                         json.member("until", seconds(end))
                     }
                 }
@@ -195,9 +195,9 @@ struct LoadReader {
     }
 
     /// The maximum number of failures to report for each client and second.
-    fileprivate static let mostFailures = 5
+    fileprivate static let maxFailures = 5
     /// The maximum number of clients. All others count as one.
-    private static let mostClients = 200
+    private static let maxClients = 200
 
     init(from origin: Instant) {
         self.origin = origin
@@ -243,7 +243,7 @@ struct LoadReader {
             (record.at - origin).inSeconds,
             "\(record.method.name) \(Redaction.path(record.path))",
             record.status,
-            record.why,
+            record.explanation,
             ((record.endedAt ?? record.at) - record.at).inSeconds
         )
     }
@@ -253,39 +253,39 @@ struct LoadReader {
     /// There can be tens of thousands between two calls, so this must be quick.
     private mutating func takeNew(from journal: Journal) -> [Client] {
         var clients: [Client] = []
-        var places: [String: Int] = [:]
+        var indexes: [String: Int] = [:]
 
         /// Looking up a connection's address is faster than building its client's name.
-        var placesByAddress: [String: Int] = [:]
-        var placesByInstance: [Int: Int] = [:]
+        var indexesByAddress: [String: Int] = [:]
+        var indexesByInstance: [Int: Int] = [:]
 
-        func place(of record: JournalRecord) -> Int {
+        func index(of record: JournalRecord) -> Int {
             if record.agent >= Instance.first {
-                let place = placesByInstance[record.agent] ?? clients.count
-                if place == clients.count {
+                let index = indexesByInstance[record.agent] ?? clients.count
+                if index == clients.count {
                     clients.append(Client(name: "", instance: record.agent))
                 }
-                placesByInstance[record.agent] = place
-                return place
+                indexesByInstance[record.agent] = index
+                return index
             }
 
-            if let place = placesByAddress[record.client] {
-                return place
+            if let index = indexesByAddress[record.client] {
+                return index
             }
 
             var name = record.clientName
-            if places[name] == nil, places.count >= Self.mostClients {
+            if indexes[name] == nil, indexes.count >= Self.maxClients {
                 name = "others"
             }
 
-            let place = places[name] ?? clients.count
-            if place == clients.count {
+            let index = indexes[name] ?? clients.count
+            if index == clients.count {
                 clients.append(Client(name: name))
             }
 
-            places[name] = place
-            placesByAddress[record.client] = place
-            return place
+            indexes[name] = index
+            indexesByAddress[record.client] = index
+            return index
         }
 
         func count(_ record: JournalRecord, isNew: Bool) {
@@ -296,7 +296,7 @@ struct LoadReader {
                 open.append(record.number)
             }
 
-            clients[place(of: record)].count(record, isNew: isNew, from: origin)
+            clients[index(of: record)].count(record, isNew: isNew, from: origin)
         }
 
         let older = open.compactMap { journal.record($0) }
@@ -339,7 +339,7 @@ extension LoadReader.Client {
         guard record.isError else { return }
 
         seconds[last].errors += 1
-        if seconds[last].errors <= LoadReader.mostFailures {
+        if seconds[last].errors <= LoadReader.maxFailures {
             failures.append(record)
         }
     }

@@ -14,7 +14,7 @@ final class RollingUpgrade {
     private let batch: Int
 
     /// The interval at which the operator polls the cluster.
-    private static let pause = Duration.milliseconds(100)
+    private static let pollInterval = Duration.milliseconds(100)
 
     init(
         _ fault: ActiveFault,
@@ -44,7 +44,9 @@ final class RollingUpgrade {
             let agent = clients.first,
             peers(of: agent).contains(where: { $0.identity.release < release })
         {
-            note("Some servers are older than \(release), and drop the fields that they don't know: upgrade them first")
+            advise(
+                "Some servers are older than \(release), and drop the fields that they don't know: upgrade them first"
+            )
         }
 
         next()
@@ -59,16 +61,16 @@ final class RollingUpgrade {
 
         guard !servers.isEmpty else { return _ = cluster.undo(id) }
         // Start with a server that is already down, because every other step would wait for it.
-        let place = servers.firstIndex { !isRunning($0) } ?? servers.firstIndex { !$0.isLeader }
-        let agent = servers.remove(at: place ?? 0)
+        let index = servers.firstIndex { !isRunning($0) } ?? servers.firstIndex { !$0.isLeader }
+        let agent = servers.remove(at: index ?? 0)
         let anyServer = { [self] in
-            isRunning(agent) ? peers(of: agent).lazy.compactMap(obstacle).first : nil
+            isRunning(agent) ? peers(of: agent).lazy.compactMap(blockingReason).first : nil
         }
 
         if !waits,
             let server = peers(of: agent).first(where: { $0 !== agent && isRunning($0) && !hasVote($0) })
         {
-            note("\(server.name) has no vote yet: wait for `Voter` in `operator raft list-peers` before the next")
+            advise("\(server.name) has no vote yet: wait for `Voter` in `operator raft list-peers` before the next")
         }
 
         wait(for: anyServer) { [self] in
@@ -79,11 +81,13 @@ final class RollingUpgrade {
                 return replaceServer(agent)
             }
             guard waits, isRolling else {
-                note("\(agent.name) leads, so writes fail until an election: upgrade the leader last, after a transfer")
+                advise(
+                    "\(agent.name) leads, so writes fail until an election: upgrade the leader last, after a transfer"
+                )
                 return replaceServer(agent)
             }
 
-            note("\(agent.name) leads, and hands that over first (`operator raft transfer-leader`)")
+            advise("\(agent.name) leads, and hands that over first (`operator raft transfer-leader`)")
             // The operator continues even if the leader dies in the meantime.
             cluster.transferLeadership(from: agent, to: nil) { _ in }
             cluster.machines.schedule(at: cluster.now + .seconds(1)) { [self] in
@@ -97,25 +101,25 @@ final class RollingUpgrade {
             let voters = peers(of: agent).filter(hasVote)
             let rest = voters.count { $0 !== agent && isRunning($0) }
             if rest <= voters.count / 2 {
-                note("Without \(agent.name), the servers have no quorum")
+                advise("Without \(agent.name), the servers have no quorum")
             }
         }
 
         // Autopilot removes the vote of a server that is down for 20 seconds.
         replace(agent, after: downtime ?? .seconds(isRolling ? 20 : 1)) { [self] in
-            wait(for: { [self] in obstacle(agent) }, then: next)
+            wait(for: { [self] in blockingReason(agent) }, then: next)
         }
     }
 
     private func replaceClients() {
         let agents = Array(clients.prefix(batch))
         clients.removeFirst(agents.count)
-        var open = agents.count
+        var remaining = agents.count
         for agent in agents {
             replace(agent, after: downtime ?? .seconds(1)) { [self] in
-                open -= 1
-                if open == 0 {
-                    wait(for: { [self] in agents.lazy.compactMap(obstacle).first }, then: next)
+                remaining -= 1
+                if remaining == 0 {
+                    wait(for: { [self] in agents.lazy.compactMap(blockingReason).first }, then: next)
                 }
             }
         }
@@ -161,9 +165,9 @@ final class RollingUpgrade {
     // MARK: Waiting
 
     /// Waits until nothing blocks the next step, unless `waits` is false. Gives up if the upgrade is undone.
-    private func wait(for obstacle: @escaping () -> String?, then proceed: @escaping () -> Void) {
+    private func wait(for blockingReason: @escaping () -> String?, then proceed: @escaping () -> Void) {
         poll { [self] in
-            let reason = waits ? obstacle() : nil
+            let reason = waits ? blockingReason() : nil
             cluster.faults[id]?.waitsFor = reason
             return reason == nil || cluster.faults[id] == nil
         } then: { [self] in
@@ -177,22 +181,22 @@ final class RollingUpgrade {
         if isDone() {
             return proceed()
         }
-        cluster.machines.schedule(at: cluster.now + Self.pause) { [self] in
+        cluster.machines.schedule(at: cluster.now + Self.pollInterval) { [self] in
             poll(until: isDone, then: proceed)
         }
     }
 
     /// Returns why an agent is not ready for the next step, or nil if it is.
-    private func obstacle(_ agent: Agent) -> String? {
+    private func blockingReason(_ agent: Agent) -> String? {
         guard isRunning(agent) else { return "\(agent.name), which is not running" }
         guard let leader = cluster.leader(of: agent.identity.datacenter),
-            let lead = leader.server,
-            lead.leadership?.isEstablished == true
+            let leaderServer = leader.server,
+            leaderServer.leadership?.isEstablished == true
         else {
             return "a leader in \(agent.identity.datacenter)"
         }
         guard let server = agent.server else {
-            let node = lead.store.catalog.node(named: agent.identity.nodeName)?.value
+            let node = leaderServer.store.catalog.node(named: agent.identity.nodeName)?.value
             let isBack = node?.meta?[NodeInfo.versionKey] == agent.identity.release.description
             return isBack || agent.requests.acl.isEnabled && !agent.servers.isEmpty
                 ? nil
@@ -203,8 +207,9 @@ final class RollingUpgrade {
             return "\(agent.name), which has no vote yet (`Voter` in `operator raft list-peers`)"
         }
 
-        let isHealthy = cluster.autopilotState(of: lead).server(server.id)?.isHealthy == true
-        return isHealthy && server.raft.leader == lead.id && server.lastApplied >= lead.raft.firstOwnIndex
+        let isHealthy = cluster.autopilotState(of: leaderServer).server(server.id)?.isHealthy == true
+        return isHealthy && server.raft.leader == leaderServer.id
+            && server.lastApplied >= leaderServer.raft.firstOwnIndex
             ? nil
             : "\(agent.name), which is not healthy yet (`operator autopilot state`)"
     }
@@ -227,21 +232,23 @@ final class RollingUpgrade {
 
     // MARK: Advice
 
-    private func note(_ text: String) {
-        cluster.faults[id]?.notes.append(text)
+    private func advise(_ text: String) {
+        cluster.faults[id]?.advisories.append(text)
     }
 
     private func warnOfRollback(from agent: Agent) {
         var older = agent.configuration
         older.run(as: release)
-        let losers = servers.filter { older.logFormat == .boltDB && $0.disk.file(LogFormat.mark) == nil }
-        if let first = losers.first {
-            let names = losers.map(\.name).joined(separator: ", ")
+        let serversLosingLog = servers.filter {
+            older.logFormat == .boltDB && $0.disk.file(LogFormat.markerFile) == nil
+        }
+        if let first = serversLosingLog.first {
+            let names = serversLosingLog.map(\.name).joined(separator: ", ")
             let outcome =
                 waits && peers(of: first).count > 1
                 ? "Each gets the data back from the leader, as long as you wait for that before the next"
                 : "All writes since the last Raft snapshot can be lost: take `snapshot save` first"
-            note("Consul \(release) cannot read `raft/wal`, so \(names) will start without a log. \(outcome)")
+            advise("Consul \(release) cannot read `raft/wal`, so \(names) will start without a log. \(outcome)")
         }
 
         guard let state = servers.first?.server?.store.snapshot else { return }
@@ -249,13 +256,15 @@ final class RollingUpgrade {
         var known = state
         known.cut(to: release)
         let parts = [
-            ("services or checks", state.catalog.binaryForm != known.catalog.binaryForm),
-            ("ACL records", state.acl.binaryForm != known.acl.binaryForm),
-            ("configuration entries", state.configEntries.binaryForm != known.configEntries.binaryForm),
+            ("services or checks", state.catalog.binaryEncoding != known.catalog.binaryEncoding),
+            ("ACL records", state.acl.binaryEncoding != known.acl.binaryEncoding),
+            ("configuration entries", state.configEntries.binaryEncoding != known.configEntries.binaryEncoding),
         ]
 
         for (name, isCut) in parts where isCut {
-            note("Some \(name) have fields that Consul \(release) doesn't know. Its next snapshot loses them for good")
+            advise(
+                "Some \(name) have fields that Consul \(release) doesn't know. Its next snapshot loses them for good"
+            )
         }
     }
 }

@@ -14,11 +14,11 @@ public struct Failure: Sendable {
     /// The failure's name, such as `index-goes-back`.
     public let name: String
     /// The failure's ID in the catalog of known failures, such as `C8`. Several failures may share one.
-    public let row: String
+    public let catalogID: String
     /// The effect that clients see.
     public let summary: String
     /// The steps for a single agent; nil if it cannot have this failure.
-    let alone: [FailureStep]?
+    let singleAgent: [FailureStep]?
     /// The steps for a datacenter with several servers; nil if they are the same as for one.
     let servers: [FailureStep]?
     let clients: [FailureStep]?
@@ -44,9 +44,9 @@ public struct Failure: Sendable {
     private init(_ json: JSONValue) {
         let steps = { (list: String) in json[list]?.elements.map(FailureStep.init) }
         name = json.text("name")
-        row = json.text("row")
+        catalogID = json.text("row")
         summary = json.text("summary")
-        alone = steps("alone")
+        singleAgent = steps("alone")
         servers = steps("servers")
         clients = steps("clients")
         datacenters = steps("datacenters")
@@ -67,7 +67,7 @@ public struct Failure: Sendable {
     public static let indexGoesBack = known("index-goes-back")
     public static let startsEmpty = known("starts-empty")
     public static let indexZero = known("index-zero")
-    public static let earlyAnswer = known("early-answer")
+    public static let earlyResponse = known("early-answer")
     public static let waitJitter = known("wait-jitter")
     public static let watchesAbandoned = known("watches-abandoned")
     public static let streamingShape = known("streaming-shape")
@@ -98,7 +98,7 @@ public struct Failure: Sendable {
     public static let resetInBody = known("reset-in-body")
     public static let emptyReply = known("empty-reply")
     public static let silence = known("silence")
-    public static let slowAnswers = known("slow-answers")
+    public static let slowResponses = known("slow-answers")
     public static let slowBody = known("slow-body")
     public static let htmlPage = known("html-page")
     public static let cutJSON = known("cut-json")
@@ -122,12 +122,12 @@ public struct Failure: Sendable {
     public static let maintenance = known("maintenance")
 
     func state(isActive: Bool) -> JSONMembers {
-        ["name": name, "row": row, "summary": summary, "active": isActive]
+        ["name": name, "row": catalogID, "summary": summary, "active": isActive]
     }
 
     /// Returns the failure with this name, or the first one with this catalog ID.
     public static func named(_ name: String) -> Failure? {
-        all.first { $0.name == name } ?? all.first { $0.row == name }
+        all.first { $0.name == name } ?? all.first { $0.catalogID == name }
     }
 
     /// Finds a failure by its name or catalog ID.
@@ -140,7 +140,7 @@ public struct Failure: Sendable {
 
         let names = all.map(\.name)
         let words = Set(name.split(separator: "-"))
-        let near = NearestWord.to(name, among: names)
+        let near = SpellingSuggestion.closest(name, among: names)
         let related = names.filter { !words.isDisjoint(with: $0.split(separator: "-")) }
 
         // A name that shares a word is a better suggestion than one with similar spelling.
@@ -157,10 +157,10 @@ enum FailureStep: Sendable {
     case fault(Fault)
     /// Sends a request to the agent that clients use, and another one to undo it. `{node}` is the agent's node name.
     case request(method: String, target: String, body: String = "", undo: String? = nil)
-    case work(Work)
+    case action(Action)
 
     /// Failures that neither rules nor faults can produce.
-    enum Work: String {
+    enum Action: String {
         /// Removes all services and checks of the agents, like a restart that lost their data.
         case forgetRegistrations
         /// Makes all TTL checks critical, as without heartbeats.
@@ -182,8 +182,8 @@ enum FailureStep: Sendable {
     /// Parses a step in `failures.json`: a fault, a request, a wire rule, or the name of an action.
     fileprivate init(_ json: JSONValue) {
         do {
-            if let work = Work(rawValue: json.text) {
-                self = .work(work)
+            if let action = Action(rawValue: json.text) {
+                self = .action(action)
             } else if json["kind"] != nil {
                 self = .fault(try Injection(body: json.json).fault)
             } else if json["target"] != nil {

@@ -36,20 +36,20 @@ extension Cluster {
     func deploy(
         _ numbers: [Int],
         as plan: Fault.Deployment,
-        isGoingOn: @escaping () -> Bool,
+        isActive: @escaping () -> Bool,
         replace: @escaping (Int) -> Void,
         done: @escaping () -> Void
     ) {
         var waiting = numbers.compactMap { instances[$0] }[...]
-        var left = waiting.count
+        var remaining = waiting.count
         func next() {
-            guard isGoingOn(), let instance = waiting.popFirst() else { return }
+            guard isActive(), let instance = waiting.popFirst() else { return }
 
-            let place = instance.location
+            let oldAddress = instance.location
             stop(instance, plan) { [unowned self] in
                 // In the meantime, the instance may have been removed by scaling down, or replaced by a newer
                 // deployment.
-                if instance.exists, instance.location == place {
+                if instance.exists, instance.location == oldAddress {
                     replace(instance.number)
                     crash(instance)
                     instances.move(instance)
@@ -62,9 +62,9 @@ extension Cluster {
                     start(instance, within: plan.startup)
                 }
 
-                awaitHealth(of: instance, while: isGoingOn) {
-                    left -= 1
-                    if left == 0 {
+                awaitHealth(of: instance, while: isActive) {
+                    remaining -= 1
+                    if remaining == 0 {
                         done()
                     } else {
                         next()
@@ -73,7 +73,7 @@ extension Cluster {
             }
         }
 
-        for _ in 0..<min(plan.parallel, left) {
+        for _ in 0..<min(plan.parallel, remaining) {
             next()
         }
     }
@@ -90,24 +90,24 @@ extension Cluster {
 
     private func awaitHealth(
         of instance: Instance,
-        while isGoingOn: @escaping () -> Bool,
+        while isActive: @escaping () -> Bool,
         then proceed: @escaping () -> Void
     ) {
-        instance.obstacle = isGoingOn() && instance.exists ? obstacle(to: instance) : nil
-        if !isGoingOn() {
+        instance.deploymentBlocker = isActive() && instance.exists ? blockingReason(to: instance) : nil
+        if !isActive() {
             return
         }
-        if instance.obstacle == nil {
+        if instance.deploymentBlocker == nil {
             return proceed()
         }
 
         machines.schedule(at: now + .milliseconds(100)) { [unowned self] in
-            awaitHealth(of: instance, while: isGoingOn, then: proceed)
+            awaitHealth(of: instance, while: isActive, then: proceed)
         }
     }
 
     /// Returns why an instance is not healthy, or nil if it is.
-    private func obstacle(to instance: Instance) -> String? {
+    private func blockingReason(to instance: Instance) -> String? {
         if links[instance.machine] != .running {
             return "\(instance.name), which does not answer"
         }

@@ -3,8 +3,8 @@
 /// The lifecycle of service instances: they start, register, hang, crash and leave.
 extension Cluster {
     /// Adds the configured instances, already running and registered.
-    func begin(_ groups: [InstanceSettings], at places: InstancePlaces) {
-        instances.places = places
+    func begin(_ groups: [InstanceSettings], at addresses: InstanceAddressRange) {
+        instances.addressRange = addresses
         for group in groups {
             for _ in 0..<group.count {
                 addInstance(of: group, isRunning: true)
@@ -31,7 +31,7 @@ extension Cluster {
         links[instance.machine] = .dead
 
         if isRunning {
-            ready(instance)
+            markReady(instance)
             register(instance, status: "passing")
         } else {
             start(instance)
@@ -46,9 +46,9 @@ extension Cluster {
 
         instance.exists = true
         instance.start = machines.schedule(at: now + (time ?? instance.settings.startsIn)) { [unowned self] in
-            ready(instance)
+            markReady(instance)
         }
-        note(.process(agent: instance.number, .dead))
+        record(.process(agent: instance.number, .dead))
         let isKnown = agents[instance.agent].local.state.service(instance.name) != nil
 
         if !isKnown || !instance.isRegistered {
@@ -56,7 +56,7 @@ extension Cluster {
         }
     }
 
-    private func ready(_ instance: Instance) {
+    private func markReady(_ instance: Instance) {
         instance.start = nil
         change(instance, to: .running)
         reportHealth(of: instance)
@@ -107,7 +107,7 @@ extension Cluster {
         guard let ttl = instance.ttl, links[instance.machine] == .running else { return }
 
         let agent = agents[instance.agent]
-        if links[agent.machine] == .running, !agent.local.isHeld {
+        if links[agent.machine] == .running, !agent.local.isLocked {
             withLocal(of: agent) { local in
                 for check in local.state.checks(ofService: instance.name) {
                     // Other kinds of checks reject the update.
@@ -125,7 +125,7 @@ extension Cluster {
         links[instance.machine] = condition
         instance.since = now
         instance.calls = CallCount()
-        note(.process(agent: instance.number, condition))
+        record(.process(agent: instance.number, condition))
         effects.append(.adjustConnections(instance: instance.number))
     }
 
@@ -209,10 +209,10 @@ extension Cluster {
     /// Calls the closure once the instance's agent is available, retrying every second.
     private func withAgent(of instance: Instance, _ body: @escaping (Agent) -> Void) {
         let agent = agents[instance.agent]
-        if links[agent.machine] == .running, !agent.local.isHeld {
+        if links[agent.machine] == .running, !agent.local.isLocked {
             return body(agent)
         }
-        let pause = agent.local.isHeld ? Duration.milliseconds(10) : .seconds(1)
+        let pause = agent.local.isLocked ? Duration.milliseconds(10) : .seconds(1)
         machines.schedule(at: now + pause) { [unowned self] in withAgent(of: instance, body) }
     }
 }

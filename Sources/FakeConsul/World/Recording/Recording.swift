@@ -3,11 +3,11 @@
 /// The recorded inputs of a world.
 package struct Recording {
     /// The first bytes of every recording, with the version of the format.
-    static let mark = Array("fake-consul recording 4\n".utf8)
+    static let magic = Array("fake-consul recording 4\n".utf8)
 
     var origin: WorldOrigin
     /// Each input with its virtual time and the trace's hash before it.
-    private(set) var facts: [(time: Instant, hash: UInt64, fact: Fact)] = []
+    private(set) var inputs: [(time: Instant, hash: UInt64, fact: Input)] = []
 
     /// A client's request, or a control request to the simulation.
     package struct Request: Sendable {
@@ -25,8 +25,8 @@ package struct Recording {
     ///
     /// - Throws: `SettingError` if the bytes are not a recording, or are corrupt.
     package init(_ bytes: [UInt8]) throws(SettingError) {
-        guard bytes.starts(with: Self.mark) else {
-            let isOther = bytes.starts(with: Self.mark.dropLast(2))
+        guard bytes.starts(with: Self.magic) else {
+            let isOther = bytes.starts(with: Self.magic.dropLast(2))
             throw SettingError(
                 isOther
                     ? "the recording was made by another version of fake-consul, in another format"
@@ -35,9 +35,9 @@ package struct Recording {
         }
 
         var start: WorldOrigin?
-        var facts = facts
+        var inputs = inputs
         do throws(FormatError) {
-            _ = try LogFrames.read(bytes, from: Self.mark.count) { (record, _) throws(FormatError) in
+            _ = try LogFrames.read(bytes, from: Self.magic.count) { (record, _) throws(FormatError) in
                 var reader = BinaryReader(record)
                 if start == nil {
                     start = try reader.value(WorldOrigin.self)
@@ -45,18 +45,18 @@ package struct Recording {
 
                 while !reader.isAtEnd {
                     let pause = Duration.nanoseconds(Int64(clamping: try reader.uint()))
-                    let time = (facts.last?.time ?? start?.now ?? Instant(nanoseconds: 0)) + pause
-                    facts.append((time, try reader.fixed(), try reader.value()))
+                    let time = (inputs.last?.time ?? start?.now ?? Instant(nanoseconds: 0)) + pause
+                    inputs.append((time, try reader.fixed(), try reader.value()))
                 }
             }
 
             guard let start else { throw FormatError("it ends before its first fact") }
             origin = start
         } catch {
-            throw Self.damage(error)
+            throw Self.corruptionError(error)
         }
 
-        self.facts = facts
+        self.inputs = inputs
     }
 
     package func agents() throws(SettingError) -> [Testbed.Agent] {
@@ -82,7 +82,7 @@ package struct Recording {
             do throws(FormatError) {
                 plan = try record.plan()
             } catch {
-                throw Self.damage(error)
+                throw Self.corruptionError(error)
             }
 
             if !plans.contains(where: { $0.identity.isSameNode(as: plan.identity) }) {
@@ -94,11 +94,11 @@ package struct Recording {
     }
 
     private var joined: [AgentRecord] {
-        facts.flatMap { (_, _, fact) -> [AgentRecord] in
-            if case .joined(_, let agents) = fact {
+        inputs.flatMap { (_, _, input) -> [AgentRecord] in
+            if case .processJoined(_, let agents) = input {
                 return agents
             }
-            if case .checkpoint(let saved?) = fact {
+            if case .checkpoint(let saved?) = input {
                 return saved.agents.map(\.record)
             }
 
@@ -118,7 +118,7 @@ package struct Recording {
         do {
             return try firstConfiguration.load().simulation.release
         } catch {
-            throw Self.damage(error)
+            throw Self.corruptionError(error)
         }
     }
 
@@ -129,13 +129,13 @@ package struct Recording {
         joined.first?.configuration ?? origin.configuration
     }
 
-    static func damage(_ error: FormatError) -> SettingError {
+    static func corruptionError(_ error: FormatError) -> SettingError {
         SettingError("the recording is damaged: \(error.message)")
     }
 
     package var requests: [Request] {
-        facts.compactMap { time, _, fact in
-            guard case .request(let request, _, let agent) = fact else { return nil }
+        inputs.compactMap { time, _, input in
+            guard case .request(let request, _, let agent) = input else { return nil }
 
             return Request(
                 time: time - origin.now,
@@ -182,13 +182,13 @@ final class Recorder {
         let masked = mask?.masked(origin) ?? origin
 
         // Set this after masking the origin, because the servers already know its tokens.
-        mask?.isDrawn = { [unowned self] secret in
+        mask?.isGenerated = { [unowned self] secret in
             self.cluster.serverAgents.contains { $0.server?.store.acl.token(secret: secret) != nil }
         }
-        write(masked.binaryForm, after: Recording.mark)
+        write(masked.binaryEncoding, after: Recording.magic)
     }
 
-    func note(_ fact: @autoclosure () -> Fact) {
+    func record(_ input: @autoclosure () -> Input) {
         if hasEnded {
             return
         }
@@ -199,18 +199,18 @@ final class Recorder {
             return warn(reason)
         }
 
-        let fact = fact()
-        add(mask?.masked(fact) ?? fact)
+        let input = input()
+        add(mask?.masked(input) ?? input)
 
         if batch.bytes.count >= Self.batchSize {
             flush()
         }
     }
 
-    private func add(_ fact: Fact) {
+    private func add(_ input: Input) {
         batch.uint(UInt64((cluster.now - lastTime).nanoseconds))
         batch.fixed(cluster.trace.value)
-        batch.value(fact)
+        batch.value(input)
         lastTime = cluster.now
     }
 

@@ -9,9 +9,9 @@ package final class Replay {
     private let recording: Recording
     private var position = 0
     /// The number of events since the last input.
-    private var pace = 0
+    private var eventsSinceInput = 0
     /// The maximum number of events between two inputs, so that a corrupt file cannot keep a replay busy indefinitely.
-    private static let maxEventsPerFact = 10 * World.maxEventsPerMove
+    private static let maxEventsPerInput = 10 * World.maxEventsPerAdvance
 
     /// The number of requests so far, including those over DNS and to the simulation.
     package private(set) var requestCount = 0
@@ -21,7 +21,7 @@ package final class Replay {
     /// The first point at which the trace differs from the recorded one; nil if they match.
     package private(set) var difference: String?
     /// Returns the input to apply in place of a recorded one.
-    var prepare: (Fact) -> Fact = { $0 }
+    var prepare: (Input) -> Input = { $0 }
     var onEffect: (Effect) -> Void = { _ in }
 
     package init(_ recording: Recording) throws(SettingError) {
@@ -46,7 +46,7 @@ package final class Replay {
         WorldPlan(
             agents: Array(agents.prefix(world.cluster.agents.count)),
             seed: recording.origin.seed,
-            places: recording.origin.places
+            instanceAddresses: recording.origin.instanceAddresses
         )
     }
 
@@ -65,9 +65,9 @@ package final class Replay {
     }
 
     /// The reason why the recording ends; nil before its end.
-    package var ending: String? {
-        guard position == recording.facts.count else { return nil }
-        if case .end(let reason)? = recording.facts.last?.fact {
+    package var endReason: String? {
+        guard position == recording.inputs.count else { return nil }
+        if case .end(let reason)? = recording.inputs.last?.fact {
             return reason
         }
         return "the recorded process was killed, or still runs"
@@ -79,14 +79,14 @@ package final class Replay {
     /// - Returns: false at the limit or the end of the recording.
     /// - Throws: `SettingError` if the recording is damaged.
     package func step(upTo limit: Duration? = nil) throws(SettingError) -> Bool {
-        guard position < recording.facts.count else { return false }
+        guard position < recording.inputs.count else { return false }
 
-        let (time, hash, fact) = recording.facts[position]
+        let (time, hash, input) = recording.inputs[position]
         let end = limit.map { min(time, recording.origin.now + $0) } ?? time
         if let event = world.cluster.machines.nextDeadline, event <= end {
-            pace += 1
-            if pace > Self.maxEventsPerFact {
-                throw Recording.damage(FormatError("nothing happens for too long"))
+            eventsSinceInput += 1
+            if eventsSinceInput > Self.maxEventsPerInput {
+                throw Recording.corruptionError(FormatError("nothing happens for too long"))
             }
             world.cluster.advance(to: event)
             return true
@@ -101,12 +101,12 @@ package final class Replay {
         }
 
         position += 1
-        pace = 0
+        eventsSinceInput = 0
 
         do throws(FormatError) {
-            try apply(prepare(fact))
+            try apply(prepare(input))
         } catch {
-            throw Recording.damage(error)
+            throw Recording.corruptionError(error)
         }
 
         return true
@@ -114,34 +114,34 @@ package final class Replay {
 
     private func describeDifference() -> String {
         let version = recording.origin.version
-        let words = "\(GoDuration.format(elapsed)) after the start, at request \(requestCount + 1)"
+        let message = "\(GoDuration.format(elapsed)) after the start, at request \(requestCount + 1)"
         if version == ProjectVersion.number {
-            return words
+            return message
         }
-        return words + ". Fake-consul \(version) made the recording, and this is \(ProjectVersion.number)"
+        return message + ". Fake-consul \(version) made the recording, and this is \(ProjectVersion.number)"
     }
 
-    private func apply(_ fact: Fact) throws(FormatError) {
+    private func apply(_ input: Input) throws(FormatError) {
         let isCall =
-            if case .request(_, _, let agent?) = fact {
+            if case .request(_, _, let agent?) = input {
                 world.cluster.instances[agent] != nil
             } else {
                 false
             }
 
-        if let agent = fact.recipient, !isCall, !world.cluster.agents.indices.contains(agent) {
+        if let agent = input.recipient, !isCall, !world.cluster.agents.indices.contains(agent) {
             throw FormatError("there is no agent \(agent)")
         }
 
-        switch fact {
+        switch input {
         case .request(_, let id, _):
             requestCount += 1
             open[id] = successes.count
             successes.append(false)
-            try world.take(fact)
+            try world.apply(input)
         case .dns:
             requestCount += 1
-            try world.take(fact)
+            try world.apply(input)
         case .heartbeats(let heartbeats?):
             world.startHeartbeats(heartbeats)
         case .heartbeats(nil):
@@ -150,32 +150,32 @@ package final class Replay {
             let common = try record.load()
             let own = cluster.map { $0.configuration(of: $0.members[agent], from: common) }
             world.reload(agent, with: own ?? common, files)
-        case .effects:
+        case .effectsTaken:
             takeEffects()
         default:
-            try world.take(fact)
+            try world.apply(input)
         }
     }
 
     func takeEffects() {
         for effect in world.takeEffects() {
             if case .respond(let id, let response) = effect {
-                answered(id, response)
+                recordResponse(id, response)
             }
             onEffect(effect)
         }
     }
 
     /// A write that changed nothing responds with `false`.
-    private func answered(_ id: RequestID, _ response: Response) {
+    private func recordResponse(_ id: RequestID, _ response: Response) {
         guard let number = open.removeValue(forKey: id) else { return }
-        let isGood = (200..<300).contains(response.status.code)
-        successes[number] = isGood && !response.body.starts(with: Array("false".utf8))
+        let isSuccess = (200..<300).contains(response.status.code)
+        successes[number] = isSuccess && !response.body.starts(with: Array("false".utf8))
     }
 
     /// Returns the recorded content of the file that the world is reading.
     private func takeFile() -> [UInt8]? {
-        guard case .file(let file)? = recording.facts[position...].first?.fact else { return nil }
+        guard case .file(let file)? = recording.inputs[position...].first?.fact else { return nil }
         position += 1
         return file
     }

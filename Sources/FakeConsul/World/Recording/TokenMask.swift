@@ -5,41 +5,42 @@
 /// Secrets that the simulation generated from its seed are kept, because a replay generates them again and requests use
 /// them.
 struct TokenMask {
-    private var standIns: [String: String] = [:]
-    var isDrawn: (String) -> Bool = { _ in false }
+    private var placeholders: [String: String] = [:]
+    var isGenerated: (String) -> Bool = { _ in false }
 
-    private mutating func standIn(for secret: String) -> String {
-        if let known = standIns[secret] {
+    private mutating func placeholder(for secret: String) -> String {
+        if let known = placeholders[secret] {
             return known
         }
 
-        var standIn = secret
+        var placeholder = secret
         let isPublic = secret.isEmpty || secret == ACLToken.anonymousSecret || ACLUUID.isReserved(secret)
-        if !isPublic, !isDrawn(secret) {
+        if !isPublic, !isGenerated(secret) {
             // Some requests accept only UUIDs.
-            let number = hexadecimal(UInt64(standIns.count + 1)).suffix(12)
-            standIn = UUIDText.isValid(secret) ? "746f6b65-6e00-4000-8000-\(number)" : "token-\(number)"
+            let number = hexadecimal(UInt64(placeholders.count + 1)).suffix(12)
+            placeholder = UUIDText.isValid(secret) ? "746f6b65-6e00-4000-8000-\(number)" : "token-\(number)"
         }
 
-        standIns[secret] = standIn
-        return standIn
+        placeholders[secret] = placeholder
+        return placeholder
     }
 
-    mutating func masked(_ fact: Fact) -> Fact {
-        switch fact {
+    mutating func masked(_ input: Input) -> Input {
+        switch input {
         case .request(let request, let id, let agent):
             .request(masked(request), id, agent: agent)
         case .reload(let agent, let record, let files):
             .reload(agent: agent, record.map { masked($0) }, files.map { masked($0) })
-        case .joined(let process, let agents):
-            .joined(process: process, agents.map { masked($0) })
+        case .processJoined(let process, let agents):
+            .processJoined(process: process, agents.map { masked($0) })
         case .checkpoint(let saved):
             .checkpoint(saved.map { masked($0) })
         case .fetched:
-            fact
-        case .dns, .resolverAnswer, .probe, .command, .relay, .hangUp, .reported, .heartbeats, .file, .ended, .hung,
-            .leaving, .terminating, .missed, .effects, .end:
-            fact
+            input
+        case .dns, .resolverAnswer, .probe, .command, .relay, .hangUp, .effectCompleted, .heartbeats, .file,
+            .processExited, .processHung,
+            .processLeaving, .processTerminating, .missedCall, .effectsTaken, .end:
+            input
         }
     }
 
@@ -52,14 +53,14 @@ struct TokenMask {
 
     private mutating func masked(_ saved: Checkpoint) -> Checkpoint {
         var saved = saved
-        for (place, agent) in saved.agents.enumerated() {
-            saved.agents[place].record = masked(agent.record)
+        for (index, agent) in saved.agents.enumerated() {
+            saved.agents[index].record = masked(agent.record)
             let tokens = JSONValue.reading(agent.tokens).map { masked($0, isSecret: true).orderedJSON }
-            saved.agents[place].tokens = Array((tokens ?? "").utf8)
+            saved.agents[index].tokens = Array((tokens ?? "").utf8)
         }
 
-        for (place, query) in saved.queries.enumerated() {
-            saved.queries[place].request = query.request.map { masked($0) }
+        for (index, query) in saved.queries.enumerated() {
+            saved.queries[index].request = query.request.map { masked($0) }
         }
 
         return saved
@@ -78,7 +79,7 @@ struct TokenMask {
 
         // Another process may have sent data that cannot be decoded.
         do throws(FormatError) {
-            try data.replaceSecrets { standIn(for: $0) }
+            try data.replaceSecrets { placeholder(for: $0) }
         } catch {
             return AgentData()
         }
@@ -106,10 +107,10 @@ struct TokenMask {
     private mutating func masked(_ request: Request) -> Request {
         var request = request
         if let token = request.headers[.consulToken] {
-            request.headers[.consulToken] = standIn(for: token)
+            request.headers[.consulToken] = placeholder(for: token)
         }
         if request.headers[.authorization] != nil {
-            request.headers[.authorization] = request.bearerToken.map { "Bearer " + standIn(for: $0) }
+            request.headers[.authorization] = request.bearerToken.map { "Bearer " + placeholder(for: $0) }
         }
 
         if request.query.isMalformed {
@@ -117,7 +118,7 @@ struct TokenMask {
             request.rawQuery = Redaction.query(request.rawQuery) + "&%"
         } else if request.query.has("token") {
             let pairs = request.query.pairs.map {
-                ($0.name, $0.name == "token" ? standIn(for: $0.value) : $0.value)
+                ($0.name, $0.name == "token" ? placeholder(for: $0.value) : $0.value)
             }
             request.rawQuery = QueryParameters(pairs: pairs).encoded
         }
@@ -150,7 +151,7 @@ struct TokenMask {
     private mutating func masked(_ value: JSONValue, isSecret: Bool = false) -> JSONValue {
         switch value {
         case .string(let text) where isSecret:
-            .string(standIn(for: text))
+            .string(placeholder(for: text))
         case .array(let elements):
             .array(elements.map { masked($0, isSecret: isSecret) })
         case .object(let members):

@@ -14,43 +14,45 @@ struct WorldOrigin: BinaryRecord {
     /// True if the servers had data directories.
     var isDurable = false
     /// True if agents of other processes could join.
-    var meetsProcesses = false
+    var isMultiProcess = false
     /// The addresses of the service instances.
-    var places = InstancePlaces()
+    var instanceAddresses = InstanceAddressRange()
     var now = Instant(nanoseconds: 0)
 
     mutating func fields(_ io: inout some BinaryFields) {
         io(&version, &configuration, &nodeIDs)
         io(&data)
         io(&seed, &startsCold)
-        io(&isDurable, &meetsProcesses, &now)
-        io(&places.block, &places.port)
+        io(&isDurable, &isMultiProcess, &now)
+        io(&instanceAddresses.block, &instanceAddresses.port)
     }
 
     func plan() throws(SettingError) -> (world: WorldPlan, cluster: ClusterPlan?) {
         if nodeIDs.isEmpty {
-            return (WorldPlan(agents: [], seed: seed, meetsProcesses: true), nil)
+            return (WorldPlan(agents: [], seed: seed, isMultiProcess: true), nil)
         }
 
         let configuration: AgentConfiguration
         do throws(FormatError) {
             configuration = try self.configuration.load()
         } catch {
-            throw Recording.damage(error)
+            throw Recording.corruptionError(error)
         }
 
         let cluster = ClusterPlan(configuration, seed: seed)
         guard cluster.members.count == nodeIDs.count, data.count == nodeIDs.count else {
-            throw Recording.damage(FormatError("\(nodeIDs.count) node IDs for \(cluster.members.count) agents"))
+            throw Recording.corruptionError(
+                FormatError("\(nodeIDs.count) node IDs for \(cluster.members.count) agents")
+            )
         }
-        guard places.isValid else {
-            throw Recording.damage(FormatError("impossible addresses of instances"))
+        guard instanceAddresses.isValid else {
+            throw Recording.corruptionError(FormatError("impossible addresses of instances"))
         }
 
         var plan = WorldPlan(configuration, seed: seed, nodeIDs: nodeIDs)
         plan.startsCold = startsCold
-        plan.meetsProcesses = meetsProcesses
-        plan.places = places
+        plan.isMultiProcess = isMultiProcess
+        plan.instanceAddresses = instanceAddresses
 
         do throws(FormatError) {
             for index in plan.agents.indices {
@@ -59,7 +61,7 @@ struct WorldOrigin: BinaryRecord {
                 plan.agents[index].durable = try data[index].durable()
             }
         } catch {
-            throw Recording.damage(error)
+            throw Recording.corruptionError(error)
         }
 
         return (plan, cluster)
@@ -77,8 +79,8 @@ extension WorldOrigin {
         seed = plan.seed
         startsCold = plan.startsCold
         isDurable = plan.agents.contains { $0.durable != nil }
-        meetsProcesses = plan.meetsProcesses
-        places = plan.places
+        isMultiProcess = plan.isMultiProcess
+        instanceAddresses = plan.instanceAddresses
         self.now = now
     }
 }
@@ -104,12 +106,12 @@ struct ConfigurationRecord: BinaryRecord {
         let inputs = AgentConfiguration.Inputs(
             flags: isDevMode ? .development() : AgentFlags(),
             files: [ConfigurationSource(name: "recording", format: .json, text: settings.json)],
-            facts: ConfigurationFacts(hostName: hostName, interfaces: interfaces)
+            environment: ConfigurationEnvironment(hostName: hostName, interfaces: interfaces)
         )
 
         do throws(FormatError) {
             var configuration = try AgentConfiguration.load(inputs).configuration
-            configuration.tls.certificateEnd = certificateEnd
+            configuration.tls.certificateExpiry = certificateEnd
             if let release {
                 configuration.run(as: release)
             }
@@ -124,10 +126,10 @@ extension ConfigurationRecord {
     init(_ configuration: AgentConfiguration) {
         isDevMode = configuration.isDevMode
         settings = configuration.settings.json
-        hostName = configuration.facts.hostName
-        interfaces = configuration.facts.interfaces.addresses
-        defaultInterface = configuration.facts.interfaces.defaultInterface
-        certificateEnd = configuration.tls.certificateEnd
+        hostName = configuration.environment.hostName
+        interfaces = configuration.environment.interfaces.addresses
+        defaultInterface = configuration.environment.interfaces.defaultInterface
+        certificateEnd = configuration.tls.certificateExpiry
         release = configuration.simulation.release
     }
 }
@@ -139,7 +141,7 @@ extension InterfaceAddress: BinaryCodable {
 
     init(from reader: inout BinaryReader) throws(FormatError) {
         let interface = try reader.value(String.self)
-        guard let network = IPNetwork(try reader.value()) else { throw reader.broken("no network") }
+        guard let network = IPNetwork(try reader.value()) else { throw reader.decodingError("no network") }
         self.init(interface: interface, network: network, flags: Flags(rawValue: try reader.value()))
     }
 }
@@ -164,22 +166,22 @@ struct AgentData: BinaryRecord {
     }
 
     /// Replaces the secrets of the server's ACL tokens.
-    mutating func replaceSecrets(_ standIn: (String) -> String) throws(FormatError) {
+    mutating func replaceSecrets(_ placeholder: (String) -> String) throws(FormatError) {
         if let bytes = snapshot {
-            var copy = try DurableSnapshot(binaryForm: bytes)
-            copy.state.acl.replaceSecrets(standIn)
-            snapshot = copy.binaryForm
+            var copy = try DurableSnapshot(binaryEncoding: bytes)
+            copy.state.acl.replaceSecrets(placeholder)
+            snapshot = copy.binaryEncoding
         }
 
-        for place in log.indices {
-            guard case .entry(let entry) = try DurableRecord(binaryForm: log[place]),
+        for index in log.indices {
+            guard case .entry(let entry) = try DurableRecord(binaryEncoding: log[index]),
                 case .command(.acl(let command)) = entry.kind
             else {
                 continue
             }
 
-            let kind = LogEntry<Command>.Kind.command(.acl(command.replacingSecrets(standIn)))
-            log[place] =
+            let kind = LogEntry<Command>.Kind.command(.acl(command.replacingSecrets(placeholder)))
+            log[index] =
                 DurableRecord.entry(
                     LogEntry(
                         index: entry.index,
@@ -187,7 +189,7 @@ struct AgentData: BinaryRecord {
                         proposedAt: entry.proposedAt,
                         kind: kind
                     )
-                ).binaryForm
+                ).binaryEncoding
         }
     }
 }
@@ -199,7 +201,7 @@ extension AgentData {
 
         let raft = state.raft
         if let mark = raft.log.snapshot, let copy = state.state {
-            snapshot = DurableSnapshot(mark: mark, state: copy).binaryForm
+            snapshot = DurableSnapshot(mark: mark, state: copy).binaryEncoding
         }
 
         log = raft.records(after: raft.log.snapshotIndex)
@@ -240,11 +242,11 @@ extension LocalFile.Folder: BinaryCodable {}
 // MARK: Secrets
 
 extension ACLTables {
-    fileprivate mutating func replaceSecrets(_ standIn: (String) -> String) {
-        serverManagementToken = standIn(serverManagementToken)
+    fileprivate mutating func replaceSecrets(_ placeholder: (String) -> String) {
+        serverManagementToken = placeholder(serverManagementToken)
         var masked = RecordTable<ACLToken>()
         for token in tokens.all {
-            masked.restore(token.replacingSecret(standIn))
+            masked.restore(token.replacingSecret(placeholder))
         }
 
         masked.index = tokens.index
@@ -253,18 +255,18 @@ extension ACLTables {
 }
 
 extension ACLCommand {
-    fileprivate func replacingSecrets(_ standIn: (String) -> String) -> ACLCommand {
+    fileprivate func replacingSecrets(_ placeholder: (String) -> String) -> ACLCommand {
         var command = self
-        command.tokens = tokens.map { $0.replacingSecret(standIn) }
-        command.serverManagementToken = serverManagementToken.map(standIn)
+        command.tokens = tokens.map { $0.replacingSecret(placeholder) }
+        command.serverManagementToken = serverManagementToken.map(placeholder)
         return command
     }
 }
 
 extension ACLToken {
-    fileprivate func replacingSecret(_ standIn: (String) -> String) -> ACLToken {
+    fileprivate func replacingSecret(_ placeholder: (String) -> String) -> ACLToken {
         var token = self
-        token.secretID = standIn(secretID)
+        token.secretID = placeholder(secretID)
         return token
     }
 }

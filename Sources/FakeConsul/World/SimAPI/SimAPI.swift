@@ -25,34 +25,34 @@ enum SimAPI {
     /// control command.
     static func received(_ request: Request, id: RequestID, access: SimAccess, world: World) {
         let cluster = world.cluster
-        let form = ResponseForm(
+        let form = ResponseFormat(
             pretty: true,
             gzip: request.headers[.acceptEncoding].map(AcceptEncoding.acceptsGzip) ?? false
         )
 
-        let respond = { (answer: () throws -> Reply) -> Response in
+        let respond = { (makeReply: () throws -> Reply) -> Response in
             do {
-                return Stamp.response(try answer(), form: form)
+                return QueryMetadata.response(try makeReply(), format: form)
             } catch {
-                let refusal = error as? ConsulError ?? .badRequest("\(error)")
-                return Stamp.response(Reply(refusal.status, body: .text(refusal.message)), form: form)
+                let rejection = error as? ConsulError ?? .badRequest("\(error)")
+                return QueryMetadata.response(Reply(rejection.status, body: .text(rejection.message)), format: form)
             }
         }
 
         do {
             let path = String(decoding: request.path, as: UTF8.self)
-            let page = request.method == .get ? BuiltInFile.simulation(path) : nil
-            if let refusal = access.refusal(of: request, isPage: page != nil) {
-                throw ConsulError(.forbidden, refusal)
+            let asset = request.method == .get ? BuiltInFile.simulation(path) : nil
+            if let rejection = access.rejectionReason(of: request, isWebUI: asset != nil) {
+                throw ConsulError(.forbidden, rejection)
             }
-            if let page {
-                return cluster.effects.append(.respond(id, page.response))
+            if let asset {
+                return cluster.effects.append(.respond(id, asset.response))
             }
 
             let operations = try operations(at: path)
             guard let operation = operations.first(where: { $0.method == request.method }) else {
-                let refusal = Reply.methodNotAllowed(request.method, allowed: operations.map(\.method.name))
-                return cluster.effects.append(.respond(id, respond { refusal }))
+                let rejection = Reply.methodNotAllowed(request.method, allowed: operations.map(\.method.name))
+                return cluster.effects.append(.respond(id, respond { rejection }))
             }
 
             let tail = String(path.dropFirst(operation.path.count))
@@ -60,9 +60,9 @@ enum SimAPI {
             switch try operation.handle(call) {
             case .reply(let reply):
                 cluster.effects.append(.respond(id, respond { reply }))
-            case .order(let order):
+            case .command(let command):
                 cluster.effects.append(
-                    .control(id, order) { outcome in
+                    .control(id, command) { outcome in
                         respond { .json(try outcome.get()) }
                     }
                 )
@@ -73,13 +73,13 @@ enum SimAPI {
     }
 
     private static func operations(at path: String) throws(ConsulError) -> [Operation] {
-        let found = operations.filter { operation in
+        let matching = operations.filter { operation in
             operation.path.hasSuffix("/")
                 ? path.hasPrefix(operation.path) && path != operation.path
                 : path == operation.path
         }
 
-        guard found.isEmpty else { return found }
+        guard matching.isEmpty else { return matching }
 
         throw .notFound(
             "\(GoQuote.quote(path)) is not part of the simulation's API, which /sim/v1/openapi.json describes. "
@@ -97,20 +97,20 @@ struct SimCall {
 
     var query: QueryParameters { request.query }
 
-    func body() throws(FaultRefusal) -> [UInt8] {
-        if let fault = request.bodyFault {
-            throw FaultRefusal("the body cannot be read: \(fault.goText)")
+    func body() throws(FaultError) -> [UInt8] {
+        if let fault = request.bodyError {
+            throw FaultError("the body cannot be read: \(fault.goMessage)")
         }
         return request.body
     }
 
     /// Returns a parameter that counts something, or the default if it is missing.
-    func count(_ name: String, default fallback: Int) throws(FaultRefusal) -> Int {
+    func count(_ name: String, default fallback: Int) throws(FaultError) -> Int {
         guard let text = query[name] else { return fallback }
         if let number = Int(text), number >= 0 {
             return number
         }
-        throw FaultRefusal("\(name): must be a whole number of at least 0, not \(GoQuote.quote(text))")
+        throw FaultError("\(name): must be a whole number of at least 0, not \(GoQuote.quote(text))")
     }
 
     /// Returns the body's JSON object. An empty body counts as `{}`.
@@ -124,7 +124,7 @@ struct SimCall {
 enum SimResult {
     case reply(Reply)
     /// The shell performs the command after this turn, and responds with the state of the clock.
-    case order(ControlOrder)
+    case command(ControlCommand)
 
     static func json(_ members: JSONMembers) -> SimResult {
         .reply(.json(members))
@@ -156,8 +156,8 @@ struct SimAccess: Sendable {
     ///
     /// - Parameter isWebUI: true for the web UI's static files. They are not secret, and a browser cannot send a token
     ///   for them. The web UI sends the token with its own API requests.
-    func refusal(of request: Request, isPage: Bool = false) -> String? {
-        if !token.isEmpty, isPage || isEqual(Self.given(in: request)) {
+    func rejectionReason(of request: Request, isWebUI: Bool = false) -> String? {
+        if !token.isEmpty, isWebUI || isEqual(Self.providedToken(in: request)) {
             return nil
         }
 
@@ -192,7 +192,7 @@ struct SimAccess: Sendable {
         return name.equalsIgnoringASCIICase("localhost") || IPAddress(name)?.isLoopback ?? false
     }
 
-    private static func given(in request: Request) -> String {
+    private static func providedToken(in request: Request) -> String {
         if let token = request.headers[.simToken] {
             return token
         }
@@ -201,12 +201,12 @@ struct SimAccess: Sendable {
     }
 
     /// Compares a token with the expected one in constant time.
-    private func isEqual(_ given: String) -> Bool {
-        let given = Array(given.utf8)
+    private func isEqual(_ providedToken: String) -> Bool {
+        let providedToken = Array(providedToken.utf8)
         let token = Array(token.utf8)
-        var difference = given.count ^ token.count
+        var difference = providedToken.count ^ token.count
         for (index, byte) in token.enumerated() {
-            difference |= Int(byte ^ (index < given.count ? given[index] : 0))
+            difference |= Int(byte ^ (index < providedToken.count ? providedToken[index] : 0))
         }
 
         return difference == 0

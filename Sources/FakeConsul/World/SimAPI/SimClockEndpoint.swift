@@ -3,7 +3,7 @@
 /// The virtual clock. It runs at any rate, or is paused.
 enum SimClockEndpoint {
     static let operations: [SimAPI.Operation] = [
-        (.get, "/sim/v1/clock", { _ in .order(.readClock) }),
+        (.get, "/sim/v1/clock", { _ in .command(.readClock) }),
         (.put, "/sim/v1/clock", set),
         (.post, "/sim/v1/clock/advance", advance),
         (.post, "/sim/v1/clock/sleep", sleep),
@@ -16,21 +16,21 @@ enum SimClockEndpoint {
         try fields.finish()
 
         if let rate, !VirtualClock.rates.contains(rate) {
-            throw FaultRefusal("rate: must be from 0.001 to 1000000, not \(GoFloat.json(rate))")
+            throw FaultError("rate: must be from 0.001 to 1000000, not \(GoFloat.json(rate))")
         }
 
         switch mode {
         case "paused":
             if rate != nil {
-                throw FaultRefusal("rate: cannot be combined with mode paused")
+                throw FaultError("rate: cannot be combined with mode paused")
             }
-            return .order(.pause)
+            return .command(.pause)
         case "running":
-            return .order(.resume(rate: rate ?? 1))
+            return .command(.resume(rate: rate ?? 1))
         case nil:
-            return .order(.resume(rate: try fields.required("mode", rate)))
+            return .command(.resume(rate: try fields.required("mode", rate)))
         case let mode?:
-            throw FaultRefusal("mode: must be running or paused, not \(GoQuote.quote(mode))")
+            throw FaultError("mode: must be running or paused, not \(GoQuote.quote(mode))")
         }
     }
 
@@ -42,21 +42,21 @@ enum SimClockEndpoint {
         let heartbeats = try Heartbeats(clients, dead: try fields.texts("dead", upTo: 10_000) ?? [])
         try fields.finish()
         guard let duration else {
-            guard isToNextEvent else { throw FaultRefusal("pass either by or to_next_event") }
-            return .order(.advanceToNextEvent(heartbeats))
+            guard isToNextEvent else { throw FaultError("pass either by or to_next_event") }
+            return .command(.advanceToNextEvent(heartbeats))
         }
 
         if isToNextEvent {
-            throw FaultRefusal("pass either by or to_next_event")
+            throw FaultError("pass either by or to_next_event")
         }
 
-        return .order(.advance(by: duration, heartbeats))
+        return .command(.advance(by: duration, heartbeats))
     }
 
     private static func sleep(_ call: SimCall) throws -> SimResult {
         var fields = try call.fields()
         let duration = try fields.duration("for")
         try fields.finish()
-        return .order(.sleep(try fields.required("for", duration)))
+        return .command(.sleep(try fields.required("for", duration)))
     }
 }

@@ -54,7 +54,7 @@ enum SimFailureEndpoint {
         do throws(SettingError) {
             try call.world.fail(failure)
         } catch {
-            throw FaultRefusal(error.description)
+            throw FaultError(error.description)
         }
 
         return .json(failure.state(isActive: true))

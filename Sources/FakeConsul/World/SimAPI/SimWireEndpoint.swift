@@ -42,7 +42,7 @@ enum SimJournalEndpoint {
     static let operations: [SimAPI.Operation] = [
         (.get, "/sim/v1/journal", list),
         (.get, "/sim/v1/journal/summary", summarize),
-        (.delete, "/sim/v1/journal", forget),
+        (.delete, "/sim/v1/journal", clear),
         (.post, "/sim/v1/journal/verify", verify),
     ]
 
@@ -78,9 +78,9 @@ enum SimJournalEndpoint {
         )
     }
 
-    private static func forget(_ call: SimCall) -> SimResult {
+    private static func clear(_ call: SimCall) -> SimResult {
         let count = call.cluster.journal.inOrder.count
-        call.cluster.journal.forget()
+        call.cluster.journal.clear()
         return .json(["forgotten": count])
     }
 

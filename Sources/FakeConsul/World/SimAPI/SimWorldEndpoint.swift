@@ -17,10 +17,10 @@ enum SimWorldEndpoint {
             }
         ),
         (.get, "/sim/v1/history", history),
-        (.get, "/sim/v1/live", { _ in .order(.watch) }),
-        (.get, "/sim/v1/scenarios", { _ in .order(.play(.list)) }),
+        (.get, "/sim/v1/live", { _ in .command(.watch) }),
+        (.get, "/sim/v1/scenarios", { _ in .command(.play(.list)) }),
         (.post, "/sim/v1/scenarios/", play),
-        (.post, recordings, { .order(.play(.recording(try $0.body()))) }),
+        (.post, recordings, { .command(.play(.recording(try $0.body()))) }),
         (.get, "/sim/v1/exporter/metrics", export),
         (.get, "/sim/v1/agents/", forward),
         (.put, "/sim/v1/agents/", forward),
@@ -46,15 +46,15 @@ enum SimWorldEndpoint {
         try fields.finish()
 
         if names.isEmpty {
-            throw FaultRefusal("agents: must name at least one agent")
+            throw FaultError("agents: must name at least one agent")
         }
 
-        return .order(.listen(try call.cluster.agents(named: names, in: "agents").map(\.number)))
+        return .command(.listen(try call.cluster.agents(named: names, in: "agents").map(\.number)))
     }
 
     private static func reset(_ call: SimCall) throws -> SimResult {
         try call.fields().finish()
-        return .order(.reset)
+        return .command(.reset)
     }
 
     private static func history(_ call: SimCall) -> SimResult {
@@ -68,7 +68,7 @@ enum SimWorldEndpoint {
         var fields = try call.fields()
         let seed = try fields.integer("seed", in: 0...Int.max)
         try fields.finish()
-        return .order(.play(.scenario(name: call.tail, seed: UInt64(seed ?? 1))))
+        return .command(.play(.scenario(name: call.tail, seed: UInt64(seed ?? 1))))
     }
 
     private static func export(_ call: SimCall) throws -> SimResult {
@@ -76,7 +76,7 @@ enum SimWorldEndpoint {
         if let name = call.query["agent"] {
             target.agent = try call.cluster.agents(named: [name], in: "agent")[0].number
         }
-        return .order(.export(target))
+        return .command(.export(target))
     }
 
     /// Forwards a request to an agent. The web UI needs this, because it may only send requests to its own origin.
@@ -99,6 +99,6 @@ enum SimWorldEndpoint {
             request.headers[header] = nil
         }
 
-        return .order(.forward(request, agent: agent.number))
+        return .command(.forward(request, agent: agent.number))
     }
 }

@@ -15,17 +15,17 @@ final class Rerun {
     /// The release of the agents that get the requests, and that of the servers' state behind them.
     private let release, servers: ConsulRelease
     /// The run to compare with; nil if this is the recorded one.
-    private let model: Rerun?
+    private let reference: Rerun?
     /// The requests to agents, as the clients of this run sent them; nil for DNS.
     private var requests: [Request?] = []
     /// The response to each request to an agent, in request order; nil if there was none.
-    private(set) var answers: [RunAnswer?] = []
+    private(set) var responses: [RerunResponse?] = []
     /// The completed requests in response order, each with the number of requests sent before its response.
     private var history: [(request: Int, sent: Int)] = []
     /// The number of responses in the reference run's history that the clients have waited for.
     private var awaited = 0
     private var open: [RequestID: OpenRequest] = [:]
-    private var refusedWrites: [OpenRequest] = []
+    private var rejectedWrites: [OpenRequest] = []
     private var ids = IssuedIDs()
     private var probes = RecordedProbes()
     /// The results of the recorded run's fetches, in order. Another run may have another leader, and fetch more often.
@@ -33,7 +33,7 @@ final class Rerun {
     private var fetchCounts: [FetchRequest: Int] = [:]
 
     /// How long clients wait for a response that they already had at this point of the recording.
-    private static let patience = Duration.seconds(1)
+    private static let responseTimeout = Duration.seconds(1)
     /// The ID of a write that is executed although it was rejected.
     private static let forcedID = RequestID(slot: .min, serial: 1)
 
@@ -49,7 +49,7 @@ final class Rerun {
         _ recording: Recording,
         as release: ConsulRelease,
         agents: ConsulRelease? = nil,
-        following model: Rerun? = nil,
+        following reference: Rerun? = nil,
         until wanted: Set<Int>? = nil
     ) throws(SettingError) {
         var recording = recording
@@ -57,28 +57,28 @@ final class Rerun {
         servers = release
         recording.origin.configuration.release = self.release
         replay = try Replay(recording)
-        self.model = model
+        self.reference = reference
         replay.prepare = { [unowned self] in prepare($0) }
-        replay.onEffect = { [unowned self] in note($0) }
+        replay.onEffect = { [unowned self] in record($0) }
 
         while try replay.step() {
-            if model != nil {
-                carryOut()
+            if reference != nil {
+                performEffects()
             }
-            if let wanted, wanted.allSatisfy({ $0 < answers.count && answers[$0] != nil }) {
+            if let wanted, wanted.allSatisfy({ $0 < responses.count && responses[$0] != nil }) {
                 return
             }
         }
 
-        waitForAnswers(beforeRequest: .max)
+        waitForResponses(beforeRequest: .max)
     }
 
     private var cluster: Cluster { replay.world.cluster }
-    private var recorded: Rerun { model?.recorded ?? self }
+    private var recorded: Rerun { reference?.recorded ?? self }
 
     // MARK: Clients
 
-    private func prepare(_ fact: Fact) -> Fact {
+    private func prepare(_ input: Input) -> Input {
         // A server may have restarted.
         if servers != release {
             for agent in cluster.serverAgents {
@@ -86,33 +86,33 @@ final class Rerun {
             }
         }
 
-        switch fact {
+        switch input {
         case .request(let request, let id, let agent?):
-            waitForAnswers(beforeRequest: answers.count)
-            let own = ids.translated(model?.requests[answers.count] ?? request)
+            waitForResponses(beforeRequest: responses.count)
+            let own = ids.translated(reference?.requests[responses.count] ?? request)
             begin(id, own, at: agent)
             return .request(own, id, agent: agent)
         case .dns(_, let id, let agent, _, _):
-            waitForAnswers(beforeRequest: answers.count)
+            waitForResponses(beforeRequest: responses.count)
             begin(id, nil, at: agent)
         case .probe(let id, let result):
-            if model != nil {
+            if reference != nil {
                 return probes.report(id, result, recorded.probes)
             }
             probes.cancel(id)
         case .fetched(_, let request, let result):
-            if model != nil {
-                return .effects
+            if reference != nil {
+                return .effectsTaken
             }
             fetchResults[request, default: []].append(result)
         case .reload(let agent, var record?, let files):
             record.release = release
             return .reload(agent: agent, record, files)
-        case .joined(let process, var agents):
+        case .processJoined(let process, var agents):
             for index in agents.indices {
                 agents[index].configuration.release = release
             }
-            return .joined(process: process, agents)
+            return .processJoined(process: process, agents)
         case .checkpoint(var saved?):
             for index in saved.agents.indices {
                 saved.agents[index].record.configuration.release = release
@@ -122,64 +122,65 @@ final class Rerun {
             break
         }
 
-        return fact
+        return input
     }
 
     private func begin(_ id: RequestID, _ request: Request?, at agent: Int) {
-        open[id] = OpenRequest(number: answers.count, agent: agent)
+        open[id] = OpenRequest(number: responses.count, agent: agent)
         requests.append(request)
-        answers.append(nil)
+        responses.append(nil)
     }
 
     /// Advances the clock until the clients have the responses that they had when they sent this request.
-    private func waitForAnswers(beforeRequest number: Int) {
-        guard let model else { return }
-        while awaited < model.history.count, model.history[awaited].sent <= number {
-            let request = model.history[awaited].request
-            wait { answers[request] != nil }
+    private func waitForResponses(beforeRequest number: Int) {
+        guard let reference else { return }
+        while awaited < reference.history.count, reference.history[awaited].sent <= number {
+            let request = reference.history[awaited].request
+            wait { responses[request] != nil }
             awaited += 1
         }
     }
 
     private func wait(until condition: () -> Bool) {
-        let end = cluster.now + Self.patience
-        carryOut()
+        let end = cluster.now + Self.responseTimeout
+        performEffects()
         while !condition(), let event = cluster.machines.nextDeadline, event <= end {
             cluster.advance(to: event)
-            carryOut()
+            performEffects()
         }
     }
 
     // MARK: Responses
 
-    private func carryOut() {
+    private func performEffects() {
         while !cluster.effects.isEmpty {
             replay.takeEffects()
         }
-        while open[Self.forcedID] == nil, !refusedWrites.isEmpty {
-            force(refusedWrites.removeFirst())
+        while open[Self.forcedID] == nil, !rejectedWrites.isEmpty {
+            force(rejectedWrites.removeFirst())
         }
     }
 
-    private func note(_ effect: Effect) {
+    private func record(_ effect: Effect) {
         switch effect {
         case .respond(let id, let response), .begin(let id, let response):
-            answered(id, RunAnswer(response))
-        case .hangUp(let id, let manner, let response):
-            answered(id, RunAnswer(manner.seen(of: response)))
+            recordResponse(id, RerunResponse(response))
+        case .hangUp(let id, let mode, let response):
+            recordResponse(id, RerunResponse(mode.deliveredPart(of: response)))
         case .drop(let id):
-            answered(id, RunAnswer(nil))
-        case .answerDNS(let id, let message):
-            answered(id, RunAnswer(dns: message))
+            recordResponse(id, RerunResponse(nil))
+        case .respondDNS(let id, let message):
+            recordResponse(id, RerunResponse(dns: message))
         case .probe(let id, let request):
             if let result = probes.begin(id, request) {
                 replay.world.report(.probe(id, result))
             }
         case .cancelProbe(let id):
             probes.cancel(id)
-        case .fetch(let agent, let request) where model != nil:
+        case .fetch(let agent, let request) where reference != nil:
             let results = recorded.fetchResults[request] ?? []
-            let result = results.dropFirst(fetchCounts[request] ?? 0).first ?? results.last ?? .refused(request)
+            let result =
+                results.dropFirst(fetchCounts[request] ?? 0).first ?? results.last ?? .connectionRefused(request)
             fetchCounts[request, default: 0] += 1
             replay.world.report(.fetched(agent: agent, request, result))
         default:
@@ -187,32 +188,32 @@ final class Rerun {
         }
     }
 
-    private func answered(_ id: RequestID, _ answer: RunAnswer) {
+    private func recordResponse(_ id: RequestID, _ response: RerunResponse) {
         guard let item = open.removeValue(forKey: id) else { return }
 
         let isForced = id == Self.forcedID
         if !isForced {
-            answers[item.number] = answer
-            history.append((item.number, answers.count))
+            responses[item.number] = response
+            history.append((item.number, responses.count))
         }
 
-        guard let before = model?.answers[item.number] else { return }
+        guard let before = reference?.responses[item.number] else { return }
 
         let isWrite = requests[item.number].map { $0.method != .get && $0.method != .head } ?? false
-        if answer.isRefusal, !before.isRefusal, isWrite, !isForced {
-            return refusedWrites.append(item)
+        if response.isError, !before.isError, isWrite, !isForced {
+            return rejectedWrites.append(item)
         }
 
-        ids.learn(before, answer)
+        ids.learn(before, response)
     }
 
     /// Executes a rejected write as the reference run's release would, bypassing wire rules.
     private func force(_ item: OpenRequest) {
-        guard let request = requests[item.number], let model else { return }
+        guard let request = requests[item.number], let reference else { return }
 
-        cluster.behave(as: model.release, servers: model.servers)
+        cluster.behave(as: reference.release, servers: reference.servers)
         open[Self.forcedID] = item
-        replay.world.ask(request, id: Self.forcedID, at: item.agent)
+        replay.world.dispatch(request, id: Self.forcedID, at: item.agent)
         cluster.settle()
         wait { open[Self.forcedID] == nil }
         open[Self.forcedID] = nil
@@ -227,7 +228,7 @@ extension Cluster {
             agent.identity.release = release
             agent.server?.store.release = servers
         }
-        forgetBodies()
+        clearBodyCaches()
     }
 }
 
@@ -254,13 +255,13 @@ private struct RecordedProbes {
     }
 
     /// Returns the input that delivers the result of a recorded probe to the same probe in this run.
-    mutating func report(_ id: ProbeID, _ result: ProbeResult, _ recorded: RecordedProbes) -> Fact {
+    mutating func report(_ id: ProbeID, _ result: ProbeResult, _ recorded: RecordedProbes) -> Input {
         guard let request = recorded.requests[id] else { return .probe(id, result) }
-        guard let place = open.firstIndex(where: { $0.request == request }) else {
+        guard let index = open.firstIndex(where: { $0.request == request }) else {
             early[request] = result
-            return .effects
+            return .effectsTaken
         }
-        return .probe(open.remove(at: place).id, result)
+        return .probe(open.remove(at: index).id, result)
     }
 }
 
@@ -269,36 +270,36 @@ private struct RecordedProbes {
 /// Clients send back what they were given: a session ID, a token, the index of a blocking query. If a rerun generates a
 /// different ID, its requests must use that one.
 struct IssuedIDs {
-    private var own: [String: String] = [:]
+    private var replacements: [String: String] = [:]
 
     /// Learns replacements by comparing two responses to the same request.
-    mutating func learn(_ recorded: RunAnswer, _ answer: RunAnswer) {
+    mutating func learn(_ recorded: RerunResponse, _ response: RerunResponse) {
         for header in [HTTPHeader.consulIndex, .consulContentHash] {
-            if let old = recorded.headers[header], let new = answer.headers[header] {
-                note(old, new)
+            if let old = recorded.headers[header], let new = response.headers[header] {
+                record(old, new)
             }
         }
 
-        if recorded.body == answer.body {
+        if recorded.body == response.body {
             return
         }
 
         var values: [String: ArraySlice<String>] = [:]
-        for field in answer.fields {
+        for field in response.fields {
             values[field.path, default: []].append(field.value)
         }
 
         for (path, old) in recorded.fields {
             guard let new = values[path]?.popFirst() else { continue }
-            if Self.isIndex(path) || UUIDText.isValid(old) && UUIDText.isValid(new) && own[old] == nil {
-                note(old, new)
+            if Self.isIndex(path) || UUIDText.isValid(old) && UUIDText.isValid(new) && replacements[old] == nil {
+                record(old, new)
             }
         }
     }
 
-    private mutating func note(_ old: String, _ new: String) {
-        if old != new || own[old] != nil {
-            own[old] = new
+    private mutating func record(_ old: String, _ new: String) {
+        if old != new || replacements[old] != nil {
+            replacements[old] = new
         }
     }
 
@@ -309,7 +310,7 @@ struct IssuedIDs {
 
     /// Returns the request as this run's client would send it.
     func translated(_ request: Request) -> Request {
-        if own.isEmpty {
+        if replacements.isEmpty {
             return request
         }
 
@@ -342,7 +343,7 @@ struct IssuedIDs {
     /// IDs and hashes are replaced anywhere, but numbers only after `index` or `cas`: `?index=12`, `"Index": 12`.
     private func translated(_ text: [UInt8]) -> [UInt8] {
         text.replacingWords { before, word in
-            guard let new = own[word] else { return nil }
+            guard let new = replacements[word] else { return nil }
 
             if UInt64(word) == nil {
                 return new

@@ -11,9 +11,9 @@ package struct UpgradeReport {
         var count = 0
         /// The number of the first request among all requests to agents.
         let first: Int
-        let difference: AnswerDifference
+        let difference: ResponseDifference
         /// The statuses and the message, or the names of fields.
-        var words: [String]
+        var details: [String]
         /// The reason for the difference.
         var change: Change?
 
@@ -61,8 +61,8 @@ package struct UpgradeReport {
             try UpgradeReport(recording, before, from: from, to: to, agents: from),
         ]
 
-        for place in mixed.indices {
-            mixed[place].findings.removeAll { $0.difference.kind == .added }
+        for index in mixed.indices {
+            mixed[index].findings.removeAll { $0.difference.kind == .added }
         }
     }
 
@@ -76,7 +76,7 @@ package struct UpgradeReport {
         self.from = from
         self.to = to
         self.agents = agents
-        requestCount = before.answers.count
+        requestCount = before.responses.count
         let after = try Rerun(recording, as: to, agents: agents, following: before)
         findings = Comparison(recording).findings(before, after)
         try explain(recording, before)
@@ -98,8 +98,8 @@ package struct UpgradeReport {
         // number.
         var reseeded = recording
         reseeded.origin.seed &+= 1
-        let chance = try isSeen(in: reseeded, before, without: changes[...])
-        findings = zip(findings, chance).filter { !$0.1 }.map(\.0)
+        let isNoise = try isReproduced(in: reseeded, before, without: changes[...])
+        findings = zip(findings, isNoise).filter { !$0.1 }.map(\.0)
         var known: [Int: [Bool]] = [:]
 
         for number in findings.indices {
@@ -108,7 +108,7 @@ package struct UpgradeReport {
             while with - without > 1 {
                 let middle = (without + with) / 2
                 if known[middle] == nil {
-                    known[middle] = try isSeen(in: recording, before, without: changes[middle...])
+                    known[middle] = try isReproduced(in: recording, before, without: changes[middle...])
                 }
 
                 if known[middle]?[number] ?? false {
@@ -125,7 +125,7 @@ package struct UpgradeReport {
     }
 
     /// Returns, for each finding, whether it still occurs when some of the changes are left out.
-    private func isSeen(
+    private func isReproduced(
         in recording: Recording,
         _ before: Rerun,
         without left: ArraySlice<Change>
@@ -150,13 +150,13 @@ package struct UpgradeReport {
     private mutating func merge() {
         var merged: [Finding] = []
         for finding in findings {
-            let place = merged.firstIndex {
+            let index = merged.firstIndex {
                 $0.first == finding.first && $0.difference.kind == finding.difference.kind
                     && $0.change == finding.change
             }
 
-            if let place {
-                merged[place].words += finding.words
+            if let index {
+                merged[index].details += finding.details
             } else {
                 merged.append(finding)
             }
@@ -168,9 +168,9 @@ package struct UpgradeReport {
 
 extension Rerun {
     /// Compares the responses of two runs to the same request.
-    fileprivate func differences(from before: Rerun, at number: Int) -> [AnswerDifference: String] {
-        guard let old = before.answers[number] else { return [:] }
-        return (answers[number] ?? RunAnswer(nil)).differences(from: old)
+    fileprivate func differences(from before: Rerun, at number: Int) -> [ResponseDifference: String] {
+        guard let old = before.responses[number] else { return [:] }
+        return (responses[number] ?? RerunResponse(nil)).differences(from: old)
     }
 }
 
@@ -178,16 +178,16 @@ extension Rerun {
 private struct Comparison {
     private struct Key: Hashable {
         let request: String
-        let difference: AnswerDifference
+        let difference: ResponseDifference
     }
 
     /// The requests to agents.
-    private let requests: [Fact]
+    private let requests: [Input]
     private let router = Router(World.routes)
 
     init(_ recording: Recording) {
-        requests = recording.facts.map(\.fact).filter { fact in
-            switch fact {
+        requests = recording.inputs.map(\.fact).filter { input in
+            switch input {
             case .request(_, _, agent: .some), .dns: true
             default: false
             }
@@ -197,7 +197,7 @@ private struct Comparison {
     /// Returns the differences in the order in which they first occur.
     func findings(_ before: Rerun, _ after: Rerun) -> [UpgradeReport.Finding] {
         var findings: [UpgradeReport.Finding] = []
-        var places: [Key: Int] = [:]
+        var indexes: [Key: Int] = [:]
         for (number, request) in requests.enumerated() {
             let differences = after.differences(from: before, at: number)
             if differences.isEmpty {
@@ -205,24 +205,24 @@ private struct Comparison {
             }
 
             let (kind, name) = describe(request)
-            for (difference, words) in differences.sorted(by: { $0.key < $1.key }) {
+            for (difference, details) in differences.sorted(by: { $0.key < $1.key }) {
                 let key = Key(request: kind, difference: difference)
-                if places[key] == nil {
-                    places[key] = findings.count
+                if indexes[key] == nil {
+                    indexes[key] = findings.count
                     findings.append(
                         .init(
                             request: name,
                             first: number,
                             difference: difference,
-                            words: [words]
+                            details: [details]
                         )
                     )
                 }
 
-                guard let place = places[key] else { continue }
+                guard let index = indexes[key] else { continue }
 
-                findings[place].count += 1
-                findings[place].requests.insert(name)
+                findings[index].count += 1
+                findings[index].requests.insert(name)
             }
         }
 
@@ -230,8 +230,8 @@ private struct Comparison {
     }
 
     /// Returns the method and the route of a request, and its method and path.
-    private func describe(_ fact: Fact) -> (kind: String, name: String) {
-        switch fact {
+    private func describe(_ input: Input) -> (kind: String, name: String) {
+        switch input {
         case .request(let request, _, _):
             let name = "\(request.method.name) \(Redaction.path(request.rawPath))"
             guard case .route(let route, _) = router.match(GoPath.clean(request.path)) else {
@@ -323,10 +323,10 @@ extension UpgradeReport.Finding {
     }
 
     private var outcome: String {
-        let fields = words.prefix(5).map { $0.isEmpty ? "content" : "`\($0)`" }.joined(separator: ", ")
-        let names = words.count > 5 ? "\(fields) and \(words.count - 5) more" : fields
+        let fields = details.prefix(5).map { $0.isEmpty ? "content" : "`\($0)`" }.joined(separator: ", ")
+        let names = details.count > 5 ? "\(fields) and \(details.count - 5) more" : fields
         return switch difference.kind {
-        case .refused, .status, .accepted, .reworded: words[0]
+        case .refused, .status, .accepted, .reworded: details[0]
         case .missing: "the answer no longer has \(names)"
         case .changed: "the answer has another \(names)"
         case .added: "the answer also has \(names)"

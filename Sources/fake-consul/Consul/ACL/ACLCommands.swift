@@ -61,14 +61,14 @@ extension Subcommand {
     private static func listRecords(_ kind: ACLKind) -> Subcommand {
         consul("acl \(kind.word) list") { call in
             let records = try ACLRecords(kind, call)
-            let answer = try call.explaining("Failed to retrieve the \(kind.name) list") {
+            let response = try call.withErrorPrefix("Failed to retrieve the \(kind.name) list") {
                 try records.consul.get(
                     kind.listPath,
                     call.lacks("method") ? [] : [(name: "authmethod", value: call.text("method"))]
                 )
             }
 
-            try records.show(answer)
+            try records.show(response)
         }
     }
 
@@ -79,7 +79,7 @@ extension Subcommand {
             let isPolicy = kind.record == .policy
             let id = isNamed ? call.text("name") : try records.selected("read")
             let shown = isPolicy ? "\(isNamed ? "name" : "id"):\(id)" : id
-            let record = try call.explaining("Error reading \(kind.name) \(GoQuote.quote(shown))") {
+            let record = try call.withErrorPrefix("Error reading \(kind.name) \(GoQuote.quote(shown))") {
                 try isNamed && kind.id == "ID" ? records.find(named: id) : records.find(id)
             }
 
@@ -110,11 +110,11 @@ extension Subcommand {
                     "Cannot use both -expanded and -self. Instead, use -expanded and -accessor-id=<accessor id>."
                 )
             }
-            return try tokens.show(try call.explaining("Error reading token") { try tokens.find("self") } ?? .null)
+            return try tokens.show(try call.withErrorPrefix("Error reading token") { try tokens.find("self") } ?? .null)
         }
 
         let id = try tokens.selected("read")
-        let token = try call.explaining("Error reading token \(GoQuote.quote(id))") {
+        let token = try call.withErrorPrefix("Error reading token \(GoQuote.quote(id))") {
             try tokens.find(id, isExpanded ? [("expanded", "true")] : []) ?? .null
         }
 
@@ -126,13 +126,13 @@ extension Subcommand {
         try call.show(json: expanded.json, text: expanded.text(showsMeta: call.isOn("meta")))
     }
 
-    static let bootstrap: Subcommand = consul("acl bootstrap", reach: .servers) { call in
+    static let bootstrap: Subcommand = consul("acl bootstrap", apiOptions: .servers) { call in
         if call.arguments.count > 1 {
             throw CommandError("This command takes up to one argument")
         }
 
-        let secret = try call.explaining("Error reading provided token") {
-            String(decoding: try call.arguments.first.map(Text.read) ?? [], as: UTF8.self).trimmed
+        let secret = try call.withErrorPrefix("Error reading provided token") {
+            String(decoding: try call.arguments.first.map(ArgumentData.read) ?? [], as: UTF8.self).trimmed
         }
         try ACLRecords(.token, call).put(
             "/v1/acl/bootstrap",
@@ -141,7 +141,7 @@ extension Subcommand {
         )
     }
 
-    static let setAgentToken: Subcommand = consul("acl set-agent-token", reach: .servers) { call in
+    static let setAgentToken: Subcommand = consul("acl set-agent-token", apiOptions: .servers) { call in
         let arguments = call.arguments
         let types = ["default", "agent", "recovery", "replication"]
         switch arguments.count {
@@ -156,13 +156,13 @@ extension Subcommand {
             throw CommandError("Error! Too many arguments: expected 2 got \(arguments.count)")
         }
 
-        let token = try Text.data(arguments[1])
+        let token = try ArgumentData.data(arguments[1])
         let consul = try call.consul()
         let type = arguments[0]
         let otherTypes = ["config_file_service_registration"] + since(.dnsToken, ["dns"])
         guard (types + otherTypes).contains(type) else { throw CommandError("Unknown token type") }
 
-        try call.explaining("Failed to set ACL token \(GoQuote.quote(type))") {
+        try call.withErrorPrefix("Failed to set ACL token \(GoQuote.quote(type))") {
             try consul.put(
                 "/v1/agent/token/" + (type == "recovery" ? "agent_recovery" : type),
                 [],
@@ -175,10 +175,10 @@ extension Subcommand {
 
     static let login: [Subcommand] = [
         consul("login", action: login),
-        consul("logout", reach: .servers) { call in
-            try call.takeFlagsOnly()
+        consul("logout", apiOptions: .servers) { call in
+            try call.requireNoArguments()
             let consul = try call.consul()
-            try call.explaining("Error destroying token") { try consul.send("POST", "/v1/acl/logout") }
+            try call.withErrorPrefix("Error destroying token") { try consul.send("POST", "/v1/acl/logout") }
         },
     ]
 
@@ -193,7 +193,7 @@ extension Subcommand {
 
     private static func login(_ call: CommandCall) throws {
         let notes = call.pairs("meta")
-        try call.takeFlagsOnly()
+        try call.requireNoArguments()
 
         for flag in ["method", "token-sink-file"] where call.lacks(flag) {
             throw CommandError("Missing required '-\(flag)' flag")
@@ -217,10 +217,10 @@ extension Subcommand {
         )
 
         let consul = try call.consul()
-        let answer = try call.explaining("Error logging in") {
+        let response = try call.withErrorPrefix("Error logging in") {
             try consul.send("POST", "/v1/acl/login", [], body.json)
         }
-        let secret = JSONValue.reading(answer.body)?.text("SecretID") ?? ""
+        let secret = JSONValue.reading(response.body)?.text("SecretID") ?? ""
 
         do throws(IOError) {
             let sink = call.text("token-sink-file")

@@ -9,9 +9,9 @@ struct ACLKind {
         let flag, member: String
         var type = "string"
         /// The flag's default value.
-        var standard = ""
+        var defaultValue = ""
         /// True if only `create` has the flag.
-        var isFixed = false
+        var isCreateOnly = false
         /// True if an empty value clears the member. Otherwise an empty value changes nothing.
         var canClear = false
     }
@@ -47,9 +47,9 @@ struct ACLKind {
         aliases: ["anonymous": "00000000-0000-0000-0000-000000000002"],
         fields: [
             Field(flag: "name", member: "Name"),
-            Field(flag: "accessor", member: "AccessorID", isFixed: true),
-            Field(flag: "secret", member: "SecretID", isFixed: true),
-            Field(flag: "expires-ttl", member: "ExpirationTTL", type: "duration", isFixed: true),
+            Field(flag: "accessor", member: "AccessorID", isCreateOnly: true),
+            Field(flag: "secret", member: "SecretID", isCreateOnly: true),
+            Field(flag: "expires-ttl", member: "ExpirationTTL", type: "duration", isCreateOnly: true),
         ],
         rows: Subcommand.since(.tokenNames, ["Name"]) + [
             "AccessorID", "SecretID", "Partition", "Namespace", "Description", "Local", "Auth Method", "Create Time",
@@ -93,7 +93,7 @@ struct ACLKind {
         id: "Name",
         required: ["type", "name"],
         fields: [
-            Field(flag: "type", member: "Type", isFixed: true),
+            Field(flag: "type", member: "Type", isCreateOnly: true),
             Field(flag: "name", member: "Name"),
             Field(flag: "display-name", member: "DisplayName"),
             Field(flag: "max-token-ttl", member: "MaxTokenTTL", type: "duration"),
@@ -114,9 +114,9 @@ struct ACLKind {
         record: .bindingRule,
         required: ["method", "bind-type", "bind-name"],
         fields: [
-            Field(flag: "method", member: "AuthMethod", isFixed: true),
+            Field(flag: "method", member: "AuthMethod", isCreateOnly: true),
             Field(flag: "selector", member: "Selector", canClear: true),
-            Field(flag: "bind-type", member: "BindType", standard: "service"),
+            Field(flag: "bind-type", member: "BindType", defaultValue: "service"),
             Field(flag: "bind-name", member: "BindName"),
         ],
         rows: [
@@ -143,7 +143,7 @@ extension ACLKind {
     }
 
     /// Returns the error message for flags that do not select a record.
-    func complaint(_ command: String) -> String {
+    func missingSelectorMessage(_ command: String) -> String {
         let flag = record == .token ? "-accessor-id" : record == .authMethod ? "-name" : "-id"
         if ["update", "clone"].contains(command), record != .policy {
             let article = name.hasPrefix("a") ? "an" : "a"

@@ -7,14 +7,14 @@ import Scenarios
 extension ACLRecords {
     /// Returns a new record, or the current one with the changes that the flags specify.
     func record(changing current: JSONValue?) throws -> JSONValue {
-        let kept = [kind.id] + kind.fields.filter(\.isFixed).map(\.member)
+        let kept = [kind.id] + kind.fields.filter(\.isCreateOnly).map(\.member)
         var record = current ?? .object([])
         if call.isOn("no-merge") {
             record = .object(record.members.filter { kept.contains($0.name) })
         }
 
-        for field in kind.allFields where current == nil || !field.isFixed {
-            var text = call.values[field.flag] ?? field.standard
+        for field in kind.allFields where current == nil || !field.isCreateOnly {
+            var text = call.values[field.flag] ?? field.defaultValue
             if field.type == "duration", (Duration(goText: text) ?? .zero) <= .zero {
                 text = ""
             }
@@ -22,7 +22,7 @@ extension ACLRecords {
             if field.flag == "rules" {
                 let action = current == nil ? "Error loading rules" : "Error loading data source"
                 text = String(
-                    decoding: try call.explaining(action) { try Text.load(text) },
+                    decoding: try call.withErrorPrefix(action) { try ArgumentData.load(text) },
                     as: UTF8.self
                 )
             }
@@ -83,7 +83,7 @@ extension ACLRecords {
         }
 
         let action = isNew ? "Cannot specify -bind-vars" : "-bind-vars cannot be specified"
-        throw call.misuse("\(action) when -bind-type is not templated-policy", gap: "\n")
+        throw call.usageError("\(action) when -bind-type is not templated-policy", gap: "\n")
     }
 
     private func templatedPolicies(known: [JSONValue], isNew: Bool) throws -> [JSONValue] {
@@ -148,7 +148,7 @@ extension ACLRecords {
         try given.names.map { ["ID": "", "Name": .string($0)] }
             + given.ids.map { id in
                 // Consul omits the ID from this message.
-                let id = try call.explaining("Error resolving \(other.name) ID ") {
+                let id = try call.withErrorPrefix("Error resolving \(other.name) ID ") {
                     try self.id(from: id, of: other)
                 }
                 return ["ID": .string(id), "Name": ""]
@@ -212,11 +212,11 @@ extension ACLRecords {
                 throw CommandError("Cannot use command line arguments with '-config' flag\(isNew ? "s" : "")")
             }
 
-            let text = try call.explaining("Error loading configuration file") {
-                try Text.load(call.text("config"))
+            let text = try call.withErrorPrefix("Error loading configuration file") {
+                try ArgumentData.load(call.text("config"))
             }
             let what = isNew ? "Error parsing JSON configuration file" : "Error parsing JSON for auth method config"
-            configuration = try call.explaining(what) {
+            configuration = try call.withErrorPrefix(what) {
                 try JSONValue(parsing: text).object(as: "map[string]interface {}")
             }
         }
@@ -237,7 +237,7 @@ extension ACLRecords {
 
             var text = call.text(flag)
             if member == "CACert" {
-                let bytes = try call.explaining("Invalid '-\(flag)' value") { try Text.load(text) }
+                let bytes = try call.withErrorPrefix("Invalid '-\(flag)' value") { try ArgumentData.load(text) }
                 if bytes.isEmpty {
                     throw CommandError("Kubernetes CA Cert is empty")
                 }

@@ -62,13 +62,13 @@ struct ACLRecords {
         }
 
         if prefix.isEmpty, name.isEmpty {
-            throw CommandError(kind.complaint(command))
+            throw CommandError(kind.missingSelectorMessage(command))
         }
         if kind.id == "Name" {
             return name
         }
 
-        return try call.explaining("Error determining \(kind.name) \(command == "clone" ? "Accessor " : "")ID") {
+        return try call.withErrorPrefix("Error determining \(kind.name) \(command == "clone" ? "Accessor " : "")ID") {
             if !prefix.isEmpty {
                 return try id(from: prefix, of: kind)
             }
@@ -89,7 +89,7 @@ struct ACLRecords {
     func find(named name: String) throws -> JSONValue? {
         let path = "\(kind.path)/name/\(name)".escaped
         guard kind.record == .policy else { return try consul.find(path) }
-        return try call.explaining("Failed to find policy with name \(name)") { try consul.find(path) }
+        return try call.withErrorPrefix("Failed to find policy with name \(name)") { try consul.find(path) }
     }
 
     func missing(_ id: String, isNamed: Bool) -> CommandError {
@@ -98,7 +98,7 @@ struct ACLRecords {
 
     /// Sends a write, and prints the record in the response.
     func put(_ path: String, _ body: JSONValue?, orFail action: String) throws {
-        try show(try call.explaining(action) { try consul.put(path.escaped, [], body) })
+        try show(try call.withErrorPrefix(action) { try consul.put(path.escaped, [], body) })
     }
 
     func create() throws {
@@ -112,7 +112,7 @@ struct ACLRecords {
     func update() throws {
         let id = try selected("update")
         let name = "\(kind.name) \(GoQuote.quote(id))"
-        let current = try call.explaining(
+        let current = try call.withErrorPrefix(
             kind.record == .policy ? "Error reading \(name)" : "Error when retrieving current \(kind.name)"
         ) { try find(id) }
         guard let current else { throw missing(id, isNamed: kind.id == "Name") }
@@ -137,21 +137,21 @@ struct ACLRecords {
     func delete() throws {
         let id = try selected("delete")
         let name = GoQuote.quote(id)
-        try call.explaining("Error deleting \(kind.name) \(name)") {
+        try call.withErrorPrefix("Error deleting \(kind.name) \(name)") {
             do {
                 try consul.delete("\(kind.path)/\(id)".escaped)
-            } catch let refusal as ConsulClient.Refusal where kind.record == .policy {
+            } catch let failure as ConsulClient.StatusError where kind.record == .policy {
                 // Consul closes this response before it reads the error message.
-                throw ConsulClient.Refusal(status: refusal.status, text: "")
+                throw ConsulClient.StatusError(status: failure.status, text: "")
             }
         }
 
         Terminal.print("\(kind.title) \(name) deleted successfully")
     }
 
-    func show(_ answer: JSONValue) throws {
+    func show(_ response: JSONValue) throws {
         let showsMeta = call.isOn("meta")
-        if case .array(let records) = answer {
+        if case .array(let records) = response {
             let json = records.map { kind.json(of: $0, isListed: true) }
             return try call.show(
                 json: .array(json),
@@ -159,7 +159,7 @@ struct ACLRecords {
             )
         }
 
-        try call.show(json: kind.json(of: answer), text: kind.text(of: answer, showsMeta: showsMeta))
+        try call.show(json: kind.json(of: response), text: kind.text(of: response, showsMeta: showsMeta))
     }
 }
 
@@ -169,7 +169,7 @@ extension CommandCall {
         // The type of a binding rule has a default value.
         for flag in flags where lacks(flag) && (flag != "bind-type" || values[flag] != nil) {
             let isOld = [.policy, .role].contains(kind.record) && !Subcommand.release.has(.requiredFlagText)
-            throw misuse("Missing \(isOld ? "require" : "required") '-\(flag)' flag", gap: "\n")
+            throw usageError("Missing \(isOld ? "require" : "required") '-\(flag)' flag", gap: "\n")
         }
     }
 }

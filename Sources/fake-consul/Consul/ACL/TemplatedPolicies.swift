@@ -10,7 +10,7 @@ extension CommandCall {
     ///   - file: the flag with a file in HCL or JSON.
     func templatedPolicies(named flag: String, orIn file: String) throws -> [JSONValue] {
         var policies: [JSONValue] = []
-        if let name = given(flag) {
+        if let name = nonEmptyValue(flag) {
             policies.append(
                 .some(
                     ("TemplateName", .string(name)),
@@ -19,9 +19,9 @@ extension CommandCall {
             )
         }
 
-        guard let file = given(file) else { return policies }
+        guard let file = nonEmptyValue(file) else { return policies }
 
-        let text = String(decoding: try Text.load("@" + file), as: UTF8.self)
+        let text = String(decoding: try ArgumentData.load("@" + file), as: UTF8.self)
         let isJSON = text.trimmed.hasPrefix("{")
         let document = isJSON ? try JSONValue(parsing: Array(text.utf8)) : try HCL.decode(text)
         for templates in document["TemplatedPolicy"]?.occurrences ?? [] {
@@ -89,7 +89,7 @@ extension Subcommand {
     )
 
     private static let listTemplates: Subcommand = consul("acl templated-policy list") { call in
-        let templates = try call.ask(
+        let templates = try call.fetch(
             "/v1/acl/templated-policies",
             or: "Failed to retrieve the templated policies list"
         )
@@ -97,12 +97,12 @@ extension Subcommand {
     }
 
     private static let readTemplate: Subcommand = consul("acl templated-policy read") { call in
-        guard let name = call.given("name") else {
+        guard let name = call.nonEmptyValue("name") else {
             throw CommandError("Must specify the -name parameter")
         }
 
         let consul = try call.consul()
-        let template = try call.explaining("Error reading templated policy \(GoQuote.quote(name))") {
+        let template = try call.withErrorPrefix("Error reading templated policy \(GoQuote.quote(name))") {
             try consul.find("/v1/acl/templated-policy/name/" + name.escaped)
         }
         guard let template else {
@@ -147,12 +147,12 @@ extension Subcommand {
         }
 
         let path = "/v1/acl/templated-policy/preview/" + templates[0].text("TemplateName")
-        let answer = try call.explaining("Failed to generate the templated policy preview") {
+        let response = try call.withErrorPrefix("Failed to generate the templated policy preview") {
             let variables = templates[0]["TemplateVariables"] ?? .null
             return try policies.consul.send("POST", path.escaped, [], variables.json)
         }
 
-        try policies.show(JSONValue.reading(answer.body) ?? .null)
+        try policies.show(JSONValue.reading(response.body) ?? .null)
     }
 }
 

@@ -5,55 +5,55 @@ import Scenarios
 
 extension Subcommand {
     static var connect: [Subcommand] {
-        let authority = consulGroup("connect ca", [getAuthority, setAuthority].map { $0.refusingFlags() })
-        return consulGroup("connect", authority + [expose.refusingFlags(), connectProxy])
+        let caCommands = consulGroup("connect ca", [getCAConfig, setCAConfig].map { $0.rejectingInvalidFlags() })
+        return consulGroup("connect", caCommands + [expose.rejectingInvalidFlags(), connectProxy])
     }
 
-    private static let getAuthority: Subcommand = consul("connect ca get-config", reach: .servers) { call in
+    private static let getCAConfig: Subcommand = consul("connect ca get-config", apiOptions: .servers) { call in
         let consul = try call.client()
-        let configuration = try call.explaining("Error querying CA configuration") {
+        let configuration = try call.withErrorPrefix("Error querying CA configuration") {
             try consul.get("/v1/connect/ca/configuration", call.staleQuery)
         }
         Terminal.print(configuration.pretty(indentation: "\t"))
     }
 
-    private static let setAuthority: Subcommand = consul("connect ca set-config", reach: .servers) { call in
+    private static let setCAConfig: Subcommand = consul("connect ca set-config", apiOptions: .servers) { call in
         let consul = try call.client()
-        guard let file = call.given("config-file") else {
+        guard let file = call.nonEmptyValue("config-file") else {
             throw CommandError("The -config-file flag is required")
         }
 
-        let bytes = try call.explaining("Error reading config file") { try read(file) }
+        let bytes = try call.withErrorPrefix("Error reading config file") { try read(file) }
         let settings =
             try call
-            .explaining("Error parsing config file") { try JSONValue(parsing: bytes) }
+            .withErrorPrefix("Error parsing config file") { try JSONValue(parsing: bytes) }
             .setting("ForceWithoutCrossSigning", to: .bool(call.isOn("force-without-cross-signing")))
 
-        try call.explaining("Error setting CA configuration") {
+        try call.withErrorPrefix("Error setting CA configuration") {
             try consul.put("/v1/connect/ca/configuration", [], settings)
         }
         Terminal.print("Configuration updated!")
     }
 
-    private static let expose: Subcommand = consul("connect expose", reach: .servers) { call in
+    private static let expose: Subcommand = consul("connect expose", apiOptions: .servers) { call in
         let consul = try call.client()
-        guard let serviceName = call.given("service") else {
+        guard let serviceName = call.nonEmptyValue("service") else {
             throw CommandError("A service name must be given via the -service flag.")
         }
 
-        let service = try call.explaining("Invalid service name") { try IntentionSide(serviceName) }
-        guard let gatewayName = call.given("ingress-gateway") else {
+        let service = try call.withErrorPrefix("Invalid service name") { try IntentionSide(serviceName) }
+        guard let gatewayName = call.nonEmptyValue("ingress-gateway") else {
             throw CommandError("An ingress gateway service must be given via the -ingress-gateway flag.")
         }
 
-        let gateway = try call.explaining("Invalid ingress gateway name") { try IntentionSide(gatewayName) }
+        let gateway = try call.withErrorPrefix("Invalid ingress gateway name") { try IntentionSide(gatewayName) }
         guard let port = try call.integer("port"), port != 0 else {
             throw CommandError("A port must be provided via the -port flag.")
         }
 
         try addListener(call, consul, gateway: gateway, service: service, port: port)
         let what = "for \(GoQuote.quote(gatewayName)) -> \(GoQuote.quote(serviceName))"
-        let existing = try call.explaining("Error looking up existing intention") {
+        let existing = try call.withErrorPrefix("Error looking up existing intention") {
             try consul.intention([gatewayName, serviceName])
         }
 
@@ -61,7 +61,7 @@ extension Subcommand {
             return Terminal.print("Intention already exists \(what)")
         }
 
-        try call.explaining("Error upserting intention") {
+        try call.withErrorPrefix("Error upserting intention") {
             try consul.put(
                 "/v1/connect/intentions/exact",
                 [("source", gatewayName), ("destination", serviceName)],
@@ -83,7 +83,7 @@ extension Subcommand {
         let tenancy = [(name: "ns", value: gateway.namespace), ("partition", gateway.partition)].filter {
             !$0.value.isEmpty
         }
-        let entry = try call.explaining("Error fetching existing ingress gateway configuration") {
+        let entry = try call.withErrorPrefix("Error fetching existing ingress gateway configuration") {
             try consul.findEntry("ingress-gateway", gateway.name, tenancy) ?? [
                 "Kind": "ingress-gateway",
                 "Name": .string(gateway.name),
@@ -130,7 +130,7 @@ extension Subcommand {
             ])
         }
 
-        let isWritten = try call.explaining("Error writing ingress config entry") {
+        let isWritten = try call.withErrorPrefix("Error writing ingress config entry") {
             try consul.write(
                 entry.setting("Listeners", to: .array(listeners)),
                 ifStillAt: entry["ModifyIndex"]?.text ?? "0",
@@ -146,7 +146,7 @@ extension Subcommand {
     }
 
     /// `connect proxy`: Consul's built-in proxy for the service mesh.
-    static let connectProxy: Subcommand = consul("connect proxy", reach: .servers) { call in
+    static let connectProxy: Subcommand = consul("connect proxy", apiOptions: .servers) { call in
         let upstreams = try upstreams(call.list("upstream"))
         do throws(CommandError) {
             try runProxy(call, upstreams)
@@ -156,7 +156,7 @@ extension Subcommand {
     }
 
     private static func runProxy(_ call: CommandCall, _ upstreams: [JSONValue]) throws(CommandError) {
-        try call.takeFlagsOnly()
+        try call.requireNoArguments()
         // The client never changes, and threads may share OpenSSL's contexts.
         nonisolated(unsafe) let consul = try call.consul()
         let proxy: ConnectProxy
@@ -212,7 +212,7 @@ extension Subcommand {
 
         guard let service = call.setting("sidecar-for", "CONNECT_SIDECAR_FOR") else { return nil }
 
-        let services = try call.explaining("Failed looking up sidecar proxy info for \(service)") {
+        let services = try call.withErrorPrefix("Failed looking up sidecar proxy info for \(service)") {
             try consul.get("/v1/agent/services")
         }
         let ids = services.members.map(\.value)
@@ -243,7 +243,7 @@ extension Subcommand {
         _ call: CommandCall,
         _ upstreams: [JSONValue]
     ) throws(CommandError) -> JSONValue {
-        guard let service = call.given("service") else {
+        guard let service = call.nonEmptyValue("service") else {
             throw CommandError("-service or -proxy-id must be specified so that proxy can configure itself.")
         }
 
@@ -256,7 +256,7 @@ extension Subcommand {
         var host = ""
         var port = 0
         var listener = "Disabled"
-        if let address = call.given("listen") {
+        if let address = call.nonEmptyValue("listen") {
             do throws(IOError) {
                 let parts = try HostPort(address, network: "tcp")
                 host = parts.host
@@ -265,7 +265,7 @@ extension Subcommand {
                 throw CommandError(error.message)
             }
 
-            guard let application = call.given("service-addr") else {
+            guard let application = call.nonEmptyValue("service-addr") else {
                 throw CommandError(
                     "-service-addr must be specified with -listen so the proxy knows the backend service address."
                 )
@@ -281,7 +281,7 @@ extension Subcommand {
             "Proxy": [
                 "DestinationServiceName": .string(service),
                 "Upstreams": .array(upstreams),
-                "LocalServiceAddress": .string(call.given("service-addr") ?? ""),
+                "LocalServiceAddress": .string(call.nonEmptyValue("service-addr") ?? ""),
             ],
         ]
     }
@@ -290,13 +290,13 @@ extension Subcommand {
         _ call: CommandCall,
         _ settings: JSONValue
     ) throws(CommandError) -> JSONValue {
-        guard let service = call.given("service"), call.given("listen") != nil else {
+        guard let service = call.nonEmptyValue("service"), call.nonEmptyValue("listen") != nil else {
             throw CommandError(
                 "Failed initializing registration: -register may only be specified with -service and -listen"
             )
         }
 
-        let id = service + "-proxy" + (call.given("register-id").map { "-" + $0 } ?? "")
+        let id = service + "-proxy" + (call.nonEmptyValue("register-id").map { "-" + $0 } ?? "")
         return [
             "Kind": "connect-proxy",
             "ID": .string(id),
@@ -319,23 +319,23 @@ extension Subcommand {
         var found: [String: JSONValue] = [:]
         for text in texts {
             let value = GoQuote.quote(text)
-            let refusal = { (reason: String) in
-                let refusal = FlagSet.Refusal.invalid("invalid value \(value) for flag -upstream: \(reason)")
-                return CommandError(String(FlagSet(connectProxy.flags()).explanation(of: refusal).dropLast()))
+            let flagError = { (reason: String) in
+                let flagError = FlagSet.ParseError.invalid("invalid value \(value) for flag -upstream: \(reason)")
+                return CommandError(String(FlagSet(connectProxy.flags()).explanation(of: flagError).dropLast()))
             }
 
             guard let (target, address) = text.cut(at: ":") else {
-                throw refusal("Upstream value should be name:addr in \(value)")
+                throw flagError("Upstream value should be name:addr in \(value)")
             }
 
             let (name, type) = target.cut(at: ".") ?? (target, "")
             guard ["", "service", "query"].contains(type) else {
-                throw refusal("Upstream type must be blank, 'service', or 'query'. Got: \(GoQuote.quote(type))")
+                throw flagError("Upstream type must be blank, 'service', or 'query'. Got: \(GoQuote.quote(type))")
             }
 
             let (host, port) = address.cut(at: ":") ?? ("", address)
             guard let number = Int(port) else {
-                throw refusal("strconv.ParseInt: parsing \(GoQuote.quote(port)): invalid syntax")
+                throw flagError("strconv.ParseInt: parsing \(GoQuote.quote(port)): invalid syntax")
             }
 
             found[name] = [

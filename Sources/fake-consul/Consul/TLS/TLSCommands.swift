@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
-import LibC
+import FakeConsulLibC
 
 extension Subcommand {
     static let tls = consulGroup(
         "tls",
-        consulGroup("tls ca", [createAuthority.refusingFlags()])
-            + consulGroup("tls cert", [createCertificate.refusingFlags()])
+        consulGroup("tls ca", [createCA.rejectingInvalidFlags()])
+            + consulGroup("tls cert", [createCertificate.rejectingInvalidFlags()])
     )
 
-    private static let createAuthority: Subcommand = consul("tls ca create", reach: .none) { call in
+    private static let createCA: Subcommand = consul("tls ca create", apiOptions: .none) { call in
         let domain = call.values["domain"] ?? "consul"
         let file = "\(domain)-agent-ca.pem"
         let keyFile = "\(domain)-agent-ca-key.pem"
@@ -30,7 +30,7 @@ extension Subcommand {
         try save(authority, file, keyFile)
     }
 
-    private static let createCertificate: Subcommand = consul("tls cert create", reach: .none) { call in
+    private static let createCertificate: Subcommand = consul("tls cert create", apiOptions: .none) { call in
         let (files, kind) = try readCertificateRequest(call)
         let datacenter = call.values["dc"] ?? "dc1"
         let domain = call.values["domain"] ?? "consul"
@@ -42,7 +42,7 @@ extension Subcommand {
         let sources = files.map { file in file.cut(at: "#DOMAIN#").map { $0 + domain + $1 } ?? file }
         let pem = try zip(sources, ["CA", "CA key"]).map { file, what in
             String(
-                decoding: try call.explaining("Error reading \(what)") { try read(file) },
+                decoding: try call.withErrorPrefix("Error reading \(what)") { try read(file) },
                 as: UTF8.self
             )
         }
@@ -64,7 +64,7 @@ extension Subcommand {
             addresses.append("127.0.0.1")
         }
 
-        if let node = call.given("node") {
+        if let node = call.nonEmptyValue("node") {
             dnsNames.append("\(node).\(name)")
         }
 
@@ -98,7 +98,7 @@ extension Subcommand {
             throw CommandError("Please provide either -server, -client, or -cli")
         }
 
-        if kinds != ["server"], call.given("node") != nil {
+        if kinds != ["server"], call.nonEmptyValue("node") != nil {
             throw CommandError("-node requires -server")
         }
 

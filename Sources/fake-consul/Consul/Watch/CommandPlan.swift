@@ -1,33 +1,33 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
-import LibC
+import FakeConsulLibC
 
 /// The state machine of a long-running command, such as `lock`. It has no clock, sockets or processes.
 ///
 /// It turns events into actions. `PlanRunner` performs them for real, and tests perform them in virtual time.
 protocol CommandPlan {
-    var agenda: Agenda<Self> { get set }
+    var pendingWork: PendingWork<Self> { get set }
 
     mutating func begin()
     /// Handles the exit of the child process, or its failure to start. `failure` is nil if the exit status is 0.
-    mutating func childEnded(_ failure: String?)
+    mutating func childExited(_ failure: String?)
     /// Handles SIGINT or SIGTERM.
     mutating func interrupted()
 }
 
 enum CommandEvent: Sendable {
-    case began
-    case answered(PlanAnswer, question: Int)
+    case started
+    case responseReceived(PlanResponse, requestNumber: Int)
     /// The deadline in `nextDeadline` has passed.
-    case alarm
-    case childBegan(processID: Int32)
-    case childEnded(String?)
+    case timerFired
+    case childStarted(processID: Int32)
+    case childExited(String?)
     case interrupted
 }
 
 enum CommandAction: Sendable {
-    case ask(PlanQuestion, number: Int)
+    case send(PlanRequest, number: Int)
     /// Starts the child process. If `input` is nil, it inherits our standard input.
     case start(input: String?, variables: [String])
     case signalChild(Int32)
@@ -37,15 +37,15 @@ enum CommandAction: Sendable {
 }
 
 /// A request to the agent.
-struct PlanQuestion: Sendable {
+struct PlanRequest: Sendable {
     let method, path: String
     let query: ConsulClient.Query
     let body: JSONValue?
     /// The read timeout.
-    let patience: Duration
+    let timeout: Duration
 }
 
-struct PlanAnswer: Sendable {
+struct PlanResponse: Sendable {
     /// 0 if there was no response. `text` is then the error message.
     let status: Int
     /// The response's `X-Consul-Index`.
@@ -58,105 +58,105 @@ struct PlanAnswer: Sendable {
 
     /// The error message for any status but 200.
     var failure: String? {
-        status == 200 ? nil : status == 0 ? text : "\(ConsulClient.Refusal(status: status, text: text))"
+        status == 200 ? nil : status == 0 ? text : "\(ConsulClient.StatusError(status: status, text: text))"
     }
 }
 
 /// The pending requests, timers and actions of a state machine.
-struct Agenda<Plan> {
+struct PendingWork<Plan> {
     fileprivate(set) var now = Instant(nanoseconds: 0)
     fileprivate var actions: [CommandAction] = []
-    fileprivate var questions = 0
-    fileprivate var pending: [Int: (inout Plan, PlanAnswer) -> Void] = [:]
+    fileprivate var requestCount = 0
+    fileprivate var pending: [Int: (inout Plan, PlanResponse) -> Void] = [:]
     fileprivate var timers: [(time: Instant, act: (inout Plan) -> Void)] = []
     /// The process ID of the child process, while it runs.
     fileprivate(set) var child: Int32?
     /// The time at which the state machine needs its next `CommandEvent.timerFired`.
-    var alarm: Instant? { timers.map(\.time).min() }
+    var nextDeadline: Instant? { timers.map(\.time).min() }
 }
 
 extension CommandPlan {
     mutating func handle(_ event: CommandEvent, at now: Instant) -> [CommandAction] {
-        agenda.now = now
+        pendingWork.now = now
         switch event {
-        case .began:
+        case .started:
             begin()
-        case .answered(let answer, let question):
-            agenda.pending.removeValue(forKey: question)?(&self, answer)
-        case .alarm:
+        case .responseReceived(let response, let request):
+            pendingWork.pending.removeValue(forKey: request)?(&self, response)
+        case .timerFired:
             break
-        case .childBegan(let id):
-            agenda.child = id
-        case .childEnded(let failure):
-            agenda.child = nil
-            childEnded(failure)
+        case .childStarted(let id):
+            pendingWork.child = id
+        case .childExited(let failure):
+            pendingWork.child = nil
+            childExited(failure)
         case .interrupted:
             interrupted()
         }
 
-        while let due = agenda.timers.firstIndex(where: { $0.time <= now }) {
-            agenda.timers.remove(at: due).act(&self)
+        while let due = pendingWork.timers.firstIndex(where: { $0.time <= now }) {
+            pendingWork.timers.remove(at: due).act(&self)
         }
-        defer { agenda.actions = [] }
-        return agenda.actions
+        defer { pendingWork.actions = [] }
+        return pendingWork.actions
     }
 
     mutating func act(_ action: CommandAction) {
-        agenda.actions.append(action)
+        pendingWork.actions.append(action)
     }
 
     mutating func wait(_ time: Duration, then act: @escaping (inout Self) -> Void) {
-        agenda.timers.append((agenda.now + time, act))
+        pendingWork.timers.append((pendingWork.now + time, act))
     }
 
     /// Cancels all pending requests and timers.
-    mutating func forget() {
-        agenda.pending = [:]
-        agenda.timers = []
+    mutating func cancelPending() {
+        pendingWork.pending = [:]
+        pendingWork.timers = []
     }
 
-    mutating func ask(
+    mutating func send(
         _ method: String,
         _ path: String,
         _ query: ConsulClient.Query = [],
         _ body: JSONValue? = nil,
-        patience: Duration = .seconds(30),
-        then act: @escaping (inout Self, PlanAnswer) -> Void
+        timeout: Duration = .seconds(30),
+        then act: @escaping (inout Self, PlanResponse) -> Void
     ) {
-        agenda.questions += 1
-        agenda.pending[agenda.questions] = act
-        let question = PlanQuestion(
+        pendingWork.requestCount += 1
+        pendingWork.pending[pendingWork.requestCount] = act
+        let request = PlanRequest(
             method: method,
             path: path,
             query: query,
             body: body,
-            patience: patience
+            timeout: timeout
         )
 
-        self.act(.ask(question, number: agenda.questions))
+        self.act(.send(request, number: pendingWork.requestCount))
     }
 
     /// Sends a blocking query, which returns when the index changes or the wait expires. Without an index, it returns
     /// immediately.
     ///
     /// An immediate response without a newer index is delayed by a second, so that no agent can cause a busy loop.
-    mutating func follow(
+    mutating func sendBlockingQuery(
         _ path: String,
         _ query: ConsulClient.Query,
         after index: UInt64?,
         upTo time: Duration,
-        then act: @escaping (inout Self, PlanAnswer) -> Void
+        then act: @escaping (inout Self, PlanResponse) -> Void
     ) {
-        let asked = agenda.now
+        let sentAt = pendingWork.now
         // A query with the index 0 would not wait.
         let index = index.map { max(1, $0) }
         let query =
             query + (index.map { [("index", "\($0)")] } ?? []) + [("wait", "\(max(1, time.nanoseconds / 1_000_000))ms")]
 
         // The agent adds up to a sixteenth of the wait as jitter.
-        ask("GET", path, query, patience: time * 17 / 16 + .seconds(15)) { plan, answer in
-            let isIdle = answer.index <= index ?? 0 && plan.agenda.now - asked < .seconds(1)
-            plan.wait(isIdle ? .seconds(1) : .zero) { act(&$0, answer) }
+        send("GET", path, query, timeout: time * 17 / 16 + .seconds(15)) { plan, response in
+            let isIdle = response.index <= index ?? 0 && plan.pendingWork.now - sentAt < .seconds(1)
+            plan.wait(isIdle ? .seconds(1) : .zero) { act(&$0, response) }
         }
     }
 }
@@ -170,7 +170,7 @@ final class PlanRunner: @unchecked Sendable {
     private let verb: String
     private let loop = EventLoop()
     private var child: ChildProcess?
-    private var alarm: EventID?
+    private var timer: EventID?
     private var status: Int32?
 
     init(
@@ -181,7 +181,7 @@ final class PlanRunner: @unchecked Sendable {
         verb: String
     ) {
         var plan = plan
-        advance = { (plan.handle($0, at: $1), plan.agenda.alarm) }
+        advance = { (plan.handle($0, at: $1), plan.pendingWork.nextDeadline) }
         self.consul = consul
         let shell = [Environment["SHELL"] ?? "/bin/sh", "-c", command.joined(separator: " ")]
         childCommand = call.usesShell ? shell : command
@@ -195,11 +195,11 @@ final class PlanRunner: @unchecked Sendable {
             guard let status = child?.collectStatus(afterSignal: { -$0 }) else { return }
             child = nil
             let signal = strsignal(-status).map { String(cString: $0).lowercased().prefix { $0 != ":" } } ?? ""
-            let words = status > 0 ? "exit status \(status)" : "signal: \(signal)"
-            handle(.childEnded(status == 0 ? nil : "Error \(verb) handler: \(words)"))
+            let reason = status > 0 ? "exit status \(status)" : "signal: \(signal)"
+            handle(.childExited(status == 0 ? nil : "Error \(verb) handler: \(reason)"))
         }
 
-        loop.later { [self] in handle(.began) }
+        loop.later { [self] in handle(.started) }
         loop.run()
         signals.close()
 
@@ -211,17 +211,17 @@ final class PlanRunner: @unchecked Sendable {
     private func handle(_ event: CommandEvent) {
         guard status == nil else { return }
 
-        var news: CommandEvent?
+        var nextEvent: CommandEvent?
         let (actions, time) = advance(event, loop.clock.now)
         for action in actions {
             switch action {
-            case .ask(let question, let number):
+            case .send(let request, let number):
                 Threads.start { [self] in
-                    let answer = answer(to: question)
-                    loop.perform { self.handle(.answered(answer, question: number)) }
+                    let response = fetchResponse(to: request)
+                    loop.perform { self.handle(.responseReceived(response, requestNumber: number)) }
                 }
             case .start(let input, let variables):
-                news = start(input, variables)
+                nextEvent = start(input, variables)
             case .signalChild(let signal):
                 if let child {
                     ChildProcess.send(signal, to: child.id)
@@ -236,13 +236,13 @@ final class PlanRunner: @unchecked Sendable {
             }
         }
 
-        if let alarm {
-            loop.cancel(alarm)
+        if let timer {
+            loop.cancel(timer)
         }
 
-        alarm = time.map { loop.schedule(at: $0) { [self] in handle(.alarm) } }
-        if let news {
-            handle(news)
+        timer = time.map { loop.schedule(at: $0) { [self] in handle(.timerFired) } }
+        if let nextEvent {
+            handle(nextEvent)
         }
     }
 
@@ -268,25 +268,25 @@ final class PlanRunner: @unchecked Sendable {
             )
 
             self.child = child
-            return .childBegan(processID: child.id)
+            return .childStarted(processID: child.id)
         } catch {
-            return .childEnded("Error starting handler: \(error.message)")
+            return .childExited("Error starting handler: \(error.message)")
         }
     }
 
-    private func answer(to question: PlanQuestion) -> PlanAnswer {
+    private func fetchResponse(to request: PlanRequest) -> PlanResponse {
         do {
-            let answer = try consul.exchange(
-                question.method,
-                question.path,
-                question.query,
-                question.body?.json ?? [],
-                patience: question.patience
+            let fetchResponse = try consul.exchange(
+                request.method,
+                request.path,
+                request.query,
+                request.body?.json ?? [],
+                timeout: request.timeout
             )
 
-            return PlanAnswer(status: answer.status, index: answer.index, text: answer.text)
+            return PlanResponse(status: fetchResponse.status, index: fetchResponse.index, text: fetchResponse.text)
         } catch {
-            return PlanAnswer(status: 0, index: 0, text: error.message)
+            return PlanResponse(status: 0, index: 0, text: error.message)
         }
     }
 }

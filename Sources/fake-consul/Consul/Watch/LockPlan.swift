@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
-import LibC
+import FakeConsulLibC
 
 /// `consul lock`: acquires a lock or a semaphore slot, runs a child process, and then releases it.
 ///
@@ -24,7 +24,7 @@ struct LockPlan: CommandPlan {
     /// The exit status is 2 if the child process fails.
     var passesFailure = false
 
-    var agenda = Agenda<LockPlan>()
+    var pendingWork = PendingWork<LockPlan>()
     private(set) var phase = Phase.waiting
     private(set) var session = ""
     /// The time of the last successful renewal.
@@ -61,7 +61,7 @@ struct LockPlan: CommandPlan {
         "/v1/kv/" + key.escaped
     }
 
-    private mutating func note(_ text: String) {
+    private mutating func logVerbose(_ text: String) {
         if isVerbose {
             act(.print(text))
         }
@@ -70,41 +70,41 @@ struct LockPlan: CommandPlan {
     // MARK: Session
 
     mutating func begin() {
-        let place = isSemaphore ? "semaphore (limit \(limit)) at prefix: \(prefix)" : "lock at path: \(key())"
-        note("Setting up \(place)\nAttempting lock acquisition")
-        openSession()
+        let target = isSemaphore ? "semaphore (limit \(limit)) at prefix: \(prefix)" : "lock at path: \(key())"
+        logVerbose("Setting up \(target)\nAttempting lock acquisition")
+        createSession()
     }
 
-    private mutating func openSession() {
+    private mutating func createSession() {
         let behavior = isSemaphore ? "delete" : "release"
         let body: JSONValue = ["Behavior": .string(behavior), "Name": .string(sessionName), "TTL": "15s"]
-        ask("PUT", "/v1/session/create", [], body) { plan, answer in
-            guard answer.status == 200 else { return plan.giveUp("failed to create session", answer) }
+        send("PUT", "/v1/session/create", [], body) { plan, response in
+            guard response.status == 200 else { return plan.fail("failed to create session", response) }
 
-            plan.session = answer.json.text("ID")
-            plan.renewed = plan.agenda.now
+            plan.session = response.json.text("ID")
+            plan.renewed = plan.pendingWork.now
             plan.renewSession(after: Self.ttl / 2)
-            guard plan.isSemaphore else { return plan.look() }
+            guard plan.isSemaphore else { return plan.readLock() }
 
             // This key shows that the session is alive.
             let path = plan.path(plan.key(plan.session))
-            plan.ask("PUT", path, [("acquire", plan.session), plan.flags]) {
-                $1.isTrue ? $0.look() : $0.giveUp("failed to make contender entry", $1)
+            plan.send("PUT", path, [("acquire", plan.session), plan.flags]) {
+                $1.isTrue ? $0.readLock() : $0.fail("failed to make contender entry", $1)
             }
         }
     }
 
     /// Renews the session until it is gone, or no renewal has succeeded within its TTL (`RenewPeriodic`).
     private mutating func renewSession(after pause: Duration) {
-        guard agenda.now - renewed <= Self.ttl else { return }
+        guard pendingWork.now - renewed <= Self.ttl else { return }
 
         wait(pause) { plan in
-            plan.ask("PUT", "/v1/session/renew/" + plan.session) { plan, answer in
-                if answer.status == 404 {
+            plan.send("PUT", "/v1/session/renew/" + plan.session) { plan, response in
+                if response.status == 404 {
                     return
                 }
-                guard answer.status == 200 else { return plan.renewSession(after: .seconds(1)) }
-                plan.renewed = plan.agenda.now
+                guard response.status == 200 else { return plan.renewSession(after: .seconds(1)) }
+                plan.renewed = plan.pendingWork.now
                 plan.renewSession(after: Self.ttl / 2)
             }
         }
@@ -114,59 +114,59 @@ struct LockPlan: CommandPlan {
 
     /// Reads the lock and acts on the current phase: acquires it once it is free, monitors it while it is held, and
     /// deletes it after the release.
-    private mutating func look(after index: UInt64? = nil, wasRefused: Bool = false) {
+    private mutating func readLock(after index: UInt64? = nil, wasDenied: Bool = false) {
         var time = phase == .holding ? Self.monitorWait : Self.ttl
         if phase == .waiting, timeout > .zero {
-            let end = deadline ?? agenda.now + timeout
-            if agenda.now >= end {
+            let end = deadline ?? pendingWork.now + timeout
+            if pendingWork.now >= end {
                 return interrupted()
             }
             deadline = end
-            time = min(time, end - agenda.now)
+            time = min(time, end - pendingWork.now)
         }
 
         // A semaphore has a key for each session, too.
-        let (place, query) = isSemaphore ? (prefix, [(name: "recurse", value: "")]) : (key(), [])
+        let (target, query) = isSemaphore ? (prefix, [(name: "recurse", value: "")]) : (key(), [])
         let consistency = phase == .holding ? [(name: "consistent", value: "")] : []
-        follow(path(place), query + consistency, after: index, upTo: time) { plan, answer in
-            guard let lock = plan.lock(in: answer) else { return plan.readFailed(answer) }
+        sendBlockingQuery(path(target), query + consistency, after: index, upTo: time) { plan, response in
+            guard let lock = plan.lock(in: response) else { return plan.readFailed(response) }
 
             plan.failures = 0
             let isOurs = lock.holders.contains(plan.session)
             if plan.phase == .holding {
-                return isOurs ? plan.look(after: answer.index) : plan.stop()
+                return isOurs ? plan.readLock(after: response.index) : plan.stop()
             }
             if let conflict = lock.conflict {
-                return plan.giveUp(conflict)
+                return plan.fail(conflict)
             }
             if plan.phase == .releasing {
                 return plan.cleanUp(lock)
             }
             if isOurs {
-                return plan.hold()
+                return plan.startChild()
             }
             if lock.holders.count >= plan.limit {
-                return plan.look(after: answer.index)
+                return plan.readLock(after: response.index)
             }
 
             // Consul denied a free lock, so the lock-delay is in effect.
-            if wasRefused, !plan.isSemaphore {
-                return plan.wait(.seconds(5)) { $0.look() }
+            if wasDenied, !plan.isSemaphore {
+                return plan.wait(.seconds(5)) { $0.readLock() }
             }
 
-            plan.take(lock)
+            plan.acquire(lock)
         }
     }
 
     /// Parses the lock's state from a KV response; nil for an error.
-    private func lock(in answer: PlanAnswer) -> Lock? {
-        if answer.status == 404 {
+    private func lock(in response: PlanResponse) -> Lock? {
+        if response.status == 404 {
             return Lock()
         }
 
-        guard answer.status == 200 else { return nil }
+        guard response.status == 200 else { return nil }
 
-        let pairs = answer.json.elements
+        let pairs = response.json.elements
         guard let pair = pairs.first(where: { $0["Key"]?.text == key() }) else { return Lock() }
 
         var lock = Lock(modifyIndex: pair["ModifyIndex"]?.text ?? "0")
@@ -190,55 +190,55 @@ struct LockPlan: CommandPlan {
         return lock
     }
 
-    private mutating func take(_ lock: Lock) {
+    private mutating func acquire(_ lock: Lock) {
         let holders = lock.holders.union([session]).sorted().map {
             (name: $0, value: JSONValue.bool(true))
         }
         let value: JSONValue = ["Limit": .number(limit), "Holders": .object(holders)]
         let mode = isSemaphore ? (name: "cas", value: lock.modifyIndex) : ("acquire", session)
-        ask("PUT", path(key()), [mode, flags], isSemaphore ? value : nil) { plan, answer in
-            if answer.isTrue {
-                return plan.hold()
+        send("PUT", path(key()), [mode, flags], isSemaphore ? value : nil) { plan, response in
+            if response.isTrue {
+                return plan.startChild()
             }
-            if answer.status == 200 {
-                return plan.look(wasRefused: true)
+            if response.status == 200 {
+                return plan.readLock(wasDenied: true)
             }
 
-            plan.giveUp(plan.isSemaphore ? "failed to update lock" : "failed to acquire lock", answer)
+            plan.fail(plan.isSemaphore ? "failed to update lock" : "failed to acquire lock", response)
         }
     }
 
-    private mutating func readFailed(_ answer: PlanAnswer) {
+    private mutating func readFailed(_ response: PlanResponse) {
         guard phase == .holding else {
-            return giveUp(isSemaphore ? "failed to read prefix" : "failed to read lock", answer)
+            return fail(isSemaphore ? "failed to read prefix" : "failed to read lock", response)
         }
         failures += 1
-        guard failures <= retries, [0, 500].contains(answer.status) else { return stop() }
-        wait(.seconds(1)) { $0.look() }
+        guard failures <= retries, [0, 500].contains(response.status) else { return stop() }
+        wait(.seconds(1)) { $0.readLock() }
     }
 
     // MARK: Child process
 
-    private mutating func hold() {
+    private mutating func startChild() {
         phase = .holding
-        note("Starting handler" + (passesStandardInput ? "\nStdin passed to handler process" : ""))
+        logVerbose("Starting handler" + (passesStandardInput ? "\nStdin passed to handler process" : ""))
         act(.start(input: passesStandardInput ? nil : "", variables: ["CONSUL_LOCK_HELD=true"]))
-        look()
+        readLock()
     }
 
     private mutating func stop(_ reason: String = "Lock lost, killing child") {
-        forget()
+        cancelPending()
         phase = .stopping
-        let child = agenda.child ?? 0
-        note("\(reason)\nTerminating child pid \(child)")
+        let child = pendingWork.child ?? 0
+        logVerbose("\(reason)\nTerminating child pid \(child)")
         act(.signalChild(SIGTERM))
         wait(.seconds(5)) { plan in
-            plan.note("Child did not exit after grace period of 5s\nKilling child pid \(child)")
+            plan.logVerbose("Child did not exit after grace period of 5s\nKilling child pid \(child)")
             plan.act(.signalChild(SIGKILL))
         }
     }
 
-    mutating func childEnded(_ failure: String?) {
+    mutating func childExited(_ failure: String?) {
         if let failure {
             act(.printError(failure))
         }
@@ -246,14 +246,14 @@ struct LockPlan: CommandPlan {
             status = 2
         }
 
-        note(phase == .holding ? "Child terminated, releasing lock" : "Child terminated")
-        forget()
+        logVerbose(phase == .holding ? "Child terminated, releasing lock" : "Child terminated")
+        cancelPending()
         phase = .releasing
 
         // Deleting the session's contender key releases its semaphore slot.
         let (method, key) = isSemaphore ? ("DELETE", key(session)) : ("PUT", key())
-        ask(method, path(key), isSemaphore ? [] : [("release", session), flags]) {
-            $1.status == 200 ? $0.look() : $0.close("Lock release failed: failed to release lock", $1)
+        send(method, path(key), isSemaphore ? [] : [("release", session), flags]) {
+            $1.status == 200 ? $0.readLock() : $0.close("Lock release failed: failed to release lock", $1)
         }
     }
 
@@ -271,33 +271,33 @@ struct LockPlan: CommandPlan {
         if !lock.holders.isEmpty || lock.modifyIndex == "0" {
             return finish(isClean: lock.holders.isEmpty)
         }
-        ask("DELETE", path(key()), [("cas", lock.modifyIndex)]) {
-            $1.status == 200 ? $0.finish(isClean: $1.isTrue) : $0.giveUp("failed to remove lock", $1)
+        send("DELETE", path(key()), [("cas", lock.modifyIndex)]) {
+            $1.status == 200 ? $0.finish(isClean: $1.isTrue) : $0.fail("failed to remove lock", $1)
         }
     }
 
     private mutating func finish(isClean: Bool) {
-        note(isClean ? "Cleanup succeeded" : "Cleanup aborted, lock in use")
+        logVerbose(isClean ? "Cleanup succeeded" : "Cleanup aborted, lock in use")
         close()
     }
 
-    private mutating func giveUp(_ reason: String, _ answer: PlanAnswer? = nil) {
-        close("Lock \(phase == .waiting ? "acquisition" : "cleanup") failed: " + reason, answer)
+    private mutating func fail(_ reason: String, _ response: PlanResponse? = nil) {
+        close("Lock \(phase == .waiting ? "acquisition" : "cleanup") failed: " + reason, response)
     }
 
     /// Destroys the session and exits.
-    private mutating func close(_ failure: String? = nil, _ answer: PlanAnswer? = nil) {
-        forget()
+    private mutating func close(_ failure: String? = nil, _ response: PlanResponse? = nil) {
+        cancelPending()
         phase = .releasing
 
         if let failure {
-            act(.printError(failure + (answer.map { ": " + ($0.failure ?? "<nil>") } ?? "")))
+            act(.printError(failure + (response.map { ": " + ($0.failure ?? "<nil>") } ?? "")))
             status = 1
         }
 
         guard !session.isEmpty else { return act(.end(status)) }
 
-        ask("PUT", "/v1/session/destroy/" + session, patience: .seconds(5)) { plan, _ in
+        send("PUT", "/v1/session/destroy/" + session, timeout: .seconds(5)) { plan, _ in
             plan.act(.end(plan.status))
         }
     }

@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
-import LibC
+import FakeConsulLibC
 import Scenarios
 
 extension Subcommand {
     static var watching: [Subcommand] { [watch, lock, exec] }
 
-    private static let watch: Subcommand = consul("watch", reach: .servers) { call in
+    private static let watch: Subcommand = consul("watch", apiOptions: .servers) { call in
         let type = call.values["type"] ?? ""
         if type.isEmpty {
-            throw call.misuse("Watch type must be specified")
+            throw call.usageError("Watch type must be specified")
         }
         if ["connect_roots", "connect_leaf", "agent_service"].contains(type) {
             throw CommandError("Type \(type) is not supported in the CLI tool")
@@ -23,18 +23,18 @@ extension Subcommand {
         }
 
         if let text = parameters["passingonly"] {
-            let isOn = try call.explaining("Failed to parse passingonly flag") { try GoNumber.bool(text) }
+            let isOn = try call.withErrorPrefix("Failed to parse passingonly flag") { try GoNumber.bool(text) }
             parameters["passingonly"] = isOn ? "true" : "false"
         }
 
         let subject = try WatchSubject(type, parameters, tags: call.list("tag"))
         let consul = try call.consul()
-        _ = try call.ask("/v1/status/leader", of: consul, or: "Error querying Consul agent")
+        _ = try call.fetch("/v1/status/leader", of: consul, or: "Error querying Consul agent")
         let plan = WatchPlan(subject: subject, hasHandler: !call.arguments.isEmpty)
         try PlanRunner(plan, call, consul, command: call.arguments, verb: "executing").run()
     }
 
-    private static let lock: Subcommand = consul("lock", reach: .servers) { call in
+    private static let lock: Subcommand = consul("lock", apiOptions: .servers) { call in
         let limit = try call.integer("n") ?? 1
         let retries = try call.integer("monitor-retry") ?? 3
         if limit <= 0 {
@@ -57,7 +57,8 @@ extension Subcommand {
         let child = Array(call.arguments.dropFirst())
         let plan = LockPlan(
             prefix: prefix,
-            sessionName: call.given("name") ?? "Consul lock for '\(child.joined(separator: " "))' at '\(prefix)'",
+            sessionName: call.nonEmptyValue("name")
+                ?? "Consul lock for '\(child.joined(separator: " "))' at '\(prefix)'",
             limit: limit,
             retries: retries,
             timeout: timeout,
@@ -67,7 +68,7 @@ extension Subcommand {
         )
 
         let consul = try call.consul()
-        _ = try call.ask("/v1/agent/self", of: consul, or: "Error querying Consul agent")
+        _ = try call.fetch("/v1/agent/self", of: consul, or: "Error querying Consul agent")
 
         if limit > 1, prefix.isEmpty {
             throw CommandError("Lock setup failed: missing prefix")
@@ -77,13 +78,13 @@ extension Subcommand {
     }
 
     /// `exec`: writes a job to the KV store and notifies the agents with an event. They write their results next to it.
-    static let exec: Subcommand = consul("exec", reach: .servers) { call in
+    static let exec: Subcommand = consul("exec", apiOptions: .servers) { call in
         let wait = call.duration("wait") ?? .seconds(2)
         let job = try call.job(wait: wait)
         let filters = try call.eventFilters()
         let consul = try call.consul()
         let session = try call.createSession(consul)
-        call.note("Created remote execution session: \(session)")
+        call.logVerbose("Created remote execution session: \(session)")
         let prefix = call.values["prefix"] ?? "_rexec"
         let folder = "/v1/kv/" + "\(prefix)/\(session)/".escaped
         defer {
@@ -92,22 +93,22 @@ extension Subcommand {
             _ = try? consul.delete(folder, [("recurse", "")])
         }
 
-        try call.explaining("Failed to create job file") {
+        try call.withErrorPrefix("Failed to create job file") {
             let isDone = try consul.put(folder + "job", [("acquire", session)], job)
             if isDone != .bool(true) {
                 throw CommandError("failed to acquire key \(prefix)/\(session)/job")
             }
         }
 
-        call.note("Uploaded remote execution spec")
+        call.logVerbose("Uploaded remote execution spec")
         usleep(UInt32(clamping: (call.duration("wait-repl") ?? .milliseconds(200)).nanoseconds / 1_000))
         let payload: JSONValue = ["Prefix": .string(prefix), "Session": .string(session)]
-        let event = try call.explaining("Failed to fire event") {
+        let event = try call.withErrorPrefix("Failed to fire event") {
             try consul.put("/v1/event/fire/_rexec", filters, payload)
         }
-        call.note("Fired remote execution event: \(event.text("ID"))")
-        let code = try call.explaining("Failed to read results") {
-            try call.follow(session, folder, consul, wait)
+        call.logVerbose("Fired remote execution event: \(event.text("ID"))")
+        let code = try call.withErrorPrefix("Failed to read results") {
+            try call.streamResults(session, folder, consul, wait)
         }
 
         if code != 0 {
@@ -120,7 +121,7 @@ extension CommandCall {
     /// The value of -shell, which is on by default.
     var usesShell: Bool { isOn("shell", byDefault: true) }
 
-    fileprivate func note(_ text: String) {
+    fileprivate func logVerbose(_ text: String) {
         if isOn("verbose") {
             Terminal.print(text)
         }
@@ -133,9 +134,9 @@ extension CommandCall {
             throw CommandError("Cannot configure -shell=false when reading from stdin")
         }
 
-        let script = line == "-" ? try Text.load(line) : []
+        let script = line == "-" ? try ArgumentData.load(line) : []
         if line.isEmpty || line == "-" && script.isEmpty {
-            throw misuse("Must specify a command to execute")
+            throw usageError("Must specify a command to execute")
         }
 
         let command: (String, JSONValue) =
@@ -148,17 +149,17 @@ extension CommandCall {
 
     /// Creates the session for `consul exec`. In a remote datacenter, it is bound to one of the servers there.
     fileprivate func createSession(_ consul: ConsulClient) throws -> String {
-        let agent = try ask("/v1/agent/self", of: consul, or: "Error querying Consul agent")["Config"]
+        let agent = try fetch("/v1/agent/self", of: consul, or: "Error querying Consul agent")["Config"]
         let own = agent?.text("Datacenter") ?? ""
         var request: JSONValue = ["Behavior": "delete", "Name": "Remote Exec", "TTL": "15s"]
-        if let datacenter = given("datacenter"), datacenter != own {
-            note("Remote exec in foreign datacenter, using Session TTL")
+        if let datacenter = nonEmptyValue("datacenter"), datacenter != own {
+            logVerbose("Remote exec in foreign datacenter, using Session TTL")
             let servers = try? consul.get("/v1/health/service/consul", [("passing", "1")]).elements
             guard let node = servers?.first?["Node"]?["Node"]?.text else {
                 throw CommandError("Failed to create session: Failed to find Consul server in remote datacenter")
             }
 
-            note("Binding session to remote node \(node)@\(datacenter)")
+            logVerbose("Binding session to remote node \(node)@\(datacenter)")
             let name = JSONValue.string("Remote Exec via \(agent?.text("NodeName") ?? "")@\(own)")
             let checks = JSONValue.array([])
             request = [
@@ -170,23 +171,23 @@ extension CommandCall {
             ]
         }
 
-        let answer = try explaining("Failed to create session") {
+        let response = try withErrorPrefix("Failed to create session") {
             try consul.put("/v1/session/create", [], request)
         }
-        return answer.text("ID")
+        return response.text("ID")
     }
 
     /// Prints what the agents write next to a job: `NODE/ack`, `NODE/out/00000` ... and `NODE/exit`. Stops after `wait`
     /// without updates, or twice that while a node is still running the job. Returns the exit status.
-    fileprivate func follow(
+    fileprivate func streamResults(
         _ session: String,
         _ folder: String,
         _ consul: ConsulClient,
         _ wait: Duration
     ) throws -> Int32 {
-        let began = ContinuousClock.now
-        var lastNews = began
-        var renewed = began
+        let startedAt = ContinuousClock.now
+        var lastUpdate = startedAt
+        var renewed = startedAt
         var index = "0"
         var seen = Set<String>()
         var acknowledged = 0
@@ -194,7 +195,7 @@ extension CommandCall {
         var failed = 0
 
         while true {
-            let rest = lastNews + (acknowledged > completed ? wait * 2 : wait) - .now
+            let rest = lastUpdate + (acknowledged > completed ? wait * 2 : wait) - .now
             if rest <= .zero {
                 break
             }
@@ -205,11 +206,11 @@ extension CommandCall {
             }
 
             let time = "\(max(1, min(rest, .seconds(5)).nanoseconds / 1_000_000))ms"
-            let answer = try consul.send("GET", folder, [("index", index), ("keys", ""), ("wait", time)])
-            index = answer.header("X-Consul-Index") ?? "0"
+            let response = try consul.send("GET", folder, [("index", index), ("keys", ""), ("wait", time)])
+            index = response.header("X-Consul-Index") ?? "0"
 
-            for key in JSONValue.reading(answer.body)?.elements ?? [] where seen.insert(key.text).inserted {
-                lastNews = .now
+            for key in JSONValue.reading(response.body)?.elements ?? [] where seen.insert(key.text).inserted {
+                lastUpdate = .now
                 let name = key.text.cut(at: session + "/")?.1 ?? ""
                 let (node, kind) = name.cut(at: "/") ?? (name, "")
                 let pair = try consul.get(folder + name.escaped).elements.first
@@ -217,7 +218,7 @@ extension CommandCall {
 
                 if kind == "ack" {
                     acknowledged += 1
-                    note("==> \(node): acknowledged")
+                    logVerbose("==> \(node): acknowledged")
                 } else if kind == "exit" {
                     completed += 1
                     if value != "0" {
@@ -225,7 +226,7 @@ extension CommandCall {
                     }
                     Terminal.print("==> \(node): finished with exit code \(value)")
                 } else if kind.hasPrefix("out/"), value.isEmpty {
-                    note("==> \(node): heartbeat received")
+                    logVerbose("==> \(node): heartbeat received")
                 } else if kind.hasPrefix("out/") {
                     let lines = value.split(separator: "\n", omittingEmptySubsequences: false)
                     Terminal.print("    " + lines.map { "    \(node): \($0)" }.joined(separator: "\n").trimmed)
@@ -236,7 +237,7 @@ extension CommandCall {
         }
 
         Terminal.print("\(completed) / \(acknowledged) node(s) completed / acknowledged")
-        note("Completed in \(((ContinuousClock.now - began) / .seconds(1)).fixed(digits: 2)) seconds")
+        logVerbose("Completed in \(((ContinuousClock.now - startedAt) / .seconds(1)).fixed(digits: 2)) seconds")
         return failed > 0 || completed < acknowledged ? 2 : 0
     }
 }

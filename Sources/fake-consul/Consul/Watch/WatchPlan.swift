@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
-import LibC
+import FakeConsulLibC
 import Scenarios
 
 /// `consul watch`: reports the result of a blocking query, and then every change to it.
 ///
 /// Rapid changes may be coalesced into one report. An older state is never reported after a newer one.
 struct WatchPlan: CommandPlan {
-    var agenda = Agenda<WatchPlan>()
+    var pendingWork = PendingWork<WatchPlan>()
     let subject: WatchSubject
     /// True if a child process receives the reports. Otherwise the command prints the first one and exits.
     let hasHandler: Bool
@@ -17,37 +17,37 @@ struct WatchPlan: CommandPlan {
     private(set) var failures = 0
 
     mutating func begin() {
-        ask()
+        poll()
     }
 
-    private mutating func ask(after index: UInt64? = nil, asksLeader: Bool = false) {
+    private mutating func poll(after index: UInt64? = nil, isConsistent: Bool = false) {
         if subject.hasHash {
             let hash = reported.map { [("hash", $0.text("ContentHash")), ("wait", "60s")] } ?? []
-            return ask("GET", subject.path, hash, patience: .seconds(80)) { $0.judge($1, isCertain: true) }
+            return send("GET", subject.path, hash, timeout: .seconds(80)) { $0.handleResponse($1, isConsistent: true) }
         }
 
-        let query = asksLeader ? subject.query.filter { $0.name != "stale" } + [("consistent", "")] : subject.query
+        let query = isConsistent ? subject.query.filter { $0.name != "stale" } + [("consistent", "")] : subject.query
         // The agent responds at least once a minute, so a silently broken connection is detected.
-        follow(subject.path, query, after: index, upTo: .seconds(60)) {
-            $0.judge($1, isCertain: asksLeader)
+        sendBlockingQuery(subject.path, query, after: index, upTo: .seconds(60)) {
+            $0.handleResponse($1, isConsistent: isConsistent)
         }
     }
 
-    private mutating func judge(_ answer: PlanAnswer, isCertain: Bool) {
-        guard let state = subject.state(in: answer, after: reported) else { return retry(answer) }
+    private mutating func handleResponse(_ response: PlanResponse, isConsistent: Bool) {
+        guard let state = subject.state(in: response, after: reported) else { return retry(response) }
 
         failures = 0
         // Either the server is lagging, or a restore brought back old data. Only a consistent read can distinguish the
         // two.
-        if answer.index < index, !subject.isEvents, !isCertain {
-            return ask(asksLeader: true)
+        if response.index < index, !subject.isEvents, !isConsistent {
+            return poll(isConsistent: true)
         }
 
-        index = answer.index
-        let isNews = reported == nil || (subject.isEvents ? !state.elements.isEmpty : state != reported)
-        guard isNews else {
+        index = response.index
+        let hasChanged = reported == nil || (subject.isEvents ? !state.elements.isEmpty : state != reported)
+        guard hasChanged else {
             // The delay prevents a busy loop if the agent does not block.
-            return subject.hasHash ? wait(.seconds(1)) { $0.ask() } : ask(after: index)
+            return subject.hasHash ? wait(.seconds(1)) { $0.poll() } : poll(after: index)
         }
 
         reported = state
@@ -60,17 +60,17 @@ struct WatchPlan: CommandPlan {
     }
 
     /// Backs off after a failure, and then retries without an index, because the cluster may have been recreated.
-    private mutating func retry(_ answer: PlanAnswer) {
+    private mutating func retry(_ response: PlanResponse) {
         failures += 1
         let pause = min(failures * failures, 10)
-        let head = "\(Timestamp.rfc3339(seconds: agenda.now.seconds)) [ERROR] watch.watch: Watch errored: "
-        let reason = GoQuote.quote(answer.failure ?? "invalid JSON")
+        let head = "\(Timestamp.rfc3339(seconds: pendingWork.now.seconds)) [ERROR] watch.watch: Watch errored: "
+        let reason = GoQuote.quote(response.failure ?? "invalid JSON")
         act(.printError(head + "type=\(subject.type) error=\(reason) retry=\(pause)s"))
-        wait(.seconds(pause)) { $0.ask() }
+        wait(.seconds(pause)) { $0.poll() }
     }
 
-    mutating func childEnded(_ failure: String?) {
-        guard let failure else { return ask(after: index) }
+    mutating func childExited(_ failure: String?) {
+        guard let failure else { return poll(after: index) }
         act(.printError(failure))
         act(.end(1))
     }
@@ -170,13 +170,13 @@ struct WatchSubject {
     }
 
     /// Returns the state in a response; nil if it has none. Events that were already reported are omitted.
-    func state(in answer: PlanAnswer, after reported: JSONValue?) -> JSONValue? {
-        if answer.status == 404, type.hasPrefix("key") {
+    func state(in response: PlanResponse, after reported: JSONValue?) -> JSONValue? {
+        if response.status == 404, type.hasPrefix("key") {
             return .null
         }
 
-        guard answer.status == 200,
-            let state = JSONValue.reading(Array(answer.text.utf8))?.shaped(like: shape)
+        guard response.status == 200,
+            let state = JSONValue.reading(Array(response.text.utf8))?.shaped(like: shape)
         else {
             return nil
         }
@@ -205,12 +205,12 @@ extension JSONValue {
         case (.object(let own), .object(let members)):
             let members = members.isEmpty ? own.map { ($0.name + "?", .null) } : members
             return .object(
-                members.compactMap { name, standard in
+                members.compactMap { name, defaultValue in
                     guard name.hasSuffix("?") else {
-                        return (name, self[name]?.shaped(like: standard) ?? standard)
+                        return (name, self[name]?.shaped(like: defaultValue) ?? defaultValue)
                     }
                     let name = String(name.dropLast())
-                    let value = self[name]?.shaped(like: standard) ?? .null
+                    let value = self[name]?.shaped(like: defaultValue) ?? .null
                     return ["null", "false", "0", "\"\"", "[]"].contains(value.compact) ? nil : (name, value)
                 }
             )
@@ -254,7 +254,7 @@ final class AgentWatches {
     private var plan: WatchPlan
     private var isStopped = false
     /// Incremented on each restart of the watch. Events from an earlier generation are ignored.
-    private var run = 0
+    private var generation = 0
 
     private init(_ watch: ConfiguredWatch, _ process: AgentProcess) {
         self.process = process
@@ -285,9 +285,9 @@ final class AgentWatches {
     }
 
     private func begin() {
-        run += 1
+        generation += 1
         plan = WatchPlan(subject: watch.subject, hasHandler: true)
-        handle(.began)
+        handle(.started)
     }
 
     /// Restarts the watch once the agent is running again.
@@ -310,26 +310,26 @@ final class AgentWatches {
             return
         }
 
-        let run = run
+        let generation = generation
         let later = { [self] (event: CommandEvent) in
-            if run == self.run {
+            if generation == self.generation {
                 handle(event)
             }
         }
 
         for action in plan.handle(event, at: process.now) {
             switch action {
-            case .ask(let question, let number):
-                let target = ConsulClient.target(question.path, question.query + watch.query)
-                process.ask(target, token: watch.token) { [self] status, index, text in
+            case .send(let request, let number):
+                let target = ConsulClient.target(request.path, request.query + watch.query)
+                process.sendRequest(target, token: watch.token) { [self] status, index, text in
                     if status == 0 && process.isAgentDown {
-                        return run == self.run ? awaitAgent() : ()
+                        return generation == self.generation ? awaitAgent() : ()
                     }
 
                     later(
-                        .answered(
-                            PlanAnswer(status: status, index: index, text: text),
-                            question: number
+                        .responseReceived(
+                            PlanResponse(status: status, index: index, text: text),
+                            requestNumber: number
                         )
                     )
                 }
@@ -340,7 +340,7 @@ final class AgentWatches {
                         "Handler only supports index-based  watches but non index-based watch run. Skipping Handler."
                     )
                 }
-                process.handle(input ?? "", index: plan.index, with: watch.handler) { later(.childEnded(nil)) }
+                process.handle(input ?? "", index: plan.index, with: watch.handler) { later(.childExited(nil)) }
             case .printError(let text):
                 process.report(text.cut(at: "watch.watch: ")?.1 ?? text)
             case .signalChild, .print, .end:
@@ -348,8 +348,8 @@ final class AgentWatches {
             }
         }
 
-        guard let alarm = plan.agenda.alarm else { return }
-        process.schedule(after: max(.zero, alarm - process.now)) { later(.alarm) }
+        guard let alarm = plan.pendingWork.nextDeadline else { return }
+        process.schedule(after: max(.zero, alarm - process.now)) { later(.timerFired) }
     }
 }
 
@@ -390,7 +390,7 @@ struct ConfiguredWatch {
                 http = try Self.httpHandler(settings["http_handler_config"])
             }
 
-            for (name, value) in members where !Self.generalNames.contains(name) {
+            for (name, value) in members where !Self.commonSettings.contains(name) {
                 switch (name, value) {
                 case ("tag", _):
                     tags = try Self.texts(value, or: "Expecting tag to be a string or []string")
@@ -438,7 +438,7 @@ struct ConfiguredWatch {
     }
 
     /// The settings that are not specific to a watch type.
-    private static let generalNames: Set = [
+    private static let commonSettings: Set = [
         "datacenter", "token", "type", "handler_type", "http_handler_config", "handler", "args",
     ]
 
@@ -448,15 +448,15 @@ struct ConfiguredWatch {
         return text
     }
 
-    private static func texts(_ value: JSONValue, or refusal: String) throws -> [String] {
+    private static func texts(_ value: JSONValue, or errorMessage: String) throws -> [String] {
         if let text = value.string {
             return [text]
         }
 
-        guard case .array(let elements) = value else { throw CommandError(refusal) }
+        guard case .array(let elements) = value else { throw CommandError(errorMessage) }
 
         return try elements.map {
-            guard let text = $0.string else { throw CommandError(refusal) }
+            guard let text = $0.string else { throw CommandError(errorMessage) }
             return text
         }
     }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -13,7 +13,7 @@ struct CertificateTests {
         expectEqual(root.subject, root.issuer)
         expectEqual(root.subject.commonName, "Test Root")
         expectEqual(root.alternativeNames.uris, [Self.trust])
-        expect(root.isAuthority)
+        expect(root.isCA)
         expectNil(root.pathLength)
         expectEqual(root.subjectKeyID, root.authorityKeyID)
         expectEqual(root.subjectKeyID.count, 20)
@@ -80,7 +80,7 @@ struct CertificateTests {
 
         // Beyond 2049 the year has four digits.
         expectEqual(leaf.notAfter, 4_000_000_000)
-        expect(!leaf.isAuthority)
+        expect(!leaf.isCA)
         expectEqual(leaf.keyUsage, template.keyUsage)
         expectEqual(leaf.alternativeNames, request.alternativeNames)
         expectEqual(leaf.subjectKeyID, [1, 2])

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -62,15 +62,15 @@ struct HashAlgorithmTests {
     @Test func hmac_isAsPublished() {
         let message = Array("what do ya want for nothing?".utf8)
         expectEqual(
-            Hex.encode(HashAlgorithm.sha256.authenticate(message, key: Array("Jefe".utf8))),
+            Hex.encode(HashAlgorithm.sha256.hmac(message, key: Array("Jefe".utf8))),
             "5bdcc146bf60754e6a042426089575c75a003f089d2739839dec58b964ec3843"
         )
         expectEqual(
-            Hex.encode(HashAlgorithm.sha384.authenticate(message, key: Array("Jefe".utf8))),
+            Hex.encode(HashAlgorithm.sha384.hmac(message, key: Array("Jefe".utf8))),
             "af45d2e376484031617f78d2b58a6b1b9c7ef464f5a01b47e42ec3736322445e8e2240ca5e69e2c78b3239ecfab21649"
         )
 
-        let long = HashAlgorithm.sha256.authenticate(
+        let long = HashAlgorithm.sha256.hmac(
             Array("Test Using Larger Than Block-Size Key - Hash Key First".utf8),
             key: [UInt8](repeating: 0xaa, count: 131)
         )

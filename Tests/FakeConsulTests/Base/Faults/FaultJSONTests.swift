@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -88,7 +88,7 @@ struct FaultJSONTests {
         var json = JSONWriter()
         injection.write(to: &json)
         try expectEqual(Injection(body: json.bytes), injection)
-        expect(!(injection.fault.isMomentary && injection.fault.takesLifetime))
+        expect(!(injection.fault.isInstantaneous && injection.fault.takesLifetime))
     }
 
     @Test(arguments: [
@@ -141,7 +141,7 @@ struct FaultJSONTests {
         ("[]", "body: must be an object, not a list"),
         ("{", "invalid JSON: unexpected end of JSON input"),
     ])
-    func form_isRejected(_ text: String, _ words: String) {
-        #expect { try Injection(body: Array(text.utf8)) } throws: { "\($0)".hasPrefix(words) }
+    func form_isRejected(_ text: String, _ message: String) {
+        #expect { try Injection(body: Array(text.utf8)) } throws: { "\($0)".hasPrefix(message) }
     }
 }

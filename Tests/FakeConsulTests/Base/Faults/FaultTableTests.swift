@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -9,7 +9,7 @@ struct FaultTableTests {
     private var table = FaultTable()
 
     private mutating func add(_ fault: Fault, agents: [Int] = []) -> FaultID {
-        let id = table.takeID()
+        let id = table.allocateID()
         table.insert(
             ActiveFault(
                 id: id,

@@ -1,30 +1,31 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
 
 struct FaultTargetTests {
-    private func target(_ fault: Fault, at roster: Roster = RosterTests.world) throws -> FaultTarget {
-        var aim = Aim(at: roster, random: SeededRandom(seed: 1))
-        return try fault.target(&aim)
+    private func target(_ fault: Fault, at directory: AgentDirectory = AgentDirectoryTests.world) throws -> FaultTarget
+    {
+        var resolver = SelectorResolver(at: directory, random: SeededRandom(seed: 1))
+        return try fault.target(&resolver)
     }
 
-    private func refusal(_ fault: Fault, at roster: Roster = RosterTests.world) -> String? {
+    private func errorMessage(_ fault: Fault, at directory: AgentDirectory = AgentDirectoryTests.world) -> String? {
         do {
-            _ = try target(fault, at: roster)
+            _ = try target(fault, at: directory)
             return nil
         } catch {
             return "\(error)"
         }
     }
 
-    private static let three = Roster(members: [
-        RosterTests.member("s1", leads: true),
-        RosterTests.member("s2"),
-        RosterTests.member("s3"),
-        RosterTests.member("c1"),
+    private static let three = AgentDirectory(members: [
+        AgentDirectoryTests.member("s1", leads: true),
+        AgentDirectoryTests.member("s2"),
+        AgentDirectoryTests.member("s3"),
+        AgentDirectoryTests.member("c1"),
     ])
 
     @Test func partition_cutsBetweenGroups_andTheRestIsAGroup() throws {
@@ -49,19 +50,19 @@ struct FaultTargetTests {
 
     @Test func partitions_areRejected_whenTheyMeanNothing() {
         expectEqual(
-            refusal(.partition([["s1"], [.leader]]), at: Self.three),
+            errorMessage(.partition([["s1"], [.leader]]), at: Self.three),
             "groups: s1 is in two groups"
         )
         expectEqual(
-            refusal(.partition([[.all]]), at: Self.three),
+            errorMessage(.partition([[.all]]), at: Self.three),
             "groups: all agents are in one group, so nothing is cut; the agents are s1 (leader), s2, s3, c1"
         )
         expectEqual(
-            refusal(.oneWay(from: ["s1"], to: [.servers]), at: Self.three),
+            errorMessage(.oneWay(from: ["s1"], to: [.servers]), at: Self.three),
             "from and to: s1 is in both"
         )
         expectEqual(
-            refusal(.partition([["s1"], ["s7"]]), at: Self.three)?.contains(#"no agent matches "s7""#),
+            errorMessage(.partition([["s1"], ["s7"]]), at: Self.three)?.contains(#"no agent matches "s7""#),
             true
         )
     }
@@ -77,7 +78,7 @@ struct FaultTargetTests {
             ).links?.ends ?? []
         expectEqual(one.map { [$0.source.number, $0.target.number] }, [[0, 1], [1, 0]])
         expectEqual(
-            refusal(.lose("s1", to: .leader, .always), at: Self.three)?.hasPrefix("lose: there is no link"),
+            errorMessage(.lose("s1", to: .leader, .always), at: Self.three)?.hasPrefix("lose: there is no link"),
             true
         )
     }
@@ -85,7 +86,7 @@ struct FaultTargetTests {
     @Test func serversOnly_whereOnlyTheyHaveALog() throws {
         try expectEqual(target(.lag(.all, by: .entries(3)), at: Self.three).agents, [0, 1, 2])
         expectEqual(
-            refusal(.fillDisk(.clients), at: Self.three),
+            errorMessage(.fillDisk(.clients), at: Self.three),
             "fill_disk: only works on servers, not on c1"
         )
     }
@@ -94,22 +95,22 @@ struct FaultTargetTests {
         try expectEqual(target(.transferLeadership(to: "s2"), at: Self.three).agents, [1])
         try expectEqual(target(.transferLeadership(), at: Self.three).agents, [])
         expectEqual(
-            refusal(.transferLeadership(to: "s1"), at: Self.three),
+            errorMessage(.transferLeadership(to: "s1"), at: Self.three),
             "to: s1 is already the leader"
         )
-        expectEqual(refusal(.transferLeadership(to: "c1"), at: Self.three), "to: c1 is not a server")
+        expectEqual(errorMessage(.transferLeadership(to: "c1"), at: Self.three), "to: c1 is not a server")
         expectEqual(
-            refusal(.transferLeadership(to: .followers), at: Self.three),
+            errorMessage(.transferLeadership(to: .followers), at: Self.three),
             "to: must name one server, not s2, s3"
         )
 
-        let leaderless = Roster(members: [RosterTests.member("s1"), RosterTests.member("s2")])
+        let leaderless = AgentDirectory(members: [AgentDirectoryTests.member("s1"), AgentDirectoryTests.member("s2")])
         expectEqual(
-            refusal(.transferLeadership(to: "s2"), at: leaderless)?.hasPrefix("there is no leader yet"),
+            errorMessage(.transferLeadership(to: "s2"), at: leaderless)?.hasPrefix("there is no leader yet"),
             true
         )
         expectEqual(
-            refusal(.transferLeadership(), at: leaderless)?.hasPrefix("there is no leader yet"),
+            errorMessage(.transferLeadership(), at: leaderless)?.hasPrefix("there is no leader yet"),
             true
         )
     }

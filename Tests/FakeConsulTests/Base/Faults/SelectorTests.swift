@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -26,14 +26,14 @@ struct SelectorTests {
 
     @Test(arguments: ["", "@dc1", "leader@"])
     func text_isRejected_whenTheNameIsEmpty(_ text: String) {
-        #expect(throws: FaultRefusal.self) { try Selector(text) }
+        #expect(throws: FaultError.self) { try Selector(text) }
     }
 
     @Test func text_isRejected_whenItIsTooLong() {
         let text = String(repeating: "s", count: 1000)
-        #expect(throws: FaultRefusal.self) { try Selector(text) }
+        #expect(throws: FaultError.self) { try Selector(text) }
         let groups = [[Selector](repeating: .all, count: 1001)]
-        #expect(throws: FaultRefusal.self) { try Injection(.partition(groups)).check() }
+        #expect(throws: FaultError.self) { try Injection(.partition(groups)).validate() }
     }
 
     @Test func literal_isTheTextForm() {

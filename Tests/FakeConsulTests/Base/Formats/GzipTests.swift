@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -81,7 +81,7 @@ struct GzipTests {
         }
     }
 
-    private func refusal(_ file: [UInt8], limit: Int = GzipTests.limit) -> String? {
+    private func errorMessage(_ file: [UInt8], limit: Int = GzipTests.limit) -> String? {
         do {
             _ = try Gzip.decompress(file, limit: limit)
             return nil
@@ -92,24 +92,24 @@ struct GzipTests {
 
     @Test func corruptFiles_throwGoErrors() {
         let good = Self.compressedJSON
-        expectEqual(refusal([]), "EOF")
-        expectEqual(refusal([0x1f]), "unexpected EOF")
-        expectEqual(refusal(Array("no gzip at all".utf8)), "gzip: invalid header")
-        expectEqual(refusal(Array(good.dropLast())), "unexpected EOF")
-        expectEqual(refusal(Array(good.prefix(30))), "unexpected EOF")
+        expectEqual(errorMessage([]), "EOF")
+        expectEqual(errorMessage([0x1f]), "unexpected EOF")
+        expectEqual(errorMessage(Array("no gzip at all".utf8)), "gzip: invalid header")
+        expectEqual(errorMessage(Array(good.dropLast())), "unexpected EOF")
+        expectEqual(errorMessage(Array(good.prefix(30))), "unexpected EOF")
 
         var wrongSum = good
         wrongSum[good.count - 6] ^= 1
-        expectEqual(refusal(wrongSum), "gzip: invalid checksum")
+        expectEqual(errorMessage(wrongSum), "gzip: invalid checksum")
 
         var wrongBlock = good
         wrongBlock[10] = 0x07
-        expectEqual(refusal(wrongBlock), "flate: corrupt input before offset 1")
+        expectEqual(errorMessage(wrongBlock), "flate: corrupt input before offset 1")
     }
 
     @Test func output_isLimited() throws {
         let bomb = Self.compressedZeros
-        expectEqual(refusal(bomb, limit: 99_999), "decompressed data exceeds 99999 bytes")
+        expectEqual(errorMessage(bomb, limit: 99_999), "decompressed data exceeds 99999 bytes")
         try expectEqual(Gzip.decompress(bomb, limit: 100_000).count, 100_000)
     }
 
@@ -124,7 +124,7 @@ struct GzipTests {
                 ? mutator.mutate(file)
                 : Array(file.prefix(10)) + mutator.mutate(Array(file.dropFirst(10)))
 
-            _ = refusal(broken, limit: 2_000)
+            _ = errorMessage(broken, limit: 2_000)
         }
     }
 

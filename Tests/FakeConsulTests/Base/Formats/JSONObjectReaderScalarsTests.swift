@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -13,7 +13,7 @@ struct JSONObjectReaderScalarsTests {
         try JSONObjectReader.read(Array(text.utf8), .plain("api.Thing"), fields)
     }
 
-    private func refusal(_ text: String, _ fields: (inout JSONObjectReader) -> Void) -> String? {
+    private func errorMessage(_ text: String, _ fields: (inout JSONObjectReader) -> Void) -> String? {
         do {
             try read(text, fields)
             return nil
@@ -36,22 +36,22 @@ struct JSONObjectReaderScalarsTests {
         same(try read(#"{"A":-5}"#) { $0.int64("A") }, -5)
         same(try read(#"{"A":1.5e2}"#) { $0.double("A") }, 150)
         same(
-            refusal(#"{"A":-1}"#) { _ = $0.uint64("A") },
+            errorMessage(#"{"A":-1}"#) { _ = $0.uint64("A") },
             "json: cannot unmarshal number -1 into Go struct field Thing.A of type uint64"
         )
 
         same(
-            refusal(#"{"A":1e400}"#) { _ = $0.double("A") },
+            errorMessage(#"{"A":1e400}"#) { _ = $0.double("A") },
             "json: cannot unmarshal number 1e400 into Go struct field Thing.A of type float64"
         )
 
         same(
-            refusal(#"{"A":128}"#) { _ = $0.integer("A", as: Int8.self, type: "int8") },
+            errorMessage(#"{"A":128}"#) { _ = $0.integer("A", as: Int8.self, type: "int8") },
             "json: cannot unmarshal number 128 into Go struct field Thing.A of type int8"
         )
 
         same(
-            refusal(#"{"A":"1s"}"#) { _ = $0.int64("A", type: "time.Duration") },
+            errorMessage(#"{"A":"1s"}"#) { _ = $0.int64("A", type: "time.Duration") },
             "json: cannot unmarshal string into Go struct field Thing.A of type time.Duration"
         )
     }
@@ -80,24 +80,24 @@ struct JSONObjectReaderScalarsTests {
         same(try read(#"{"A":true}"#) { $0.duration("A") }, nil)
         same(try read(#"{"A":null,"a_snake":"2s"}"#) { $0.duration("A", or: "a_snake") }, .seconds(2))
         same(try read(#"{"A":1e300}"#) { $0.duration("A") }, .nanoseconds(Int64.min))
-        same(refusal(#"{"A":"15"}"#) { _ = $0.duration("A") }, "time: missing unit in duration \"15\"")
+        same(errorMessage(#"{"A":"15"}"#) { _ = $0.duration("A") }, "time: missing unit in duration \"15\"")
         same(try read(#"{"A":"200ms"}"#) { $0.readableDuration("A") }, .milliseconds(200))
         same(
-            refusal(#"{"A":"x","B":1}"#) { _ = $0.readableDuration("A") },
+            errorMessage(#"{"A":"x","B":1}"#) { _ = $0.readableDuration("A") },
             "time: invalid duration \"x\""
         )
 
         same(
-            refusal(#"{"A":true}"#) { _ = $0.readableDuration("A") },
+            errorMessage(#"{"A":true}"#) { _ = $0.readableDuration("A") },
             "strconv.ParseFloat: parsing \"true\": invalid syntax"
         )
     }
 
     @Test func times_areRFC3339() throws {
         same(try read(#"{"A":"1970-01-01T00:00:01Z"}"#) { $0.time("A") }, 1_000_000_000)
-        same(refusal(#"{"A":5}"#) { _ = $0.time("A") }, "Time.UnmarshalJSON: input is not a JSON string")
+        same(errorMessage(#"{"A":5}"#) { _ = $0.time("A") }, "Time.UnmarshalJSON: input is not a JSON string")
         same(
-            refusal(#"{"A":"x"}"#) { _ = $0.time("A") },
+            errorMessage(#"{"A":"x"}"#) { _ = $0.time("A") },
             "parsing time \"x\" as \"2006-01-02T15:04:05Z07:00\": cannot parse \"x\" as \"2006\""
         )
     }
@@ -106,7 +106,7 @@ struct JSONObjectReaderScalarsTests {
         same(try read(#"{"A":"Zm9v"}"#) { $0.bytes("A") }, [0x66, 0x6f, 0x6f])
         same(try read(#"{"A":[1,255,null]}"#) { $0.bytes("A") }, [1, 255, 0])
         same(
-            refusal(#"{"A":[256]}"#) { _ = $0.bytes("A") },
+            errorMessage(#"{"A":[256]}"#) { _ = $0.bytes("A") },
             "json: cannot unmarshal number 256 into Go struct field Thing.A of type uint8"
         )
     }
@@ -123,19 +123,19 @@ struct JSONObjectReaderScalarsTests {
         }
 
         same(
-            refusal(#"{"H":{"a":"x"}}"#) { _ = $0.stringListMap("H") },
+            errorMessage(#"{"H":{"a":"x"}}"#) { _ = $0.stringListMap("H") },
             "json: cannot unmarshal string into Go struct field Thing.H of type []string"
         )
 
         same(
-            refusal(#"{"C":[]}"#) { _ = $0.interfaceMap("C") },
+            errorMessage(#"{"C":[]}"#) { _ = $0.interfaceMap("C") },
             "json: cannot unmarshal array into Go struct field Thing.C of type map[string]interface {}"
         )
     }
 
     @Test func ownChecks_comeAfterEverythingElse() {
-        same(refusal("{}") { $0.refuse("no") }, "no")
-        same(refusal(#"{"B":1}"#) { $0.refuse("no") }, "json: unknown field \"B\"")
-        same(refusal(#"{"B":1}"#) { $0.ignore("b") }, nil)
+        same(errorMessage("{}") { $0.reject("no") }, "no")
+        same(errorMessage(#"{"B":1}"#) { $0.reject("no") }, "json: unknown field \"B\"")
+        same(errorMessage(#"{"B":1}"#) { $0.ignore("b") }, nil)
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -32,7 +32,7 @@ struct JSONObjectReaderTests {
         try JSONObjectReader.read(Array(text.utf8), shape, Self.node)
     }
 
-    private func refusal(_ body: () throws(JSONError) -> Void) -> String? {
+    private func errorMessage(_ body: () throws(JSONError) -> Void) -> String? {
         do {
             try body()
             return nil
@@ -108,18 +108,18 @@ struct JSONObjectReaderTests {
         (#"{"No\"pe\u0001":1}"#, "json: unknown field \"No\\\"pe\\x01\""),
     ])
     func errors_matchGo(_ text: String, _ message: String) {
-        expectEqual(refusal { () throws(JSONError) in _ = try read(text) }, message)
+        expectEqual(errorMessage { () throws(JSONError) in _ = try read(text) }, message)
     }
 
     /// The order in which our code reads the fields doesn't matter.
     @Test func error_isTheFirstInTheDocument() {
         let port = "json: cannot unmarshal string into Go struct field RegisterRequest.Port of type int"
         expectEqual(
-            refusal { () throws(JSONError) in _ = try read(#"{"Port":"x","Node":5,"Nope":1}"#) },
+            errorMessage { () throws(JSONError) in _ = try read(#"{"Port":"x","Node":5,"Nope":1}"#) },
             port
         )
         expectEqual(
-            refusal { () throws(JSONError) in _ = try read(#"{"Nope":1,"Port":"x"}"#) },
+            errorMessage { () throws(JSONError) in _ = try read(#"{"Nope":1,"Port":"x"}"#) },
             "json: unknown field \"Nope\""
         )
     }
@@ -196,12 +196,12 @@ struct JSONObjectReaderTests {
         (#"{"Service":{"Checks":[{"TTL":"abc","X":1}]}}"#, "json: unknown field \"X\""),
     ])
     func nestedErrors_includeTheirPath(_ text: String, _ message: String) {
-        expectEqual(refusal { () throws(JSONError) in _ = try service(text) }, message)
+        expectEqual(errorMessage { () throws(JSONError) in _ = try service(text) }, message)
     }
 
     /// As in agent/register-service-refusals: the auxiliary struct has no name.
     @Test func aliasedStruct_hasNoName() {
-        let message = refusal { () throws(JSONError) in
+        let message = errorMessage { () throws(JSONError) in
             _ = try JSONObjectReader.read(
                 Array(#"{"Port":"80"}"#.utf8),
                 ServiceDefinition.shape,
@@ -225,15 +225,15 @@ struct JSONObjectReaderTests {
         try expectEqual(names(#"[{"KV":{"Key":"a","Value":"Zm9v"}},{}]"#), ["a", ""])
         try expectEqual(names("null"), [])
         expectEqual(
-            refusal { () throws(JSONError) in _ = try names(#"{"KV":{}}"#) },
+            errorMessage { () throws(JSONError) in _ = try names(#"{"KV":{}}"#) },
             "json: cannot unmarshal object into Go value of type api.TxnOps"
         )
         expectEqual(
-            refusal { () throws(JSONError) in _ = try names(#"[{"KV":{"Value":"not base64!"}}]"#) },
+            errorMessage { () throws(JSONError) in _ = try names(#"[{"KV":{"Value":"not base64!"}}]"#) },
             "illegal base64 data at input byte 3"
         )
         expectEqual(
-            refusal { () throws(JSONError) in _ = try names(#"[{"KV":{"Value":5}}]"#) },
+            errorMessage { () throws(JSONError) in _ = try names(#"[{"KV":{"Value":5}}]"#) },
             "json: cannot unmarshal number into Go struct field KVTxnOp.KV.Value of type []uint8"
         )
     }

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
 
 struct JSONParserTests {
-    private func refusal(_ text: String, _ framing: JSONParser.Framing) -> String? {
+    private func errorMessage(_ text: String, _ framing: JSONParser.Framing) -> String? {
         do {
             _ = try JSONParser.parse(Array(text.utf8), framing)
             return nil
@@ -103,16 +103,16 @@ struct JSONParserTests {
         ("\u{7f}", "invalid character '\\x7f' looking for beginning of value"),
     ])
     func whole_throwsGoErrors(_ text: String, _ message: String) {
-        expectEqual(refusal(text, .whole), message)
+        expectEqual(errorMessage(text, .whole), message)
     }
 
     @Test func stream_distinguishesEmptyFromTruncated() {
-        expectEqual(refusal("", .stream), "EOF")
-        expectEqual(refusal(" \n\t\r", .stream), "EOF")
-        expectEqual(refusal("{\"a\":", .stream), "unexpected EOF")
-        expectEqual(refusal("tru", .stream), "unexpected EOF")
-        expectEqual(refusal("\"\\", .stream), "unexpected EOF")
-        expectEqual(refusal("[1", .stream), "unexpected EOF")
+        expectEqual(errorMessage("", .stream), "EOF")
+        expectEqual(errorMessage(" \n\t\r", .stream), "EOF")
+        expectEqual(errorMessage("{\"a\":", .stream), "unexpected EOF")
+        expectEqual(errorMessage("tru", .stream), "unexpected EOF")
+        expectEqual(errorMessage("\"\\", .stream), "unexpected EOF")
+        expectEqual(errorMessage("[1", .stream), "unexpected EOF")
     }
 
     @Test func stream_ignoresWhatFollowsTheFirstValue() throws {
@@ -130,15 +130,15 @@ struct JSONParserTests {
     @Test func nesting_isLimitedAsInGo() throws {
         let deep = String(repeating: "[", count: 10_000) + String(repeating: "]", count: 10_000)
         _ = try parsed(deep)
-        expectEqual(refusal("[" + deep + "]", .whole), "invalid character '[' exceeded max depth")
+        expectEqual(errorMessage("[" + deep + "]", .whole), "invalid character '[' exceeded max depth")
         expectEqual(
-            refusal(String(repeating: "{\"a\":", count: 200_000), .stream),
+            errorMessage(String(repeating: "{\"a\":", count: 200_000), .stream),
             "invalid character '{' exceeded max depth"
         )
 
         // Errors before the limit are still reported.
         expectEqual(
-            refusal(String(repeating: "[", count: 10_000) + "x", .whole),
+            errorMessage(String(repeating: "[", count: 10_000) + "x", .whole),
             "invalid character 'x' looking for beginning of value"
         )
     }

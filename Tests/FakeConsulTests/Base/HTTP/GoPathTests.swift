@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -42,6 +42,6 @@ struct GoPathTests {
         ("..", ".."),
     ])
     func cleanRelative_matchesPathClean_withTrailingSlash(_ path: String, _ tidied: String) {
-        expectEqual(String(decoding: GoPath.tidied(Array(path.utf8)), as: UTF8.self), tidied)
+        expectEqual(String(decoding: GoPath.cleanRelative(Array(path.utf8)), as: UTF8.self), tidied)
     }
 }

@@ -53,33 +53,33 @@ struct ParserHarness {
                 found.append("100")
             case .request(let request, let framing):
                 found.append(describe(request, framing))
-            case .refused(let refusal):
-                found.append("\(refusal.status.code)" + (refusal.detail.map { ": \($0)" } ?? ""))
+            case .rejected(let error):
+                found.append("\(error.status.code)" + (error.detail.map { ": \($0)" } ?? ""))
             }
         }
     }
 
     private func describe(_ request: Request, _ framing: MessageFraming) -> String {
-        var words = ["\(request.method.name) \(request.rawPath)"]
+        var summary = ["\(request.method.name) \(request.rawPath)"]
         if !request.rawQuery.isEmpty {
-            words.append("?\(request.rawQuery)")
+            summary.append("?\(request.rawQuery)")
         }
         if !request.body.isEmpty {
-            words.append("[\(String(decoding: request.body, as: UTF8.self))]")
+            summary.append("[\(String(decoding: request.body, as: UTF8.self))]")
         }
-        if let fault = request.bodyFault {
-            words.append("fault: \(fault.goText)")
+        if let fault = request.bodyError {
+            summary.append("fault: \(fault.goMessage)")
         }
         if !framing.isHTTP11 {
-            words.append("1.0")
+            summary.append("1.0")
         }
         if framing.wantsClose {
-            words.append("close")
+            summary.append("close")
         }
         if framing.mustClose {
-            words.append("must close")
+            summary.append("must close")
         }
 
-        return words.joined(separator: " ")
+        return summary.joined(separator: " ")
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -10,20 +10,20 @@ struct ResponseParserTests {
     private func read(_ text: String, isHead: Bool = false, pieces: Int = Int.max) -> String {
         var parser = ResponseParser(isHead: isHead)
         let bytes = Array(text.utf8)
-        var words = ""
+        var summary = ""
         var body: [UInt8] = []
         var position = 0
 
         while true {
             switch parser.next() {
             case .head(let head):
-                words += head.status + "|"
+                summary += head.status + "|"
             case .body(let more):
                 body += more
             case .finished:
-                return words + String(decoding: body, as: UTF8.self) + "|"
+                return summary + String(decoding: body, as: UTF8.self) + "|"
             case .failed(let failure):
-                return words + String(decoding: body, as: UTF8.self) + "|" + failure
+                return summary + String(decoding: body, as: UTF8.self) + "|" + failure
             case .needsMore:
                 let end = pieces < bytes.count - position ? position + pieces : bytes.count
                 if position == bytes.count {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -75,25 +75,25 @@ struct ResponseWriterTests {
     }
 
     @Test func headResponse_hasTheLengthButNoBody() {
-        let answer = write(
+        let response = write(
             Response(status: .methodNotAllowed, body: Array("nope".utf8)),
             MessageFraming(method: .head)
         )
-        expect(answer.text, contains: "Content-Length: 4\r\n")
-        expect(answer.text, hasSuffix: "\r\n\r\n")
+        expect(response.text, contains: "Content-Length: 4\r\n")
+        expect(response.text, hasSuffix: "\r\n\r\n")
         expectEqual(write(Response(), MessageFraming(method: .head)).text.components("Content-Length"), 0)
     }
 
     @Test func bodilessStatus_hasNeitherLengthNorBody() {
-        let answer = write(Response(status: HTTPStatus(204), body: Array("x".utf8)))
-        expect(answer.stays)
-        expectEqual(answer.text.components("Content-Length"), 0)
-        expect(answer.text, hasSuffix: "\r\n\r\n")
+        let response = write(Response(status: HTTPStatus(204), body: Array("x".utf8)))
+        expect(response.stays)
+        expectEqual(response.text.components("Content-Length"), 0)
+        expect(response.text, hasSuffix: "\r\n\r\n")
     }
 
     @Test func headerValue_cannotForgeALine() {
-        let answer = write(Response(headers: HTTPHeaders([(.location, "/a\r\nSet-Cookie: x")])))
-        expect(answer.text, contains: "Location: /a  Set-Cookie: x\r\n")
+        let response = write(Response(headers: HTTPHeaders([(.location, "/a\r\nSet-Cookie: x")])))
+        expect(response.text, contains: "Location: /a  Set-Cookie: x\r\n")
     }
 
     @Test func stream_isChunked_whenTheClientKnowsChunks() {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -41,16 +41,16 @@ struct JournalTests {
         expectNil(entry.options.index)
         expectEqual(entry.status, 200)
         expectEqual(entry.bytes, response.body.count)
-        expectEqual(entry.took, .zero)
-        expectEqual(entry.indexGot.map(String.init), response.headers[.consulIndex])
-        expectEqual(entry.token, TokenMark("secret-1").text)
-        expectNotEqual(entry.token, TokenMark("secret-2").text)
+        expectEqual(entry.duration, .zero)
+        expectEqual(entry.responseIndex.map(String.init), response.headers[.consulIndex])
+        expectEqual(entry.token, TokenFingerprint("secret-1").text)
+        expectNotEqual(entry.token, TokenFingerprint("secret-2").text)
 
         var json = JSONWriter()
         entry.write(to: &json)
         expect(!String(decoding: json.bytes, as: UTF8.self).contains("secret"))
-        expect(verify(world, RequestMatch(token: "secret-1"), .exactly(1)).holds)
-        expect(verify(world, RequestMatch(token: ""), .exactly(1)).holds)
+        expect(verify(world, RequestMatch(token: "secret-1"), .exactly(1)).passed)
+        expect(verify(world, RequestMatch(token: ""), .exactly(1)).passed)
     }
 
     /// The old ACL endpoints take the token in their path, and Go rejects a query with a semicolon.
@@ -79,10 +79,10 @@ struct JournalTests {
         let byKey = world.submit("GET", "/v1/kv/a?index=\(index)&why=key")
         world.advance(by: .seconds(2))
         _ = world.text("PUT", "/v1/kv/a", "two")
-        _ = world.answer(to: byKey, within: .zero)
+        _ = world.takeResponse(to: byKey, within: .zero)
         _ = world.send("GET", "/v1/kv/a?index=\(index)&why=index")
         let byTimeout = world.submit("GET", "/v1/kv/a?index=\(index + 1)&wait=16s&why=timeout")
-        _ = world.answer(to: byTimeout, within: .seconds(18))
+        _ = world.takeResponse(to: byTimeout, within: .seconds(18))
         let gone = world.submit("GET", "/v1/kv/a?index=\(index + 1)&why=hang_up")
         world.advance(by: .seconds(3))
         world.hangUp(gone)
@@ -90,17 +90,17 @@ struct JournalTests {
         func entry(_ why: String) throws -> JournalEntry {
             let found = entries(world, JournalMatch(RequestMatch(query: [.equal("why", why)])))
             expectEqual(found.count, 1)
-            expectEqual(found.first?.wake.rawValue, why)
+            expectEqual(found.first?.wakeReason.rawValue, why)
             return try require(found.first)
         }
 
         try expectEqual(entry("key").blockedFor, .seconds(2))
         try expectEqual(entry("key").options.index, index)
-        try expectEqual(entry("key").indexGot, index + 1)
+        try expectEqual(entry("key").responseIndex, index + 1)
         try expectNil(entry("index").blockedFor)
         try expectAtLeast(entry("timeout").blockedFor!, .seconds(16))
         try expectNil(entry("hang_up").status)
-        try expectEqual(entry("hang_up").took, .seconds(3))
+        try expectEqual(entry("hang_up").duration, .seconds(3))
     }
 
     @Test func heldRequest_isRecorded_withoutALeader() throws {
@@ -108,12 +108,12 @@ struct JournalTests {
             "-server", "-bootstrap-expect=3", "-bind=127.0.0.1", "-data-dir=/x",
         ])
         let id = world.submit("GET", "/v1/kv/a")
-        let (response, _) = try require(world.answer(to: id, within: .seconds(30)))
+        let (response, _) = try require(world.takeResponse(to: id, within: .seconds(30)))
         let entry = try require(entries(world).last)
         expectEqual(response.status, .internalServerError)
         expectEqual(entry.status, 500)
         expectGreaterThan(entry.heldFor, .seconds(7))
-        expectEqual(entry.heldFor, entry.took)
+        expectEqual(entry.heldFor, entry.duration)
     }
 
     @Test func rule_isRecorded() throws {
@@ -123,27 +123,27 @@ struct JournalTests {
         let entry = try require(entries(world, JournalMatch(rule: "boom")).first)
         expectNil(entry.status)
         expectEqual(entry.rule, "boom")
-        expectEqual(entry.took, .zero)
+        expectEqual(entry.duration, .zero)
         expect(entries(world, JournalMatch(rule: "other")).isEmpty)
     }
 
     @Test func dnsQueries_areRecorded() throws {
         let world = try world()
-        _ = world.ask("consul.service.consul", .srv)
-        _ = world.ask("web.service.consul")
+        _ = world.query("consul.service.consul", .srv)
+        _ = world.query("web.service.consul")
         let failing = try world.produce(.dnsFails)
-        _ = world.ask("web.service.consul")
+        _ = world.query("web.service.consul")
         world.end(failing)
         let found = entries(world, JournalMatch(RequestMatch(method: "DNS", path: "*.service.consul")))
         expectEqual(found.map(\.dnsStatus), ["NOERROR", "NXDOMAIN", "SERVFAIL"])
-        expectEqual(found.map(\.why), ["", "", "SERVFAIL"])
+        expectEqual(found.map(\.explanation), ["", "", "SERVFAIL"])
 
         let first = try require(found.first)
         expectEqual(first.path, "consul.service.consul")
         expectEqual(first.query, "type=SRV")
         expectEqual(first.agent, "node1")
         expectNil(first.status)
-        expectEqual(first.took, .zero)
+        expectEqual(first.duration, .zero)
         expectGreaterThan(first.bytes, 0)
         expectEqual(first.client, "127.0.0.1")
         expectEqual(entries(world, JournalMatch(dnsStatus: "NXDOMAIN")).map(\.number), [found[1].number])
@@ -157,7 +157,7 @@ struct JournalTests {
         )
 
         _ = world.sendDNS(packet)
-        expectEqual(entries(world).last?.why, "no answer")
+        expectEqual(entries(world).last?.explanation, "no answer")
     }
 
     @Test func ring_keepsTheNewest() throws {
@@ -183,7 +183,7 @@ struct JournalTests {
         _ = world.send("GET", "/v1/kv/a")
         expectEqual(entries(world).map(\.number), [16, 17])
 
-        world.world.cluster.journal.forget()
+        world.world.cluster.journal.clear()
         _ = world.send("GET", "/v1/kv/a")
         expectEqual(entries(world).map(\.number), [18])
 
@@ -218,9 +218,9 @@ struct JournalTests {
         ]
 
         for (query, refusal) in refusals {
-            let answer = world.text("GET", "/sim/v1/journal?" + query)
-            expectEqual(answer.status, 400, "\(answer)")
-            expect(answer.text, hasPrefix: refusal, "\(answer)")
+            let response = world.text("GET", "/sim/v1/journal?" + query)
+            expectEqual(response.status, 400, "\(response)")
+            expect(response.text, hasPrefix: refusal, "\(response)")
         }
 
         for query in [
@@ -234,7 +234,7 @@ struct JournalTests {
         }
 
         let verdict = verify(world, RequestMatch(agent: "nope"), .exactly(0))
-        expect(!verdict.holds)
+        expect(!verdict.passed)
         expect(verdict.reason, contains: "there is no agent")
     }
 
@@ -247,15 +247,15 @@ struct JournalTests {
         }
 
         let reads = RequestMatch(method: "GET", path: "/v1/kv/*")
-        expect(verify(world, reads, .atLeast(3)).holds)
-        expect(!verify(world, reads, .atLeast(4)).holds)
-        expect(verify(world, reads, .atMost(3)).holds)
-        expect(verify(world, reads, .exactly(3)).holds)
+        expect(verify(world, reads, .atLeast(3)).passed)
+        expect(!verify(world, reads, .atLeast(4)).passed)
+        expect(verify(world, reads, .atMost(3)).passed)
+        expect(verify(world, reads, .exactly(3)).passed)
 
         let verdict = verify(world, reads, .atMost(1))
-        expect(!verdict.holds)
+        expect(!verdict.passed)
         expectEqual(verdict.count, 3)
-        expectEqual(verdict.breaking.map(\.number), [3, 4])
+        expectEqual(verdict.violations.map(\.number), [3, 4])
         expectEqual(verdict.reason, "3 requests, expected at most 1")
     }
 
@@ -267,10 +267,10 @@ struct JournalTests {
         }
 
         let reads = RequestMatch(method: "GET")
-        expect(verify(world, reads, .atMostPerSecond(4)).holds)
+        expect(verify(world, reads, .atMostPerSecond(4)).passed)
 
         let verdict = verify(world, reads, .atMostPerSecond(3))
-        expectEqual(verdict.breaking.map(\.number), [5, 6, 7])
+        expectEqual(verdict.violations.map(\.number), [5, 6, 7])
         expectEqual(verdict.reason, "4 requests in the busiest second, expected at most 3")
     }
 
@@ -281,9 +281,9 @@ struct JournalTests {
         world.advance(by: .seconds(20))
         _ = world.send("GET", "/v1/kv/a?index=\(index)")
         let verdict = verify(world, .all, .noIndexOlderThan(.seconds(10)))
-        expectEqual(verdict.breaking.map(\.number), [4])
+        expectEqual(verdict.violations.map(\.number), [4])
         expectEqual(verdict.reason, "the oldest index was outdated for 20s, expected at most 10s")
-        expect(verify(world, .all, .noIndexOlderThan(.seconds(20))).holds)
+        expect(verify(world, .all, .noIndexOlderThan(.seconds(20))).passed)
     }
 
     @Test func blockingClient_isNotReportedAsBehind() throws {
@@ -293,11 +293,11 @@ struct JournalTests {
             let id = world.submit("GET", "/v1/kv/a?index=\(index)")
             world.advance(by: .seconds(30))
             _ = world.text("PUT", "/v1/kv/a", "\(round)")
-            let (response, _) = try require(world.answer(to: id, within: .zero))
+            let (response, _) = try require(world.takeResponse(to: id, within: .zero))
             index = try require(response.headers[.consulIndex].flatMap { UInt64($0) })
         }
 
-        expect(verify(world, .all, .noIndexOlderThan(.zero)).holds)
+        expect(verify(world, .all, .noIndexOlderThan(.zero)).passed)
     }
 
     // MARK: JSON
@@ -352,7 +352,7 @@ struct JournalTests {
         let index = try require(world.index("/v1/kv/a"))
         for _ in 0..<2 {
             let id = world.submit("GET", "/v1/kv/a?index=\(index)&wait=16s")
-            _ = world.answer(to: id, within: .seconds(20))
+            _ = world.takeResponse(to: id, within: .seconds(20))
         }
 
         let groups = world.world.journalReader.summary(.all)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -11,15 +11,15 @@ struct RaftBehaviourTests {
 
     private func settled(
         _ seed: UInt64,
-        rests: Bool,
+        quiesces: Bool,
         servers: Int = 3,
-        preVote: PreVote = .unknown
+        preVote: PreVote = .unsupported
     ) -> RaftSimulation {
         let simulation = RaftSimulation(
             servers: servers,
             seed: seed,
             timings: .standard,
-            rests: rests,
+            quiesces: quiesces,
             preVotes: [preVote]
         )
 
@@ -57,11 +57,11 @@ struct RaftBehaviourTests {
 
     /// Measured: the first survivor notices after 1.03/1.36/2.01 s, a new leader is elected after 2.17/2.88/3.85 s.
     @Test(arguments: [false, true])
-    func leaderLoss_takesTwoToFourSeconds(rests: Bool) {
+    func leaderLoss_takesTwoToFourSeconds(quiesces: Bool) {
         var noticed: [Duration] = []
         var replaced: [Duration] = []
         for seed in Self.seeds {
-            let simulation = settled(seed, rests: rests)
+            let simulation = settled(seed, quiesces: quiesces)
             guard let leader = leader(of: simulation) else { continue }
 
             simulation.crash(leader)
@@ -88,9 +88,9 @@ struct RaftBehaviourTests {
 
     /// Measured: 0.51 to 0.57 s.
     @Test(arguments: [false, true])
-    func quorumLoss_deposesTheLeaderAfterItsLease(rests: Bool) {
+    func quorumLoss_deposesTheLeaderAfterItsLease(quiesces: Bool) {
         for seed in Self.seeds {
-            let simulation = settled(seed, rests: rests)
+            let simulation = settled(seed, quiesces: quiesces)
             guard let leader = leader(of: simulation) else { continue }
 
             for number in 0..<3 where number != leader {
@@ -104,7 +104,7 @@ struct RaftBehaviourTests {
     }
 
     @Test func followerLoss_keepsTheLeader() {
-        let simulation = settled(3, rests: false)
+        let simulation = settled(3, quiesces: false)
         let leader = leader(of: simulation)
         simulation.crash((leader! + 1) % 3)
         simulation.run(for: .seconds(60))
@@ -113,7 +113,7 @@ struct RaftBehaviourTests {
 
     /// Without pre-vote the term of an isolated follower grows, and its return deposes the leader.
     @Test func isolatedFollower_deposesTheLeader_whenItReturns() {
-        let simulation = settled(4, rests: true)
+        let simulation = settled(4, quiesces: true)
         let term = simulation.servers[0].node!.term
         let follower = (leader(of: simulation)! + 1) % 3
         let partition = LinkSet.isolating(MachineID(follower), from: (0..<3).map { MachineID($0) })
@@ -130,7 +130,7 @@ struct RaftBehaviourTests {
 
     @Test func isolatedFollower_doesNotDeposeTheLeader_withPreVotes() {
         for seed in Self.seeds {
-            let simulation = settled(seed, rests: true, preVote: .asks)
+            let simulation = settled(seed, quiesces: true, preVote: .enabled)
             let leader = leader(of: simulation)!
             let term = simulation.servers[0].node!.term
             let partition = LinkSet.isolating(
@@ -149,7 +149,7 @@ struct RaftBehaviourTests {
     }
 
     @Test func leadershipTransfer_isQuick() {
-        let simulation = settled(5, rests: true)
+        let simulation = settled(5, quiesces: true)
         let old = leader(of: simulation)!
         simulation.act(old) { node in try? node.transferLeadership() }
         let time = wait(simulation) { leader(of: simulation) != old && simulation.hasConverged }
@@ -157,7 +157,7 @@ struct RaftBehaviourTests {
     }
 
     @Test func dayOfAHealthyCluster_costsNothing() {
-        let simulation = settled(6, rests: true)
+        let simulation = settled(6, quiesces: true)
         let before = simulation.handledEvents
         simulation.run(for: .seconds(86_400))
         expectEqual(simulation.handledEvents, before)

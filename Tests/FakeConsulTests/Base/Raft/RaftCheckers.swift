@@ -54,20 +54,20 @@ struct OneLeaderPerTerm: RaftChecker {
 struct LogMatching: RaftChecker {
     static let name = "LogMatching"
 
-    private struct Place: Hashable {
+    private struct Position: Hashable {
         let index: LogIndex
         let term: Term
     }
 
-    private var seen: [Place: (fingerprint: String, previousTerm: Term)] = [:]
+    private var seen: [Position: (fingerprint: String, previousTerm: Term)] = [:]
 
     mutating func observe(_ observation: RaftObservation) -> String? {
         guard case .appended(let server, let entry, let previousTerm) = observation else { return nil }
 
-        let place = Place(index: entry.index, term: entry.term)
+        let position = Position(index: entry.index, term: entry.term)
         let print = fingerprint(entry)
-        guard let first = seen[place] else {
-            seen[place] = (print, previousTerm)
+        guard let first = seen[position] else {
+            seen[position] = (print, previousTerm)
             return nil
         }
 

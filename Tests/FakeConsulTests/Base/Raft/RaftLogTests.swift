@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -22,8 +22,8 @@ struct RaftLogTests {
         return log
     }
 
-    private func mark(_ index: LogIndex, term: Term) -> SnapshotMark {
-        SnapshotMark(index: index, term: term, configuration: RaftConfiguration(), configurationIndex: 1)
+    private func mark(_ index: LogIndex, term: Term) -> RaftSnapshotMeta {
+        RaftSnapshotMeta(index: index, term: term, configuration: RaftConfiguration(), configurationIndex: 1)
     }
 
     @Test func emptyLog_endsAtZero() {

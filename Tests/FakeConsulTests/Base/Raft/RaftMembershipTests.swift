@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
 
 struct RaftMembershipTests {
-    private let three = NodeBench.configuration(3)
-    private let two = NodeBench.configuration(2)
+    private let three = NodeHarness.configuration(3)
+    private let two = NodeHarness.configuration(2)
 
     @Test func latest_isCommitted_whenItsEntryIs() {
         var membership = RaftMembership()

@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
 
 struct RaftNodeElectionsTests {
-    private func ask(
-        _ bench: inout NodeBench,
+    private func requestVote(
+        _ bench: inout NodeHarness,
         term: Term,
         lastIndex: LogIndex = 1,
         lastTerm: Term = 1,
         isTransfer: Bool = false,
-        from candidate: ServerID = NodeBench.s3
+        from candidate: ServerID = NodeHarness.s3
     ) -> VoteReply? {
         let request = VoteRequest(
             term: term,
@@ -26,7 +26,7 @@ struct RaftNodeElectionsTests {
     }
 
     @Test func follower_startsAnElection_whenItHasNoLeader() {
-        var bench = NodeBench.follower()
+        var bench = NodeHarness.follower()
         bench.fire(.heartbeatTimeout)
         expectEqual(
             bench.summary,
@@ -43,12 +43,12 @@ struct RaftNodeElectionsTests {
     }
 
     @Test func follower_waitsForTheNextFiring_whenItHeardFromItsLeader() {
-        var bench = NodeBench.follower()
+        var bench = NodeHarness.follower()
         bench.advance(by: .milliseconds(999))
         bench.heartbeat()
         bench.fire(.heartbeatTimeout)
         expectEqual(bench.summary, ["set heartbeatTimeout"])
-        expectEqual(bench.node.leader, NodeBench.s2)
+        expectEqual(bench.node.leader, NodeHarness.s2)
 
         bench.fire(.heartbeatTimeout)
         expectEqual(bench.summary(of: "leader"), ["leader -"])
@@ -57,20 +57,20 @@ struct RaftNodeElectionsTests {
     }
 
     @Test func heartbeatTimer_isNotResetByContact() {
-        var bench = NodeBench.follower()
+        var bench = NodeHarness.follower()
         let deadline = bench.node.deadlines[.heartbeatTimeout]
         bench.heartbeat()
         expectEqual(bench.node.deadlines[.heartbeatTimeout], deadline)
     }
 
     @Test func follower_startsNoElection_whenItHasNoVote() {
-        var bench = NodeBench.follower(of: 3)
+        var bench = NodeHarness.follower(of: 3)
         bench.append(["x"])
         let change = LogEntry<String>(
             index: 3,
             term: 2,
             proposedAt: bench.now,
-            kind: .configuration(try! NodeBench.configuration(3).applying(.demoteVoter(NodeBench.s1)))
+            kind: .configuration(try! NodeHarness.configuration(3).applying(.demoteVoter(NodeHarness.s1)))
         )
 
         bench.receive(
@@ -85,7 +85,7 @@ struct RaftNodeElectionsTests {
                     commitIndex: 3
                 )
             ),
-            from: NodeBench.s2
+            from: NodeHarness.s2
         )
 
         bench.fire(.heartbeatTimeout)
@@ -96,19 +96,19 @@ struct RaftNodeElectionsTests {
     }
 
     @Test func follower_startsNoElection_whenItKnowsNoCluster() {
-        var bench = NodeBench()
+        var bench = NodeHarness()
         bench.give { node in node.start() }
         bench.fire(.heartbeatTimeout)
         expectEqual(bench.summary, ["set heartbeatTimeout"])
     }
 
     @Test func candidate_wins_withAMajority() {
-        var bench = NodeBench.follower(of: 5)
+        var bench = NodeHarness.follower(of: 5)
         bench.fire(.heartbeatTimeout)
         let granted = RaftMessage<String>.voteReply(VoteReply(term: 2, isGranted: true))
-        bench.receive(granted, from: NodeBench.s2)
-        bench.receive(granted, from: NodeBench.s2)
-        bench.receive(.voteReply(VoteReply(term: 2, isGranted: false)), from: NodeBench.s3)
+        bench.receive(granted, from: NodeHarness.s2)
+        bench.receive(granted, from: NodeHarness.s2)
+        bench.receive(.voteReply(VoteReply(term: 2, isGranted: false)), from: NodeHarness.s3)
         bench.receive(.voteReply(VoteReply(term: 1, isGranted: true)), from: ServerID("s4"))
         expectEqual(bench.node.role, .candidate)
 
@@ -118,19 +118,19 @@ struct RaftNodeElectionsTests {
     }
 
     @Test func candidate_retriesInTheNextTerm_whenTheElectionTimesOut() {
-        var bench = NodeBench.follower()
+        var bench = NodeHarness.follower()
         bench.fire(.heartbeatTimeout)
-        let stood = bench.now
+        let electionStarted = bench.now
         bench.fire(.electionTimeout)
-        expectAtLeast(bench.now - stood, .seconds(1))
-        expectLessThan(bench.now - stood, .seconds(2))
+        expectAtLeast(bench.now - electionStarted, .seconds(1))
+        expectLessThan(bench.now - electionStarted, .seconds(2))
         expectEqual(bench.summary(of: "became"), ["became candidate 3"])
     }
 
     @Test func candidate_follows_whenAVoterIsInALaterTerm() {
-        var bench = NodeBench.follower()
+        var bench = NodeHarness.follower()
         bench.fire(.heartbeatTimeout)
-        bench.receive(.voteReply(VoteReply(term: 9, isGranted: false)), from: NodeBench.s2)
+        bench.receive(.voteReply(VoteReply(term: 9, isGranted: false)), from: NodeHarness.s2)
         expectEqual(
             bench.summary,
             [
@@ -140,73 +140,73 @@ struct RaftNodeElectionsTests {
     }
 
     @Test func candidate_follows_whenAnotherLeadsInItsTerm() {
-        var bench = NodeBench.follower()
+        var bench = NodeHarness.follower()
         bench.fire(.heartbeatTimeout)
         bench.heartbeat()
         expectEqual(bench.node.role, .follower)
-        expectEqual(bench.node.leader, NodeBench.s2)
-        expectEqual(bench.node.votedFor, NodeBench.s1)
+        expectEqual(bench.node.leader, NodeHarness.s2)
+        expectEqual(bench.node.votedFor, NodeHarness.s1)
     }
 
     @Test func vote_isGrantedOnceATerm() {
-        var bench = NodeBench.follower()
-        expectEqual(ask(&bench, term: 2), VoteReply(term: 2, isGranted: true))
+        var bench = NodeHarness.follower()
+        expectEqual(requestVote(&bench, term: 2), VoteReply(term: 2, isGranted: true))
         expectEqual(
             bench.summary,
             ["persist term 2 vote -", "persist term 2 vote s3", "send voteReply s3"]
         )
         expectEqual(bench.node.lastContact, bench.now)
-        expectEqual(ask(&bench, term: 2)?.isGranted, true)
-        expectEqual(ask(&bench, term: 2, from: NodeBench.s2)?.isGranted, false)
-        expectEqual(ask(&bench, term: 3, from: NodeBench.s2)?.isGranted, true)
+        expectEqual(requestVote(&bench, term: 2)?.isGranted, true)
+        expectEqual(requestVote(&bench, term: 2, from: NodeHarness.s2)?.isGranted, false)
+        expectEqual(requestVote(&bench, term: 3, from: NodeHarness.s2)?.isGranted, true)
     }
 
     @Test func vote_isRejected_inAnOldTerm() {
-        var bench = NodeBench.follower()
+        var bench = NodeHarness.follower()
         bench.node.term = 5
-        expectEqual(ask(&bench, term: 4), VoteReply(term: 5, isGranted: false))
+        expectEqual(requestVote(&bench, term: 4), VoteReply(term: 5, isGranted: false))
     }
 
     /// "rejecting vote request since we have a leader": the term does not rise either.
     @Test func vote_isRejected_whileALeaderIsKnown() {
-        var bench = NodeBench.follower()
+        var bench = NodeHarness.follower()
         bench.heartbeat()
-        expectEqual(ask(&bench, term: 7), VoteReply(term: 2, isGranted: false))
-        expectEqual(ask(&bench, term: 7, from: NodeBench.s2)?.isGranted, true)
+        expectEqual(requestVote(&bench, term: 7), VoteReply(term: 2, isGranted: false))
+        expectEqual(requestVote(&bench, term: 7, from: NodeHarness.s2)?.isGranted, true)
     }
 
     @Test func vote_isRejectedByALeader() {
-        var bench = NodeBench.leader()
-        expectEqual(ask(&bench, term: 7, lastIndex: 9, lastTerm: 2), VoteReply(term: 2, isGranted: false))
+        var bench = NodeHarness.leader()
+        expectEqual(requestVote(&bench, term: 7, lastIndex: 9, lastTerm: 2), VoteReply(term: 2, isGranted: false))
         expect(bench.node.isLeader)
     }
 
     @Test func vote_isGranted_duringALeadershipTransfer() {
-        var bench = NodeBench.leader()
-        expectEqual(ask(&bench, term: 3, lastIndex: 2, lastTerm: 2, isTransfer: true)?.isGranted, true)
+        var bench = NodeHarness.leader()
+        expectEqual(requestVote(&bench, term: 3, lastIndex: 2, lastTerm: 2, isTransfer: true)?.isGranted, true)
         expectEqual(bench.node.role, .follower)
     }
 
     @Test func vote_isRejected_whenTheCandidateLagsBehind() {
-        var bench = NodeBench.follower()
+        var bench = NodeHarness.follower()
         bench.append(["a", "b"], term: 2)
         bench.fire(.heartbeatTimeout)
         bench.fire(.heartbeatTimeout)
-        bench.receive(.voteReply(VoteReply(term: 10, isGranted: false)), from: NodeBench.s2)
-        expectEqual(ask(&bench, term: 11, lastIndex: 9, lastTerm: 1)?.isGranted, false)
+        bench.receive(.voteReply(VoteReply(term: 10, isGranted: false)), from: NodeHarness.s2)
+        expectEqual(requestVote(&bench, term: 11, lastIndex: 9, lastTerm: 1)?.isGranted, false)
         expectEqual(
-            ask(&bench, term: 12, lastIndex: 2, lastTerm: 2),
+            requestVote(&bench, term: 12, lastIndex: 2, lastTerm: 2),
             VoteReply(term: 12, isGranted: false)
         )
-        expectEqual(ask(&bench, term: 13, lastIndex: 3, lastTerm: 2)?.isGranted, true)
-        expectEqual(ask(&bench, term: 14, lastIndex: 1, lastTerm: 3)?.isGranted, true)
+        expectEqual(requestVote(&bench, term: 13, lastIndex: 3, lastTerm: 2)?.isGranted, true)
+        expectEqual(requestVote(&bench, term: 14, lastIndex: 1, lastTerm: 3)?.isGranted, true)
     }
 
     // MARK: Pre-votes
 
-    private func preVoter() -> NodeBench {
-        var bench = NodeBench.follower()
-        bench.node.preVote = .asks
+    private func preVoter() -> NodeHarness {
+        var bench = NodeHarness.follower()
+        bench.node.preVote = .enabled
         return bench
     }
 
@@ -229,18 +229,18 @@ struct RaftNodeElectionsTests {
 
         bench.receive(
             .voteReply(VoteReply(term: 2, isGranted: true, isPreVote: true)),
-            from: NodeBench.s2
+            from: NodeHarness.s2
         )
         expectEqual(bench.summary.first, "persist term 2 vote s1")
 
         // A late pre-vote reply does not count as a vote.
         bench.receive(
             .voteReply(VoteReply(term: 2, isGranted: true, isPreVote: true)),
-            from: NodeBench.s3
+            from: NodeHarness.s3
         )
         expectEqual(bench.node.role, .candidate)
 
-        bench.receive(.voteReply(VoteReply(term: 2, isGranted: true)), from: NodeBench.s3)
+        bench.receive(.voteReply(VoteReply(term: 2, isGranted: true)), from: NodeHarness.s3)
         expectEqual(bench.node.role, .leader)
     }
 
@@ -259,31 +259,31 @@ struct RaftNodeElectionsTests {
 
     @Test func preVote_getsAReply_withoutAVote() {
         var bench = preVoter()
-        bench.receive(.requestVote(preVote), from: NodeBench.s3)
+        bench.receive(.requestVote(preVote), from: NodeHarness.s3)
         expectEqual(bench.voteReply, VoteReply(term: 9, isGranted: true, isPreVote: true))
         expectEqual(bench.node.term, 1)
         expectNil(bench.node.votedFor)
 
         bench.heartbeat()
-        bench.receive(.requestVote(preVote), from: NodeBench.s3)
+        bench.receive(.requestVote(preVote), from: NodeHarness.s3)
         expectEqual(bench.voteReply?.isGranted, false)
 
         // An older release does not support pre-votes, and closes the connection.
-        bench.node.preVote = .unknown
-        bench.receive(.requestVote(preVote), from: NodeBench.s3)
+        bench.node.preVote = .unsupported
+        bench.receive(.requestVote(preVote), from: NodeHarness.s3)
         expectEqual(bench.voteReply, nil)
     }
 
     @Test func leadershipTransfer_needsNoPreVote() {
         var bench = preVoter()
         bench.heartbeat()
-        bench.receive(.timeoutNow(term: 2), from: NodeBench.s2)
+        bench.receive(.timeoutNow(term: 2), from: NodeHarness.s2)
         expectEqual(bench.summary(of: "send requestVote").count, 2)
     }
 
     @Test func vote_isRejected_forUnknownServers() {
-        var bench = NodeBench.follower()
-        let reply = ask(&bench, term: 9, lastIndex: 9, lastTerm: 9, from: ServerID("x"))
+        var bench = NodeHarness.follower()
+        let reply = requestVote(&bench, term: 9, lastIndex: 9, lastTerm: 9, from: ServerID("x"))
         expectEqual(reply, VoteReply(term: 1, isGranted: false))
     }
 }

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
 
 struct RaftNodeFollowingTests {
     @Test func entries_areWrittenThenAcknowledged() {
-        var bench = NodeBench.follower()
+        var bench = NodeHarness.follower()
         bench.append(["a", "b"])
         expectEqual(
             bench.summary,
@@ -29,7 +29,7 @@ struct RaftNodeFollowingTests {
     }
 
     @Test func entries_areApplied_asFarAsTheLeaderCommitted() {
-        var bench = NodeBench.follower()
+        var bench = NodeHarness.follower()
         bench.append(["a", "b"], committed: 2)
         expectEqual(bench.summary(of: "apply"), ["apply 1...2"])
         bench.append(after: 3, of: 2, committed: 9)
@@ -38,15 +38,15 @@ struct RaftNodeFollowingTests {
 
     /// Entries after those that a message covers may be of an older leader.
     @Test func commit_doesNotReachBeyondWhatTheMessageCovers() {
-        var bench = NodeBench.follower()
+        var bench = NodeHarness.follower()
         bench.append(["a", "b", "c"])
-        bench.append(["d"], term: 3, after: 1, committed: 4, from: NodeBench.s3)
+        bench.append(["d"], term: 3, after: 1, committed: 4, from: NodeHarness.s3)
         expectEqual(bench.commands, ["d"])
         expectEqual(bench.node.commitIndex, 2)
     }
 
     @Test func entries_areKept_whenTheyComeTwice() {
-        var bench = NodeBench.follower()
+        var bench = NodeHarness.follower()
         bench.append(["a", "b"])
         bench.append(["a"])
         expect(bench.summary(of: "persist").isEmpty)
@@ -56,21 +56,21 @@ struct RaftNodeFollowingTests {
     }
 
     @Test func entries_replaceThoseOfADeposedLeader() {
-        var bench = NodeBench.follower()
+        var bench = NodeHarness.follower()
         bench.append(["a", "b"])
-        bench.append(["c"], term: 3, after: 2, of: 2, from: NodeBench.s3)
+        bench.append(["c"], term: 3, after: 2, of: 2, from: NodeHarness.s3)
         expectEqual(bench.summary(of: "truncate"), ["truncate 3"])
         expectEqual(bench.summary(of: "persist 3"), ["persist 3...3"])
         expectEqual(bench.commands, ["a", "c"])
     }
 
     @Test func entries_areRejected_whenTheOnesBeforeAreMissing() {
-        var bench = NodeBench.follower()
+        var bench = NodeHarness.follower()
         bench.append(["x"], after: 5, of: 2)
         expectEqual(bench.appendReply?.isAccepted, false)
         expectEqual(bench.appendReply?.index, 5)
         expectEqual(bench.appendReply?.lastIndex, 1)
-        expectEqual(bench.node.leader, NodeBench.s2)
+        expectEqual(bench.node.leader, NodeHarness.s2)
         expectNil(bench.node.lastContact)
 
         bench.append(["x"], after: 1, of: 2)
@@ -78,25 +78,25 @@ struct RaftNodeFollowingTests {
     }
 
     @Test func entries_neverReplaceWhatIsCommitted() {
-        var bench = NodeBench.follower()
+        var bench = NodeHarness.follower()
         bench.append(["a"], committed: 2)
-        bench.append(["b"], term: 3, after: 1, from: NodeBench.s3)
+        bench.append(["b"], term: 3, after: 1, from: NodeHarness.s3)
         expectEqual(bench.appendReply?.isAccepted, false)
         expectEqual(bench.commands, ["a"])
     }
 
     @Test func oldLeader_getsTheNewTerm() {
-        var bench = NodeBench.follower()
+        var bench = NodeHarness.follower()
         bench.heartbeat(term: 5)
-        bench.append(["x"], term: 4, from: NodeBench.s3)
+        bench.append(["x"], term: 4, from: NodeHarness.s3)
         expectEqual(bench.appendReply?.term, 5)
         expectEqual(bench.appendReply?.isAccepted, false)
-        expectEqual(bench.node.leader, NodeBench.s2)
+        expectEqual(bench.node.leader, NodeHarness.s2)
     }
 
     @Test func configuration_appliesImmediately_andIsRemovedWithItsEntry() {
-        var bench = NodeBench.follower()
-        let smaller = try! NodeBench.configuration(3).applying(.remove(NodeBench.s3))
+        var bench = NodeHarness.follower()
+        let smaller = try! NodeHarness.configuration(3).applying(.remove(NodeHarness.s3))
         let entry = LogEntry<String>(
             index: 2,
             term: 2,
@@ -116,11 +116,11 @@ struct RaftNodeFollowingTests {
                     commitIndex: 0
                 )
             ),
-            from: NodeBench.s2
+            from: NodeHarness.s2
         )
         expectEqual(bench.node.membership.latest, smaller)
 
-        bench.append(["x"], term: 3, after: 1, from: NodeBench.s3)
-        expectEqual(bench.node.membership.latest, NodeBench.configuration(3))
+        bench.append(["x"], term: 3, after: 1, from: NodeHarness.s3)
+        expectEqual(bench.node.membership.latest, NodeHarness.configuration(3))
     }
 }

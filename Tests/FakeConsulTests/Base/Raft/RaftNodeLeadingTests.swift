@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
 
 struct RaftNodeLeadingTests {
     @Test func newLeader_appendsANoopAndSendsIt() {
-        let bench = NodeBench.freshLeader()
+        let bench = NodeHarness.freshLeader()
         expectEqual(
             bench.summary,
             [
@@ -20,35 +20,35 @@ struct RaftNodeLeadingTests {
     }
 
     @Test func commit_needsAQuorum() {
-        var bench = NodeBench.freshLeader(of: 5)
-        bench.acknowledge(from: NodeBench.s2)
+        var bench = NodeHarness.freshLeader(of: 5)
+        bench.acknowledge(from: NodeHarness.s2)
         expect(bench.summary(of: "apply").isEmpty)
-        bench.acknowledge(from: NodeBench.s3)
+        bench.acknowledge(from: NodeHarness.s3)
         expectEqual(bench.summary(of: "apply"), ["apply 1...2"])
     }
 
     /// Raft §5.4.2: entries of earlier terms are committed only together with one of the leader's own.
     @Test func commit_needsAnEntryOfTheOwnTerm() {
-        var bench = NodeBench.follower()
+        var bench = NodeHarness.follower()
         bench.append(["old"])
         bench.fire(.heartbeatTimeout)
         bench.fire(.heartbeatTimeout)
-        bench.receive(.voteReply(VoteReply(term: 3, isGranted: true)), from: NodeBench.s2)
+        bench.receive(.voteReply(VoteReply(term: 3, isGranted: true)), from: NodeHarness.s2)
         expect(bench.node.isLeader)
 
-        bench.acknowledge(from: NodeBench.s2, upTo: 2)
+        bench.acknowledge(from: NodeHarness.s2, upTo: 2)
         expectEqual(bench.node.commitIndex, 0)
 
-        bench.acknowledge(from: NodeBench.s2, upTo: 3)
+        bench.acknowledge(from: NodeHarness.s2, upTo: 3)
         expectEqual(bench.node.commitIndex, 3)
     }
 
     @Test func lease_isRenewed_whileAQuorumResponds() {
-        var bench = NodeBench.leader()
+        var bench = NodeHarness.leader()
         let before = bench.now
         bench.advance(by: .milliseconds(400))
-        bench.acknowledgeHeartbeat(from: NodeBench.s2)
-        bench.acknowledgeHeartbeat(from: NodeBench.s3)
+        bench.acknowledgeHeartbeat(from: NodeHarness.s2)
+        bench.acknowledgeHeartbeat(from: NodeHarness.s3)
         bench.fire(.leaderLease)
         expectEqual(bench.now - before, .milliseconds(500))
         expect(bench.node.isLeader)
@@ -58,7 +58,7 @@ struct RaftNodeLeadingTests {
     }
 
     @Test func leader_stepsDown_whenTheLeaseExpires() {
-        var bench = NodeBench.leader()
+        var bench = NodeHarness.leader()
         bench.give { node in _ = try? node.propose("x") }
         bench.fire(.leaderLease)
         expect(bench.node.isLeader)
@@ -71,18 +71,18 @@ struct RaftNodeLeadingTests {
         expectEqual(bench.node.term, 2)
 
         // A lone former leader counts its last contact from here.
-        expectEqual(bench.node.silence(at: bench.now + .seconds(3)), .seconds(3))
+        expectEqual(bench.node.timeSinceLastContact(at: bench.now + .seconds(3)), .seconds(3))
     }
 
     @Test func leader_stepsDown_whenAFollowerIsInALaterTerm() {
-        var bench = NodeBench.leader()
-        bench.acknowledgeHeartbeat(from: NodeBench.s2, term: 8)
+        var bench = NodeHarness.leader()
+        bench.acknowledgeHeartbeat(from: NodeHarness.s2, term: 8)
         expectEqual(bench.node.role, .follower)
         expectEqual(bench.node.term, 2)
     }
 
     @Test func leader_leavesNoTimerBehind() {
-        var bench = NodeBench.freshLeader()
+        var bench = NodeHarness.freshLeader()
         bench.heartbeat(term: 3)
         expectEqual(
             Set(bench.summary(of: "cancel")),

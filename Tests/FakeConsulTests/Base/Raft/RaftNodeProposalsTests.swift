@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
 
 struct RaftNodeProposalsTests {
     @Test func loneServer_persistsAndAppliesInOneStep() throws {
-        var bench = NodeBench.leader(of: 1)
+        var bench = NodeHarness.leader(of: 1)
         bench.give { node in expectEqual(try? node.propose("x"), 3) }
         expectEqual(bench.summary, ["persist 3...3", "apply 3...3"])
         expectEqual(bench.node.log[3]?.proposedAt, bench.now)
     }
 
     @Test func batch_isOneWrite() {
-        var bench = NodeBench.leader(of: 1)
+        var bench = NodeHarness.leader(of: 1)
         bench.give { node in
             expectEqual(try? node.propose(contentsOf: ["a", "b"]), 3...4)
             expectEqual(try? node.propose(contentsOf: []), .some(nil))
@@ -23,7 +23,7 @@ struct RaftNodeProposalsTests {
     }
 
     @Test func barrier_isAnEntry() {
-        var bench = NodeBench.leader(of: 1)
+        var bench = NodeHarness.leader(of: 1)
         bench.give { node in _ = try? node.proposeBarrier() }
         guard case .barrier? = bench.node.log[3]?.kind else {
             Issue.record("no barrier")
@@ -32,43 +32,43 @@ struct RaftNodeProposalsTests {
     }
 
     @Test func follower_rejectsProposals() {
-        var bench = NodeBench.follower()
+        var bench = NodeHarness.follower()
         #expect(throws: RaftError("node is not the leader")) { try bench.node.propose("x") }
         #expect(throws: RaftError("node is not the leader")) { _ = try bench.node.verifyLeader() }
     }
 
     @Test func verification_isImmediate_forALoneServer() {
-        var bench = NodeBench.leader(of: 1)
+        var bench = NodeHarness.leader(of: 1)
         bench.give { node in _ = try? node.verifyLeader() }
         expectEqual(bench.summary, ["verified 1"])
     }
 
     @Test func verification_needsAQuorumThatRepliesToLaterMessages() {
-        var bench = NodeBench.leader(of: 5)
+        var bench = NodeHarness.leader(of: 5)
         let before = bench.node.sequence
         bench.give { node in _ = try? node.verifyLeader() }
         expectEqual(bench.summary(of: "send").count, 4)
 
-        bench.acknowledgeHeartbeat(from: NodeBench.s2, sequence: before)
-        bench.acknowledgeHeartbeat(from: NodeBench.s3, sequence: before)
+        bench.acknowledgeHeartbeat(from: NodeHarness.s2, sequence: before)
+        bench.acknowledgeHeartbeat(from: NodeHarness.s3, sequence: before)
         expect(bench.summary.isEmpty)
 
-        bench.acknowledgeHeartbeat(from: NodeBench.s2, sequence: before + 1)
+        bench.acknowledgeHeartbeat(from: NodeHarness.s2, sequence: before + 1)
         expect(bench.summary.isEmpty)
 
-        bench.acknowledgeHeartbeat(from: NodeBench.s3, sequence: before + 2)
+        bench.acknowledgeHeartbeat(from: NodeHarness.s3, sequence: before + 2)
         expectEqual(bench.summary, ["verified 1"])
     }
 
     @Test func verification_fails_whenAnotherTermHasBegun() {
-        var bench = NodeBench.leader()
+        var bench = NodeHarness.leader()
         bench.give { node in _ = try? node.verifyLeader() }
-        bench.acknowledgeHeartbeat(from: NodeBench.s2, term: 9)
+        bench.acknowledgeHeartbeat(from: NodeHarness.s2, term: 9)
         expectEqual(bench.summary(of: "not verified"), ["not verified 1: node is not the leader"])
     }
 
     @Test func verification_fails_whenTheLeaseExpires() {
-        var bench = NodeBench.leader()
+        var bench = NodeHarness.leader()
         bench.give { node in _ = try? node.verifyLeader() }
         bench.fire(.leaderLease)
         bench.fire(.leaderLease)

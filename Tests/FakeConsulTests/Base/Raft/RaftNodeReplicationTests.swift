@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
 
 struct RaftNodeReplicationTests {
-    private func propose(_ bench: inout NodeBench, _ commands: String...) {
+    private func propose(_ bench: inout NodeHarness, _ commands: String...) {
         bench.give { node in _ = try? node.propose(contentsOf: commands) }
     }
 
-    private func reject(_ bench: inout NodeBench, at index: LogIndex, last: LogIndex) {
+    private func reject(_ bench: inout NodeHarness, at index: LogIndex, last: LogIndex) {
         let reply = AppendReply(
             term: bench.node.term,
             sequence: 1,
@@ -21,11 +21,11 @@ struct RaftNodeReplicationTests {
             commitIndex: 0
         )
 
-        bench.receive(.appendReply(reply), from: NodeBench.s2)
+        bench.receive(.appendReply(reply), from: NodeHarness.s2)
     }
 
     @Test func entries_areSentImmediately_withoutWaitingForEarlierReplies() {
-        var bench = NodeBench.leader()
+        var bench = NodeHarness.leader()
         propose(&bench, "a")
         propose(&bench, "b")
         expectEqual(bench.appends.map(\.previousIndex), [3, 3])
@@ -35,16 +35,16 @@ struct RaftNodeReplicationTests {
     @Test func message_carriesALimitedNumberOfEntries() {
         var timings = RaftTimings.standard
         timings.maxAppendEntries = 2
-        var bench = NodeBench.leader(timings: timings)
+        var bench = NodeHarness.leader(timings: timings)
         propose(&bench, "a", "b", "c", "d", "e")
         expectEqual(bench.appends.map(\.entries.count), [2, 2])
 
-        bench.acknowledge(from: NodeBench.s2, upTo: 4)
+        bench.acknowledge(from: NodeHarness.s2, upTo: 4)
         expectEqual(bench.appends.first?.previousIndex, 4)
     }
 
     @Test func leader_goesBack_untilTheLogsAgree() {
-        var bench = NodeBench.freshLeader()
+        var bench = NodeHarness.freshLeader()
         reject(&bench, at: 1, last: 0)
         expectEqual(bench.appends.map(\.previousIndex), [0])
         expectEqual(bench.appends[0].entries.count, 2)
@@ -53,76 +53,76 @@ struct RaftNodeReplicationTests {
     }
 
     @Test func commitIndex_reachesFollowersAfterTheCommitTimeout() {
-        var bench = NodeBench.freshLeader()
+        var bench = NodeHarness.freshLeader()
         let sent = bench.now
-        bench.acknowledge(from: NodeBench.s2)
+        bench.acknowledge(from: NodeHarness.s2)
         expectEqual(bench.node.commitIndex, 2)
         expect(bench.appends.isEmpty)
 
-        bench.fire(.replication(to: NodeBench.s2))
+        bench.fire(.replication(to: NodeHarness.s2))
         expectAtLeast(bench.now - sent, .milliseconds(50))
         expectLessThan(bench.now - sent, .milliseconds(100))
         expectEqual(bench.appends.map(\.commitIndex), [2])
 
-        bench.acknowledge(from: NodeBench.s2)
-        bench.fire(.replication(to: NodeBench.s2))
+        bench.acknowledge(from: NodeHarness.s2)
+        bench.fire(.replication(to: NodeHarness.s2))
         expect(bench.appends.isEmpty)
-        expectNil(bench.node.deadlines[.replication(to: NodeBench.s2)])
+        expectNil(bench.node.deadlines[.replication(to: NodeHarness.s2)])
     }
 
     @Test func heartbeats_comeEveryTenthOfTheTimeout() {
-        var bench = NodeBench.leader()
+        var bench = NodeHarness.leader()
         for _ in 0..<20 {
             let before = bench.now
-            bench.fire(.heartbeat(to: NodeBench.s2))
+            bench.fire(.heartbeat(to: NodeHarness.s2))
             expectEqual(bench.summary, ["send heartbeat s2", "set heartbeat s2"])
             expectLessThan(bench.now - before, .milliseconds(200))
         }
 
-        expectAtLeast(bench.node.deadlines[.heartbeat(to: NodeBench.s2)]! - bench.now, .milliseconds(100))
+        expectAtLeast(bench.node.deadlines[.heartbeat(to: NodeHarness.s2)]! - bench.now, .milliseconds(100))
     }
 
     @Test func refusedHeartbeats_slowDown() {
-        var bench = NodeBench.leader()
+        var bench = NodeHarness.leader()
         for _ in 0..<20 {
-            bench.fire(.heartbeat(to: NodeBench.s2))
+            bench.fire(.heartbeat(to: NodeHarness.s2))
             guard let heartbeat = bench.appends.first else { continue }
             bench.give { node in
-                node.sendFailed(.appendEntries(heartbeat), to: NodeBench.s2, reason: "")
+                node.sendFailed(.appendEntries(heartbeat), to: NodeHarness.s2, reason: "")
             }
         }
 
-        let wait = bench.node.deadlines[.heartbeat(to: NodeBench.s2)]! - bench.now
+        let wait = bench.node.deadlines[.heartbeat(to: NodeHarness.s2)]! - bench.now
         expectAtLeast(wait, .milliseconds(600))
         expectLessThan(wait, .milliseconds(700))
     }
 
     @Test func refusedEntries_areSentAgainLater() {
-        var bench = NodeBench.leader()
+        var bench = NodeHarness.leader()
         propose(&bench, "a")
         let request = bench.appends[0]
-        bench.give { node in node.sendFailed(.appendEntries(request), to: NodeBench.s2, reason: "") }
+        bench.give { node in node.sendFailed(.appendEntries(request), to: NodeHarness.s2, reason: "") }
         propose(&bench, "b")
         expectEqual(bench.summary(of: "send"), ["send entries s3"])
 
-        bench.fire(.replication(to: NodeBench.s2))
+        bench.fire(.replication(to: NodeHarness.s2))
         expectEqual(bench.appends.map(\.entries.count), [2])
     }
 
     @Test func silentFollower_getsEntriesImmediately_whenItRespondsAgain() {
-        var bench = NodeBench.leader()
+        var bench = NodeHarness.leader()
         propose(&bench, "a")
 
         for _ in 0..<5 {
-            bench.fire(.replication(to: NodeBench.s2))
+            bench.fire(.replication(to: NodeHarness.s2))
         }
 
-        bench.acknowledgeHeartbeat(from: NodeBench.s2)
+        bench.acknowledgeHeartbeat(from: NodeHarness.s2)
         expectEqual(bench.summary(of: "send"), ["send entries s2"])
     }
 
     @Test func restartedFollower_learnsAgainWhatIsCommitted() {
-        var bench = NodeBench.leader()
+        var bench = NodeHarness.leader()
         let reply = AppendReply(
             term: 2,
             sequence: 99,
@@ -133,13 +133,13 @@ struct RaftNodeReplicationTests {
             commitIndex: 0
         )
 
-        bench.receive(.appendReply(reply), from: NodeBench.s2)
-        bench.fire(.replication(to: NodeBench.s2))
+        bench.receive(.appendReply(reply), from: NodeHarness.s2)
+        bench.fire(.replication(to: NodeHarness.s2))
         expectEqual(bench.appends.map(\.commitIndex), [2])
     }
 
     @Test func replies_ofAnEarlierTermAreIgnored() {
-        var bench = NodeBench.leader()
+        var bench = NodeHarness.leader()
         propose(&bench, "a")
         let reply = AppendReply(
             term: 1,
@@ -151,7 +151,7 @@ struct RaftNodeReplicationTests {
             commitIndex: 0
         )
 
-        bench.receive(.appendReply(reply), from: NodeBench.s2)
+        bench.receive(.appendReply(reply), from: NodeHarness.s2)
         expectEqual(bench.node.commitIndex, 2)
     }
 }

@@ -1,29 +1,29 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
 
 struct RaftNodeSnapshotsTests {
-    private func bench(of voters: Int, commands: Int, trailing: UInt64 = 0) -> NodeBench {
+    private func bench(of voters: Int, commands: Int, trailing: UInt64 = 0) -> NodeHarness {
         var timings = RaftTimings.standard
         timings.trailingLogs = trailing
-        var bench = NodeBench.leader(of: voters, timings: timings)
+        var bench = NodeHarness.leader(of: voters, timings: timings)
         for number in 0..<commands {
             bench.give { node in _ = try? node.propose("\(number)") }
             if voters > 1 {
-                bench.acknowledge(from: NodeBench.s2)
+                bench.acknowledge(from: NodeHarness.s2)
             }
         }
 
         return bench
     }
 
-    private let mark = SnapshotMark(
+    private let mark = RaftSnapshotMeta(
         index: 10,
         term: 2,
-        configuration: NodeBench.configuration(3),
+        configuration: NodeHarness.configuration(3),
         configurationIndex: 1
     )
 
@@ -33,7 +33,7 @@ struct RaftNodeSnapshotsTests {
         expectEqual(bench.summary, ["persist snapshot 6"])
         expectEqual(bench.node.log.firstIndex, 7)
         expectEqual(bench.node.log.lastIndex, 7)
-        expectEqual(bench.node.log.snapshot?.configuration, NodeBench.configuration(1))
+        expectEqual(bench.node.log.snapshot?.configuration, NodeHarness.configuration(1))
     }
 
     @Test func compact_keepsTrailingEntries() {
@@ -62,22 +62,22 @@ struct RaftNodeSnapshotsTests {
             commitIndex: 2
         )
 
-        bench.receive(.appendReply(reply), from: NodeBench.s3)
+        bench.receive(.appendReply(reply), from: NodeHarness.s3)
         expectEqual(bench.summary(of: "send"), ["send snapshot s3"])
 
         bench.receive(
             .snapshotReply(SnapshotReply(term: 2, sequence: 50, isInstalled: true, index: 7)),
-            from: NodeBench.s3
+            from: NodeHarness.s3
         )
         expectEqual(bench.node.followers[1].match, 7)
         expectEqual(bench.node.followers[1].next, 8)
     }
 
     @Test func follower_installsASnapshot() {
-        var bench = NodeBench.follower()
+        var bench = NodeHarness.follower()
         bench.receive(
             .installSnapshot(InstallSnapshot(term: 2, sequence: 1, mark: mark)),
-            from: NodeBench.s2
+            from: NodeHarness.s2
         )
         expectEqual(
             bench.summary,
@@ -93,22 +93,22 @@ struct RaftNodeSnapshotsTests {
     }
 
     @Test func follower_ignoresASnapshotOfWhatItHas() {
-        var bench = NodeBench.follower()
+        var bench = NodeHarness.follower()
         bench.append((0..<10).map(String.init), committed: 11)
         bench.receive(
             .installSnapshot(InstallSnapshot(term: 2, sequence: 1, mark: mark)),
-            from: NodeBench.s2
+            from: NodeHarness.s2
         )
         expectEqual(bench.summary, ["send snapshotReply s2"])
         expectEqual(bench.node.commitIndex, 11)
     }
 
     @Test func follower_keepsEntriesAfterTheSnapshot_whenTheyAgree() {
-        var bench = NodeBench.follower()
+        var bench = NodeHarness.follower()
         bench.append((0..<11).map(String.init))
         bench.receive(
             .installSnapshot(InstallSnapshot(term: 2, sequence: 1, mark: mark)),
-            from: NodeBench.s2
+            from: NodeHarness.s2
         )
         expectEqual(bench.node.log.firstIndex, 11)
         expectEqual(bench.node.log.lastIndex, 12)
@@ -118,7 +118,7 @@ struct RaftNodeSnapshotsTests {
         var bench = bench(of: 1, commands: 5)
         bench.give { node in _ = try? node.compact(upTo: 6) }
         bench.node = RaftNode(
-            id: NodeBench.s1,
+            id: NodeHarness.s1,
             durable: bench.node.durable,
             timings: .standard,
             random: SeededRandom(seed: 1)
@@ -132,7 +132,7 @@ struct RaftNodeSnapshotsTests {
     }
 
     @Test func userRestore_skipsAnIndexAndReachesFollowersAsASnapshot() {
-        var bench = NodeBench.leader()
+        var bench = NodeHarness.leader()
         bench.give { node in _ = try? node.propose("x") }
         bench.give { node in expectEqual(try? node.restoreUserSnapshot(takenAt: 50), 52) }
         expectEqual(
@@ -150,15 +150,15 @@ struct RaftNodeSnapshotsTests {
             commitIndex: 2
         )
 
-        bench.receive(.appendReply(reply), from: NodeBench.s2)
-        bench.fire(.replication(to: NodeBench.s3))
+        bench.receive(.appendReply(reply), from: NodeHarness.s2)
+        bench.fire(.replication(to: NodeHarness.s3))
         expectEqual(bench.summary(of: "send"), ["send snapshot s3"])
     }
 
     @Test func wantsSnapshot_afterTheThreshold() {
         var timings = RaftTimings.standard
         timings.snapshotThreshold = 4
-        var bench = NodeBench.leader(of: 1, timings: timings)
+        var bench = NodeHarness.leader(of: 1, timings: timings)
         expect(!bench.node.wantsSnapshot)
         bench.give { node in _ = try? node.propose(contentsOf: ["a", "b"]) }
         expect(bench.node.wantsSnapshot)

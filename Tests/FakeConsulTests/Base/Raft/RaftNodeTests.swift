@@ -1,27 +1,27 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
 
 struct RaftNodeTests {
     @Test func bootstrap_writesTheConfigurationFirst() {
-        let bench = NodeBench.follower()
+        let bench = NodeHarness.follower()
         expectEqual(bench.summary, ["set heartbeatTimeout", "persist term 1 vote -", "persist 1...1"])
         expectEqual(bench.node.log.lastIndex, 1)
-        expectEqual(bench.node.membership.latest, NodeBench.configuration(3))
+        expectEqual(bench.node.membership.latest, NodeHarness.configuration(3))
     }
 
     @Test func bootstrap_isRejected_whenThereIsState() {
-        var bench = NodeBench.follower()
+        var bench = NodeHarness.follower()
         #expect(throws: RaftError("bootstrap only works on new clusters")) {
-            try bench.node.bootstrap(NodeBench.configuration(3))
+            try bench.node.bootstrap(NodeHarness.configuration(3))
         }
     }
 
     @Test func bootstrap_isRejected_withoutAVote() {
-        var bench = NodeBench()
+        var bench = NodeHarness()
         #expect(throws: RaftError("node is not a voter")) {
             try bench.node.bootstrap(RaftConfiguration())
         }
@@ -29,7 +29,7 @@ struct RaftNodeTests {
 
     /// The initial log of every Consul cluster: the configuration at 1, and the first leader's noop at 2, in term 2.
     @Test func loneServer_leadsAndCommits_whenItsTimerFires() {
-        var bench = NodeBench.follower(of: 1)
+        var bench = NodeHarness.follower(of: 1)
         bench.fire(.heartbeatTimeout)
         expectEqual(
             bench.summary,
@@ -49,29 +49,29 @@ struct RaftNodeTests {
     }
 
     @Test func restart_restoresWhatIsDurable() {
-        var bench = NodeBench.leader()
+        var bench = NodeHarness.leader()
         bench.give { node in _ = try? node.propose("x") }
         let restarted = RaftNode(
-            id: NodeBench.s1,
+            id: NodeHarness.s1,
             durable: bench.node.durable,
             timings: .standard,
             random: SeededRandom(seed: 2)
         )
         expectEqual(restarted.term, 2)
-        expectEqual(restarted.votedFor, NodeBench.s1)
+        expectEqual(restarted.votedFor, NodeHarness.s1)
         expectEqual(restarted.log.lastIndex, 3)
         expectEqual(restarted.commitIndex, 0)
-        expectEqual(restarted.membership.latest, NodeBench.configuration(3))
+        expectEqual(restarted.membership.latest, NodeHarness.configuration(3))
         expectEqual(restarted.role, .follower)
-        expectNil(restarted.silence(at: bench.now))
+        expectNil(restarted.timeSinceLastContact(at: bench.now))
     }
 
     @Test func timer_isIgnored_whenItWasResetOrCancelled() {
-        var bench = NodeBench.follower()
+        var bench = NodeHarness.follower()
         bench.give { node in node.timerFired(.heartbeatTimeout) }
         expect(bench.summary.isEmpty)
         bench.give { node in node.timerFired(.leaderLease) }
-        bench.give { node in node.timerFired(.heartbeat(to: NodeBench.s2)) }
+        bench.give { node in node.timerFired(.heartbeat(to: NodeHarness.s2)) }
         expect(bench.summary.isEmpty)
     }
 }

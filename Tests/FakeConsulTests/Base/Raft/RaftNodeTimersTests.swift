@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
 
 struct RaftNodeTimersTests {
     @Test func randomTimeout_isBetweenOnceAndTwiceTheBase() {
-        var node = NodeBench().node
+        var node = NodeHarness().node
         for _ in 0..<200 {
-            let duration = node.spread(.seconds(1))
+            let duration = node.randomTimeout(.seconds(1))
             expectAtLeast(duration, .seconds(1))
             expectLessThan(duration, .seconds(2))
         }
@@ -17,10 +17,10 @@ struct RaftNodeTimersTests {
 
     /// The mean remaining time of a running interval: E[L²] / 2E[L] = (7/3) / 3.
     @Test func remainingTimeout_hasTheMeanOfARunningInterval() {
-        var node = NodeBench().node
+        var node = NodeHarness().node
         var sum = Duration.zero
         for _ in 0..<4_000 {
-            sum += node.residual(of: .seconds(1))
+            sum += node.remainingTimeout(of: .seconds(1))
         }
 
         let mean = sum / 4_000

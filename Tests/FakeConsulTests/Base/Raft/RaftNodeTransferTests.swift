@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
 
 struct RaftNodeTransferTests {
-    private func transfer(_ bench: inout NodeBench, to target: ServerID? = nil) -> RaftError? {
+    private func transfer(_ bench: inout NodeHarness, to target: ServerID? = nil) -> RaftError? {
         var refusal: RaftError?
         bench.give { node in
             do throws(RaftError) {
@@ -20,34 +20,34 @@ struct RaftNodeTransferTests {
     }
 
     @Test func target_getsTimeoutNow_whenItsLogIsComplete() {
-        var bench = NodeBench.leader()
+        var bench = NodeHarness.leader()
         expectNil(transfer(&bench))
         expectEqual(bench.summary, ["set leadershipTransfer", "send timeoutNow s2"])
-        bench.receive(.timeoutNowReply(term: 2), from: NodeBench.s2)
+        bench.receive(.timeoutNowReply(term: 2), from: NodeHarness.s2)
         expectEqual(bench.summary, ["cancel leadershipTransfer", "transferred: ok"])
     }
 
     @Test func target_isBroughtUpToDateFirst() {
-        var bench = NodeBench.leader()
+        var bench = NodeHarness.leader()
         bench.give { node in _ = try? node.propose("x") }
-        expectNil(transfer(&bench, to: NodeBench.s3))
+        expectNil(transfer(&bench, to: NodeHarness.s3))
         expect(bench.summary(of: "send timeoutNow").isEmpty)
-        bench.acknowledge(from: NodeBench.s3)
+        bench.acknowledge(from: NodeHarness.s3)
         expectEqual(bench.summary(of: "send timeoutNow"), ["send timeoutNow s3"])
     }
 
     @Test func proposalsAndTransfers_areRejected_duringATransfer() {
-        var bench = NodeBench.leader()
+        var bench = NodeHarness.leader()
         _ = transfer(&bench)
         expectEqual(transfer(&bench), .leadershipTransferInProgress)
         #expect(throws: RaftError("leadership transfer in progress")) { try bench.node.propose("x") }
         #expect(throws: RaftError("leadership transfer in progress")) {
-            try bench.node.changeMembership(.remove(NodeBench.s2))
+            try bench.node.changeMembership(.remove(NodeHarness.s2))
         }
     }
 
     @Test func transfer_timesOut() {
-        var bench = NodeBench.leader()
+        var bench = NodeHarness.leader()
         _ = transfer(&bench)
         bench.fire(.leadershipTransfer)
         expectEqual(bench.summary, ["transferred: leadership transfer timeout"])
@@ -55,9 +55,9 @@ struct RaftNodeTransferTests {
     }
 
     @Test func transfer_fails_whenTheTargetRefuses() {
-        var bench = NodeBench.leader()
+        var bench = NodeHarness.leader()
         _ = transfer(&bench)
-        bench.give { node in node.sendFailed(.timeoutNow(term: 2), to: NodeBench.s2, reason: "EOF") }
+        bench.give { node in node.sendFailed(.timeoutNow(term: 2), to: NodeHarness.s2, reason: "EOF") }
         expectEqual(
             bench.summary(of: "transferred"),
             ["transferred: failed to make TimeoutNow RPC to s2: EOF"]
@@ -65,39 +65,39 @@ struct RaftNodeTransferTests {
     }
 
     @Test func transfer_succeeds_whenLeadershipIsGone() {
-        var bench = NodeBench.leader()
+        var bench = NodeHarness.leader()
         _ = transfer(&bench)
         let request = VoteRequest(term: 3, lastIndex: 2, lastTerm: 2, isTransfer: true)
-        bench.receive(.requestVote(request), from: NodeBench.s2)
+        bench.receive(.requestVote(request), from: NodeHarness.s2)
         expectEqual(bench.summary(of: "transferred"), ["transferred: ok"])
         expectEqual(bench.voteReply?.isGranted, true)
     }
 
     @Test func transfer_needsATarget() {
-        var bench = NodeBench.leader()
-        expectEqual(transfer(&bench, to: NodeBench.s1)?.message, "cannot transfer leadership to itself")
+        var bench = NodeHarness.leader()
+        expectEqual(transfer(&bench, to: NodeHarness.s1)?.message, "cannot transfer leadership to itself")
         expectEqual(transfer(&bench, to: ServerID("x"))?.message, "cannot find replication state for x")
 
-        var lone = NodeBench.leader(of: 1)
+        var lone = NodeHarness.leader(of: 1)
         expectEqual(transfer(&lone)?.message, "cannot find peer")
 
-        var follower = NodeBench.follower()
+        var follower = NodeHarness.follower()
         expectEqual(transfer(&follower), .notLeader)
     }
 
     @Test func target_startsAnElectionImmediately() {
-        var bench = NodeBench.follower()
+        var bench = NodeHarness.follower()
         bench.heartbeat()
-        bench.receive(.timeoutNow(term: 2), from: NodeBench.s2)
+        bench.receive(.timeoutNow(term: 2), from: NodeHarness.s2)
         expectEqual(bench.summary.first, "send timeoutNowReply s2")
         expectEqual(bench.summary(of: "became"), ["became candidate 3"])
         expect(bench.node.isTransferCandidate)
     }
 
     @Test func target_ignoresACallOfAnOlderTerm() {
-        var bench = NodeBench.follower()
+        var bench = NodeHarness.follower()
         bench.heartbeat(term: 5)
-        bench.receive(.timeoutNow(term: 2), from: NodeBench.s3)
+        bench.receive(.timeoutNow(term: 2), from: NodeHarness.s3)
         expectEqual(bench.summary, ["send timeoutNowReply s3"])
     }
 }

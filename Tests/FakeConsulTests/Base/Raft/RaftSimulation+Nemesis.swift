@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -12,7 +12,7 @@ extension RaftSimulation {
         queue.schedule(at: now + .milliseconds(500), .nemesis)
         run(for: chaos)
         proposes = false
-        peace()
+        healAll()
         let limit = now + .seconds(60)
 
         while violation == nil, !hasConverged {
@@ -57,11 +57,11 @@ extension RaftSimulation {
             }
     }
 
-    func peace() {
+    func healAll() {
         change {
             links.healAll()
             partitions = []
-            links.usual = .local
+            links.defaultQuality = .local
         }
 
         for number in servers.indices {
@@ -71,12 +71,12 @@ extension RaftSimulation {
             }
         }
 
-        isAtPeace = true
+        isHealed = true
     }
 
     /// Starts or ends a random fault.
-    func strike() {
-        if isAtPeace {
+    func injectFault() {
+        if isHealed {
             return
         }
 
@@ -101,9 +101,9 @@ extension RaftSimulation {
                 partitions = []
             }
         case 14:
-            change { links.usual = randomQuality() }
+            change { links.defaultQuality = randomQuality() }
         case 15:
-            change { links.usual = .local }
+            change { links.defaultQuality = .local }
         case 16, 17:
             servers.indices.forEach(compact)
         default:
@@ -144,7 +144,7 @@ extension RaftSimulation {
         for number in servers.indices {
             for other in servers.indices where other != number {
                 let id = servers[other].id
-                act(number) { node in node.wake(with: id) }
+                act(number) { node in node.unquiesce(with: id) }
             }
         }
 
@@ -187,7 +187,7 @@ extension RaftSimulation {
         server.node = nil
         server.incarnation += 1
 
-        if sabotage == .forgetfulDisks {
+        if injectedBug == .lossyDisks {
             let last = server.disk.log.lastIndex
             server.disk.log.truncate(
                 from: max(
@@ -246,20 +246,20 @@ extension RaftSimulation {
     }
 
     /// Writes a trace line for an externally visible event.
-    func note(_ effect: RaftEffect<Int>, of number: Int) {
+    func traceEffect(_ effect: RaftEffect<Int>, of number: Int) {
         switch effect {
         case .became(let role, let term):
-            trace.record(Note(word: role.rawValue, server: number, value: term), at: now)
+            trace.record(Line(word: role.rawValue, server: number, value: term), at: now)
         case .apply(let range):
-            trace.record(Note(word: "apply", server: number, value: range.upperBound), at: now)
+            trace.record(Line(word: "apply", server: number, value: range.upperBound), at: now)
         case .persistVote(let term, _):
-            trace.record(Note(word: "vote", server: number, value: term), at: now)
+            trace.record(Line(word: "vote", server: number, value: term), at: now)
         default:
             break
         }
     }
 
-    struct Note: TraceEvent {
+    struct Line: TraceEvent {
         let word: String
         let server: Int
         let value: UInt64

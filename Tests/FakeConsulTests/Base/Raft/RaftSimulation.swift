@@ -14,13 +14,13 @@ extension RaftTimings {
 /// A cluster of nodes over simulated links and disks, watched by the checkers at every step.
 final class RaftSimulation {
     /// An injected bug that the checkers must detect.
-    enum Sabotage: CaseIterable {
+    enum InjectedBug: CaseIterable {
         /// Denied votes arrive as granted, which amounts to a quorum of one.
         case forgedVotes
         /// Lost entries are acknowledged anyway.
         case forgedAcknowledgements
         /// A crash loses the last entries that were reported written.
-        case forgetfulDisks
+        case lossyDisks
         /// A server occasionally skips an entry that it should apply.
         case skippedApplies
         /// Commands change on the wire.
@@ -52,8 +52,8 @@ final class RaftSimulation {
 
     let seed: UInt64
     let timings: RaftTimings
-    let sabotage: Sabotage?
-    let rests: Bool
+    let injectedBug: InjectedBug?
+    let quiesces: Bool
     /// The server with number n has the nth of these, over and over.
     let preVotes: [PreVote]
     var servers: [Server] = []
@@ -62,7 +62,7 @@ final class RaftSimulation {
     var now = Instant(nanoseconds: 0)
     var random: SeededRandom
     var linkRandom: SeededRandom
-    var trace: Trace<Note>
+    var trace: Trace<Line>
     var partitions: [LinkSet] = []
     var violation: (checker: String, text: String)?
     var handledEvents = 0
@@ -71,7 +71,7 @@ final class RaftSimulation {
     private var waiting: [LogIndex: (command: Int, server: Int)] = [:]
     private var nextCommand = 1
     var proposes = true
-    var isAtPeace = false
+    var isHealed = false
     /// Every snapshot ever taken. A real cluster sends the data with the messages; here all servers share it.
     var snapshots: [LogIndex: [Int]] = [:]
 
@@ -79,9 +79,9 @@ final class RaftSimulation {
         servers count: Int,
         seed: UInt64,
         timings: RaftTimings = .lively,
-        sabotage: Sabotage? = nil,
-        rests: Bool = false,
-        preVotes: [PreVote] = [.unknown],
+        injectedBug: InjectedBug? = nil,
+        quiesces: Bool = false,
+        preVotes: [PreVote] = [.unsupported],
         watchedBy checkers: [any RaftChecker] = [
             OneLeaderPerTerm(),
             LogMatching(),
@@ -91,8 +91,8 @@ final class RaftSimulation {
     ) {
         self.checkers = checkers
         self.seed = seed
-        self.sabotage = sabotage
-        self.rests = rests
+        self.injectedBug = injectedBug
+        self.quiesces = quiesces
         self.preVotes = preVotes
         var timings = timings
         timings.trailingLogs = 3
@@ -117,7 +117,7 @@ final class RaftSimulation {
     }
 
     var report: String {
-        "seed \(seed), \(servers.count) servers, rests \(rests), at \(now.nanoseconds): "
+        "seed \(seed), \(servers.count) servers, rests \(quiesces), at \(now.nanoseconds): "
             + (violation.map { "\($0.checker): \($0.text)" } ?? "") + "\n" + trace.lines.joined(separator: "\n")
     }
 
@@ -168,8 +168,8 @@ final class RaftSimulation {
                 return servers[number].overdue.append(timer)
             }
             act(number) { node in node.timerFired(timer) }
-            if rests, case .heartbeat = timer {
-                restWherePossible(number)
+            if quiesces, case .heartbeat = timer {
+                quiesceWherePossible(number)
             }
         case .proposal:
             guard proposes else { return }
@@ -179,7 +179,7 @@ final class RaftSimulation {
                 .proposal
             )
         case .nemesis:
-            strike()
+            injectFault()
         }
     }
 
@@ -191,13 +191,13 @@ final class RaftSimulation {
         servers[number].node!.now = now
         fact(&servers[number].node!)
         for effect in servers[number].node!.effects.takeAll() {
-            carryOut(effect, of: number)
+            perform(effect, of: number)
         }
     }
 
-    private func carryOut(_ effect: RaftEffect<Int>, of number: Int) {
+    private func perform(_ effect: RaftEffect<Int>, of number: Int) {
         let server = servers[number]
-        note(effect, of: number)
+        traceEffect(effect, of: number)
 
         switch effect {
         case .send(let message, let target):
@@ -234,10 +234,10 @@ final class RaftSimulation {
             for index in range where waiting[index]?.server == number {
                 waiting[index] = nil
             }
-        case .endRest(let other):
+        case .endQuiescence(let other):
             let id = server.id
             if let other = servers.firstIndex(where: { $0.id == other }) {
-                act(other) { node in node.wake(with: id) }
+                act(other) { node in node.unquiesce(with: id) }
             }
         case .became, .leaderChanged, .leaderVerified, .leaderNotVerified, .leadershipTransferEnded:
             break
@@ -247,7 +247,7 @@ final class RaftSimulation {
     private func apply(_ range: ClosedRange<LogIndex>, on number: Int) {
         let server = servers[number]
         for entry in server.node!.log[range] {
-            if sabotage == .skippedApplies, random.chance(Ratio(1, in: 200)) {
+            if injectedBug == .skippedApplies, random.chance(Ratio(1, in: 200)) {
                 continue
             }
 
@@ -265,25 +265,25 @@ final class RaftSimulation {
         }
     }
 
-    private func restore(_ mark: SnapshotMark, on number: Int) {
+    private func restore(_ mark: RaftSnapshotMeta, on number: Int) {
         servers[number].commands = snapshots[mark.index] ?? []
         servers[number].applied = mark.index
         observe(.restored(server: number, index: mark.index))
     }
 
-    private func restWherePossible(_ leader: Int) {
+    private func quiesceWherePossible(_ leader: Int) {
         for other in servers.indices where other != leader {
-            guard links.isFlawless(between: MachineID(leader), and: MachineID(other)),
+            guard links.isReliable(between: MachineID(leader), and: MachineID(other)),
                 let follower = servers[other].node,
-                servers[leader].node?.canRest(with: follower) == true
+                servers[leader].node?.canQuiesce(with: follower) == true
             else {
                 continue
             }
 
             let leaderID = servers[leader].id
             let followerID = servers[other].id
-            act(leader) { node in node.rest(with: followerID) }
-            act(other) { node in node.rest(with: leaderID) }
+            act(leader) { node in node.quiesce(with: followerID) }
+            act(other) { node in node.quiesce(with: leaderID) }
         }
     }
 
@@ -292,7 +292,7 @@ final class RaftSimulation {
     private func send(_ message: RaftMessage<Int>, from source: Int, to target: ServerID) {
         guard let target = servers.firstIndex(where: { $0.id == target }) else { return }
 
-        let message = sabotage == nil ? message : spoil(message)
+        let message = injectedBug == nil ? message : corrupt(message)
         switch links.outcome(from: MachineID(source), to: MachineID(target), using: &linkRandom) {
         case .delivered(let delay):
             let incarnation = servers[target].incarnation
@@ -307,14 +307,14 @@ final class RaftSimulation {
                 .refusal(message, from: source, to: target, incarnation: incarnation)
             )
         case .lost:
-            if sabotage == .forgedAcknowledgements {
+            if injectedBug == .forgedAcknowledgements {
                 forgeReply(to: message, from: target, to: source)
             }
         }
     }
 
-    private func spoil(_ message: RaftMessage<Int>) -> RaftMessage<Int> {
-        switch (sabotage, message) {
+    private func corrupt(_ message: RaftMessage<Int>) -> RaftMessage<Int> {
+        switch (injectedBug, message) {
         case (.forgedVotes, .voteReply(let reply)):
             return .voteReply(VoteReply(term: reply.term, isGranted: true))
         case (.garbledCommands, .appendEntries(let request)) where random.chance(Ratio(1, in: 20)):

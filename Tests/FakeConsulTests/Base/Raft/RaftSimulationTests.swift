@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -10,7 +10,7 @@ struct RaftSimulationTests {
     @Test(arguments: 0..<10)
     func threeServers_keepAllInvariants(block: UInt64) {
         for seed in (block * 15)..<(block * 15 + 15) {
-            let simulation = RaftSimulation(servers: 3, seed: seed, rests: seed % 2 == 1)
+            let simulation = RaftSimulation(servers: 3, seed: seed, quiesces: seed % 2 == 1)
             if let report = simulation.runToTheEnd(chaos: .seconds(4)) {
                 Issue.record("\(report)")
             }
@@ -20,20 +20,20 @@ struct RaftSimulationTests {
     @Test(arguments: 0..<10)
     func fiveServers_keepAllInvariants(block: UInt64) {
         for seed in (1_000 + block * 15)..<(1_000 + block * 15 + 15) {
-            let simulation = RaftSimulation(servers: 5, seed: seed, rests: seed % 2 == 1)
+            let simulation = RaftSimulation(servers: 5, seed: seed, quiesces: seed % 2 == 1)
             if let report = simulation.runToTheEnd(chaos: .seconds(4)) {
                 Issue.record("\(report)")
             }
         }
     }
 
-    @Test(arguments: [[PreVote.asks], [.unknown, .asks], [.answers, .asks, .unknown]])
+    @Test(arguments: [[PreVote.enabled], [.unsupported, .enabled], [.respondOnly, .enabled, .unsupported]])
     func mixedReleases_keepAllInvariants(preVotes: [PreVote]) {
         for seed in UInt64(2_000)..<2_030 {
             let simulation = RaftSimulation(
                 servers: 3,
                 seed: seed,
-                rests: seed % 2 == 1,
+                quiesces: seed % 2 == 1,
                 preVotes: preVotes
             )
 
@@ -45,25 +45,25 @@ struct RaftSimulationTests {
 
     /// Verifies that the checkers can fail, by injecting bugs.
     @Test(arguments: [
-        (RaftSimulation.Sabotage.forgedVotes, OneLeaderPerTerm() as any RaftChecker),
+        (RaftSimulation.InjectedBug.forgedVotes, OneLeaderPerTerm() as any RaftChecker),
         (.garbledCommands, LogMatching()),
         (.forgedAcknowledgements, CommittedNeverLost()),
-        (.forgetfulDisks, CommittedNeverLost()),
+        (.lossyDisks, CommittedNeverLost()),
         (.skippedApplies, StateMachinesAgree()),
     ])
-    func checker_detectsAnInjectedBug(sabotage: RaftSimulation.Sabotage, checker: any RaftChecker) {
+    func checker_detectsAnInjectedBug(injectedBug: RaftSimulation.InjectedBug, checker: any RaftChecker) {
         let caught = (UInt64(0)..<40).contains { seed in
             let simulation = RaftSimulation(
                 servers: 3,
                 seed: seed,
-                sabotage: sabotage,
+                injectedBug: injectedBug,
                 watchedBy: [checker]
             )
 
             _ = simulation.runToTheEnd(chaos: .seconds(10))
             return simulation.violation?.checker == type(of: checker).name
         }
-        expect(caught, "\(type(of: checker)) did not notice \(sabotage)")
+        expect(caught, "\(type(of: checker)) did not notice \(injectedBug)")
     }
 
     @Test func sameSeed_givesTheSameTrace() {

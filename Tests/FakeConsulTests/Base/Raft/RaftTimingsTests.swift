@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -31,12 +31,12 @@ struct RaftTimingsTests {
     @Test func preVotes_followTheRelease_andTheSetting() throws {
         var configuration = try AgentConfiguration.development("")
         configuration.simulation.release = .v1_16
-        expectEqual(configuration.preVote, .unknown)
+        expectEqual(configuration.preVote, .unsupported)
 
         configuration.simulation.release = .v1_22
-        expectEqual(configuration.preVote, .asks)
+        expectEqual(configuration.preVote, .enabled)
 
         configuration.raft.disablePreVote = true
-        expectEqual(configuration.preVote, .answers)
+        expectEqual(configuration.preVote, .respondOnly)
     }
 }

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsulTestSupport
 import Foundation
-import TestSupport
 import Testing
 
 @testable import FakeConsul
 
 struct VersionsPageTests {
-    private static let labels: [Change.Effect: String] = [.refuses: "**Refused**", .changes: "Changed", .adds: "New"]
+    private static let labels: [Change.Effect: String] = [.rejects: "**Refused**", .changes: "Changed", .adds: "New"]
 
     /// `docs/versions.md` lists all changes. Set `UPDATE_DOCUMENTS=1` in the environment to regenerate the list.
     @Test func versionsPage_hasEveryChange() throws {
@@ -33,7 +33,7 @@ struct VersionsPageTests {
 
         expect(
             page,
-            contains: "The default is \(ConsulRelease.standard).",
+            contains: "The default is \(ConsulRelease.defaultRelease).",
             "docs/versions.md names another default"
         )
         expectEqual(

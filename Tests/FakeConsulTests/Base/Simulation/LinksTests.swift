@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -14,7 +14,7 @@ struct LinksTests {
     @Test mutating func link_delivers_untilSomethingSaysOtherwise() {
         let links = Links()
         expectEqual(links.outcome(from: a, to: b, using: &random), .delivered(after: .microseconds(200)))
-        expect(links.isFlawless(between: a, and: b))
+        expect(links.isReliable(between: a, and: b))
     }
 
     @Test mutating func link_hasItsOwnQuality() {
@@ -40,14 +40,14 @@ struct LinksTests {
     }
 
     @Test mutating func link_losesItsShare() {
-        let links = Links(usual: LinkQuality(latency: .zero, loss: Ratio(1, in: 4)))
+        let links = Links(defaultQuality: LinkQuality(latency: .zero, loss: Ratio(1, in: 4)))
         var lost = 0
         for _ in 0..<1_000 where links.outcome(from: a, to: b, using: &random) == .lost {
             lost += 1
         }
 
         expect(lost, isIn: 200...300)
-        expect(!links.isFlawless(between: a, and: b))
+        expect(!links.isReliable(between: a, and: b))
     }
 
     @Test mutating func deadMachine_refuses_andFrozenMachineIsSilent() {
@@ -58,10 +58,10 @@ struct LinksTests {
         links[b] = .frozen
         expectEqual(links.outcome(from: a, to: b, using: &random), .lost)
         expectEqual(links.outcome(from: b, to: a, using: &random), .lost)
-        expect(!links.isFlawless(between: a, and: b))
+        expect(!links.isReliable(between: a, and: b))
 
         links[b] = .running
-        expect(links.isFlawless(between: a, and: b))
+        expect(links.isReliable(between: a, and: b))
     }
 
     @Test mutating func connectionReset_isLost_whenTheReturnLinkIsCut() {
@@ -76,7 +76,7 @@ struct LinksTests {
         links.cut(.oneWay(from: [a], to: [b]))
         expectEqual(links.outcome(from: a, to: b, using: &random), .lost)
         expectNotEqual(links.outcome(from: b, to: a, using: &random), .lost)
-        expect(!links.isFlawless(between: a, and: b))
+        expect(!links.isReliable(between: a, and: b))
     }
 
     @Test mutating func heal_leavesWhatAnotherPartitionCut() {
@@ -95,6 +95,6 @@ struct LinksTests {
 
         links.cut(split)
         links.healAll()
-        expect(links.isFlawless(between: a, and: c))
+        expect(links.isReliable(between: a, and: c))
     }
 }

@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
 
 struct NetworkSpaceTests {
-    private func distance(_ a: NetworkSpace.Place, _ b: NetworkSpace.Place) -> Double {
+    private func distance(_ a: NetworkSpace.Point, _ b: NetworkSpace.Point) -> Double {
         let squares = zip(a.vector, b.vector).map { ($0 - $1) * ($0 - $1) }
         return squares.reduce(0, +).squareRoot() + a.height + b.height
     }
 
     private func expectExact(_ distances: [[Double]], within tolerance: Double = 2e-8) {
-        let places = NetworkSpace.places(distances)
+        let places = NetworkSpace.points(distances)
         for a in distances.indices {
             for b in distances.indices where a != b {
                 expectLessThan(
@@ -29,7 +29,7 @@ struct NetworkSpaceTests {
     }
 
     @Test func equalDistances_areHeightsAlone() {
-        let places = NetworkSpace.places(matrix(5) { _, _ in 0.0004 })
+        let places = NetworkSpace.points(matrix(5) { _, _ in 0.0004 })
         expect(places.allSatisfy { $0.height == 0.0002 && $0.vector.allSatisfy { $0 == 0 } })
     }
 
@@ -45,8 +45,8 @@ struct NetworkSpaceTests {
     }
 
     @Test func upToTwoPoints_arePlaced() {
-        expect(NetworkSpace.places([]).isEmpty)
-        expectEqual(NetworkSpace.places([[0]]), [NetworkSpace.Place()])
+        expect(NetworkSpace.points([]).isEmpty)
+        expectEqual(NetworkSpace.points([[0]]), [NetworkSpace.Point()])
         expectExact(matrix(2) { _, _ in 0.5 })
     }
 
@@ -59,7 +59,7 @@ struct NetworkSpaceTests {
                 drawn.append(Double(random.below(1_000_000)) / 1e6)
             }
 
-            let places = NetworkSpace.places(matrix(count) { drawn[$0 * count + $1] })
+            let places = NetworkSpace.points(matrix(count) { drawn[$0 * count + $1] })
             expect(
                 places.allSatisfy {
                     $0.height >= 0 && ($0.vector + [$0.height]).allSatisfy(\.isFinite)

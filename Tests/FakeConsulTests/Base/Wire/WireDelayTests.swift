@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -8,7 +8,7 @@ import Testing
 struct WireDelayTests {
     private func draws(_ delay: WireDelay, _ count: Int = 4000) -> [Int64] {
         var random = SeededRandom(seed: 7)
-        return (0..<count).map { _ in delay.draw(from: &random).nanoseconds }
+        return (0..<count).map { _ in delay.sample(from: &random).nanoseconds }
     }
 
     @Test func fixed_isAlwaysTheSame() {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -82,7 +82,7 @@ struct WireRewriteTests {
 
     @Test func headers_areSetAndDropped() {
         expectNil(applied(.dropHeaders(["x-consul-index"]), to: response("[]")).headers[.consulIndex])
-        let set = applied(.setHeaders([WireField("X-Consul-Lastcontact", "99")]), to: response("[]"))
+        let set = applied(.setHeaders([WireHeader("X-Consul-Lastcontact", "99")]), to: response("[]"))
         expectEqual(set.headers[.consulLastContact], "99")
     }
 

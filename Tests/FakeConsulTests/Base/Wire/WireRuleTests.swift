@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -11,7 +11,7 @@ struct WireRuleTests {
         try WireRule(json: Array(json.utf8))
     }
 
-    private func refusal(_ json: String) -> String {
+    private func errorMessage(_ json: String) -> String {
         do {
             let rule = try rule(json)
             return "taken: \(rule)"
@@ -50,8 +50,8 @@ struct WireRuleTests {
                 after: 2,
                 count: 3,
                 for: .seconds(90),
-                carriesOut: true,
-                alsoWaiting: true
+                executesRequest: true,
+                includesInFlight: true
             )
         )
     }
@@ -61,19 +61,19 @@ struct WireRuleTests {
         .delay(.uniform(.seconds(1)..<(.seconds(2)))),
         .delay(.normal(mean: .seconds(1), deviation: .milliseconds(5))),
         .drip(bytes: 3, every: .milliseconds(10)),
-        .answer(status: 500, body: "No cluster leader", headers: [WireField("X-A", "b")]),
+        .respond(status: 500, body: "No cluster leader", headers: [WireHeader("X-A", "b")]),
         .htmlPage(),
         .aclNotFound,
         .rateLimit(perSecond: 5, .leader),
-        .answerEarly(),
-        .tokenDies(after: .seconds(1), .emptyList),
-        .staleAnswer,
+        .respondEarly(),
+        .invalidateToken(after: .seconds(1), .emptyList),
+        .staleResponse,
         .aclFilter,
         .emptyList,
         .indexZero,
         .indexBack(by: 7),
         .dropHeaders(["X-Consul-Index"]),
-        .setHeaders([WireField("X-Consul-Lastcontact", "99")]),
+        .setHeaders([WireHeader("X-Consul-Lastcontact", "99")]),
         .truncateBody(),
         .truncateBody(afterBytes: 4),
         .cutGzip,
@@ -180,7 +180,7 @@ struct WireRuleTests {
         ),
     ])
     func wrongRule_isRejectedByTheNameOfItsField(_ json: String, _ reason: String) {
-        expectEqual(refusal(json), reason)
+        expectEqual(errorMessage(json), reason)
     }
 
     @Test func mutatedRules_neverTrap() {

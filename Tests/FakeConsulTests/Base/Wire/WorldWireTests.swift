@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -20,7 +20,7 @@ struct WorldWireTests {
         let id = world.submit("GET", "/v1/kv/a?raw")
         expect(world.isWaiting(id))
 
-        let (response, at) = try require(world.answer(to: id, within: .seconds(5)))
+        let (response, at) = try require(world.takeResponse(to: id, within: .seconds(5)))
         expectEqual(response.text, "one")
         expectEqual(at, start + .seconds(2))
         expectEqual(world.send("GET", "/v1/status/leader").status, .ok)
@@ -35,7 +35,7 @@ struct WorldWireTests {
         let id = world.submit("GET", "/v1/catalog/nodes?index=\(index)&wait=16s")
         world.advance(by: .seconds(10))
         world.remove(rule: rule)
-        let (response, at) = try require(world.answer(to: id, within: .seconds(30)))
+        let (response, at) = try require(world.takeResponse(to: id, within: .seconds(30)))
         expectEqual(response.status, .ok)
         expectNotEqual(response.text, "[]\n")
         expectAtMost(at - start, .seconds(17), "after \(at - start)")
@@ -46,8 +46,8 @@ struct WorldWireTests {
         try world.add(WireRule("", RequestMatch(path: "/v1/kv/*"), .drip(bytes: 2, every: .seconds(1))))
         let start = world.now
         let id = world.submit("GET", "/v1/kv/a?raw")
-        let (response, at) = try require(world.answer(to: id, within: .seconds(5)))
-        expectEqual(world.pieces[id], ["on", "e"])
+        let (response, at) = try require(world.takeResponse(to: id, within: .seconds(5)))
+        expectEqual(world.chunks[id], ["on", "e"])
         expectEqual(response.text, "one")
         expectEqual(response.headers[.contentLength], "3")
         expectEqual(at, start + .seconds(1))
@@ -55,8 +55,8 @@ struct WorldWireTests {
 
     @Test func firstMatchingRule_applies() throws {
         let world = try world()
-        try world.add(WireRule("put", RequestMatch(method: "PUT"), .answer(status: 503)))
-        try world.add(WireRule("all", .all, .answer(status: 500, body: "No cluster leader")))
+        try world.add(WireRule("put", RequestMatch(method: "PUT"), .respond(status: 503)))
+        try world.add(WireRule("all", .all, .respond(status: 500, body: "No cluster leader")))
         expectEqual(world.send("PUT", "/v1/kv/b").status, .serviceUnavailable)
 
         let refused = world.send("GET", "/v1/kv/b")
@@ -71,24 +71,24 @@ struct WorldWireTests {
 
     @Test func afterCountAndLifetime_boundARule() throws {
         let world = try world()
-        try world.add(WireRule("", .all, .answer(status: 500), after: 2, count: 1))
+        try world.add(WireRule("", .all, .respond(status: 500), after: 2, count: 1))
         expectEqual(
             (0..<5).map { _ in world.send("GET", "/v1/kv/a").status.code },
             [200, 200, 500, 200, 200]
         )
 
-        try world.add(WireRule("", .all, .answer(status: 500), for: .seconds(30)))
+        try world.add(WireRule("", .all, .respond(status: 500), for: .seconds(30)))
         expectEqual(world.send("GET", "/v1/kv/a").status.code, 500)
 
         world.advance(by: .seconds(31))
         expectEqual(world.send("GET", "/v1/kv/a").status.code, 200)
-        expectEqual(world.world.wire.desk.entries.map(\.acted), [1])
+        expectEqual(world.world.wire.ruleTable.entries.map(\.applied), [1])
     }
 
     @Test func probability_isThatOfTheSeed() throws {
         func statuses() throws -> [Int] {
             let world = try world()
-            try world.add(WireRule("", .all, .answer(status: 500), probability: Ratio(1, in: 4)))
+            try world.add(WireRule("", .all, .respond(status: 500), probability: Ratio(1, in: 4)))
             return (0..<200).map { _ in world.send("GET", "/v1/kv/a").status.code }
         }
 
@@ -105,7 +105,7 @@ struct WorldWireTests {
                     "",
                     RequestMatch(method: "PUT"),
                     .reset(),
-                    carriesOut: carriesOut
+                    executesRequest: carriesOut
                 )
             )
 
@@ -132,13 +132,13 @@ struct WorldWireTests {
     @Test func refuse_closesTheAgentsListeners_whileItLives() throws {
         let world = try world()
         try world.add(WireRule("", RequestMatch(agent: "node1"), .refuse, for: .seconds(5)))
-        expectEqual(world.deaf[0], true)
+        expectEqual(world.closedListeners[0], true)
 
         let refused = world.submit("GET", "/v1/kv/a")
         expectEqual(world.hangUps[refused], .reset)
 
         world.advance(by: .seconds(5))
-        expectEqual(world.deaf[0], false)
+        expectEqual(world.closedListeners[0], false)
         expectEqual(world.send("GET", "/v1/kv/a").status, .ok)
         #expect(throws: SettingError("there is no agent \"another\"; the agents are node1")) {
             try world.add(WireRule("", RequestMatch(agent: "another"), .refuse))
@@ -153,12 +153,12 @@ struct WorldWireTests {
 
         world.advance(by: .seconds(1))
         expectEqual(world.send("GET", "/v1/kv/a").status, .ok)
-        expectEqual(world.world.wire.desk.entries[0].acted, 1)
+        expectEqual(world.world.wire.ruleTable.entries[0].applied, 1)
     }
 
     @Test func staleResponse_repeatsTheFirst() throws {
         let world = try world()
-        try world.add(WireRule("", RequestMatch(path: "/v1/kv/*"), .staleAnswer))
+        try world.add(WireRule("", RequestMatch(path: "/v1/kv/*"), .staleResponse))
         let first = world.send("GET", "/v1/kv/a")
         _ = world.text("PUT", "/v1/kv/a", "two")
         let index = first.headers[.consulIndex] ?? ""
@@ -169,10 +169,10 @@ struct WorldWireTests {
     @Test func blockingQuery_returnsEarly_unchanged() throws {
         let world = try world()
         let index = try require(world.index("/v1/kv/a"))
-        try world.add(WireRule("", RequestMatch(query: [.present("index")]), .answerEarly()))
+        try world.add(WireRule("", RequestMatch(query: [.present("index")]), .respondEarly()))
         let start = world.now
         let id = world.submit("GET", "/v1/kv/a?index=\(index)&wait=5m&raw")
-        let (response, at) = try require(world.answer(to: id, within: .seconds(1)))
+        let (response, at) = try require(world.takeResponse(to: id, within: .seconds(1)))
         expectEqual(response.text, "one")
         expectEqual(response.headers[.consulIndex], String(index))
         expectEqual(at, start + .milliseconds(1))
@@ -183,20 +183,20 @@ struct WorldWireTests {
         let world = try world()
         _ = world.text("PUT", "/v1/agent/service/register", #"{"Name":"web"}"#)
         let hash = try require(world.send("GET", "/v1/agent/service/web").headers[.consulContentHash])
-        try world.add(WireRule("", .all, .answerEarly(after: .seconds(1))))
+        try world.add(WireRule("", .all, .respondEarly(after: .seconds(1))))
         let id = world.submit("GET", "/v1/agent/service/web?hash=\(hash)")
-        let (response, _) = try require(world.answer(to: id, within: .seconds(2)))
+        let (response, _) = try require(world.takeResponse(to: id, within: .seconds(2)))
         expectEqual(response.headers[.consulContentHash], hash)
     }
 
-    @Test(arguments: [(WireTokenDeath.forbidden, 403, "ACL not found"), (.emptyList, 200, "[]")])
-    func token_diesInTheWait(_ death: WireTokenDeath, _ status: Int, _ body: String) throws {
+    @Test(arguments: [(WireInvalidTokenResponse.forbidden, 403, "ACL not found"), (.emptyList, 200, "[]")])
+    func token_diesInTheWait(_ death: WireInvalidTokenResponse, _ status: Int, _ body: String) throws {
         let world = try world()
         let index = try require(world.index("/v1/kv/a"))
-        try world.add(WireRule("", RequestMatch(token: "t1"), .tokenDies(after: .seconds(3), death)))
+        try world.add(WireRule("", RequestMatch(token: "t1"), .invalidateToken(after: .seconds(3), death)))
         let start = world.now
         let id = world.submit("GET", "/v1/kv/a?index=\(index)", headers: [("X-Consul-Token", "t1")])
-        let (response, at) = try require(world.answer(to: id, within: .seconds(5)))
+        let (response, at) = try require(world.takeResponse(to: id, within: .seconds(5)))
         expectEqual(response.status.code, status)
         expectEqual(response.text, body)
         expectEqual(at, start + .seconds(3))
@@ -213,10 +213,10 @@ struct WorldWireTests {
     /// A new rule responds to a query that would block for another minute. Each case has the seconds until the
     /// response.
     @Test(arguments: [
-        (WireAction.answer(status: 500, body: "boom"), 0, 500, "boom"),
+        (WireAction.respond(status: 500, body: "boom"), 0, 500, "boom"),
         (.reset(), 0, 0, ""),
-        (.staleAnswer, 3, 200, "two"),
-        (.answerEarly(after: .seconds(2)), 2, 200, "one"),
+        (.staleResponse, 3, 200, "two"),
+        (.respondEarly(after: .seconds(2)), 2, 200, "one"),
         (.delay(.fixed(.seconds(4))), 7, 200, "two"),
         (.truncateBody(afterBytes: 1), 3, 200, "t"),
         (.aclFilter, 0, 403, "Permission denied"),
@@ -239,16 +239,16 @@ struct WorldWireTests {
         expect(ids.allSatisfy(world.isWaiting))
 
         world.remove(rule: "default")
-        let rule = try world.add(WireRule("", match, action, alsoWaiting: true))
+        let rule = try world.add(WireRule("", match, action, includesInFlight: true))
         world.advance(by: .seconds(3))
         _ = world.text("PUT", "/v1/kv/a", "two")
         world.advance(by: .seconds(7))
         world.remove(rule: rule)
-        let (answer, at) = try require(world.answers[ids[0]])
-        expectEqual(answer?.status.code ?? 0, status, "\(answer as Any)")
-        expect(answer.map(\.text)?.hasPrefix(body) ?? body.isEmpty, "\(answer as Any)")
+        let (response, at) = try require(world.responses[ids[0]])
+        expectEqual(response?.status.code ?? 0, status, "\(response as Any)")
+        expect(response.map(\.text)?.hasPrefix(body) ?? body.isEmpty, "\(response as Any)")
         expectEqual(at, start + .seconds(seconds))
-        expectEqual(world.answers[ids[1]]?.response?.text, "two")
+        expectEqual(world.responses[ids[1]]?.response?.text, "two")
         expect(world.world.wire.isIdle)
         expect(world.world.wire.waiting.isEmpty)
     }
@@ -256,16 +256,16 @@ struct WorldWireTests {
     @Test func queryThatOutlivesItsRule_completesNormally() throws {
         let world = try world()
         let index = try require(world.index("/v1/kv/a"))
-        for action in [WireAction.truncateBody(), .aclFilter, .answerEarly(after: .seconds(50))] {
+        for action in [WireAction.truncateBody(), .aclFilter, .respondEarly(after: .seconds(50))] {
             let rule = try world.add(WireRule("", .all, action))
             let id = world.submit("GET", "/v1/kv/?recurse&index=\(index + 10)&wait=60s")
             expect(world.isWaiting(id))
 
             world.remove(rule: rule)
-            let (answer, _) = try require(world.answer(to: id, within: .seconds(70)))
-            expectEqual(answer.status, .ok)
-            expect(answer.text, contains: "LockIndex")
-            expect(answer.text, hasSuffix: "]")
+            let (response, _) = try require(world.takeResponse(to: id, within: .seconds(70)))
+            expectEqual(response.status, .ok)
+            expect(response.text, contains: "LockIndex")
+            expect(response.text, hasSuffix: "]")
         }
 
         expect(world.world.wire.waiting.isEmpty)
@@ -274,7 +274,7 @@ struct WorldWireTests {
     @Test func client_thatHangsUp_leavesNothingBehind() throws {
         let world = try world()
         let index = try require(world.index("/v1/kv/a"))
-        try world.add(WireRule("", RequestMatch(query: [.present("hang")]), .hang, carriesOut: true))
+        try world.add(WireRule("", RequestMatch(query: [.present("hang")]), .hang, executesRequest: true))
         try world.add(
             WireRule(
                 "",
@@ -290,7 +290,7 @@ struct WorldWireTests {
             world.hangUp(id)
         }
 
-        expect(world.world.wire.cases.isEmpty)
+        expect(world.world.wire.interceptions.isEmpty)
         expect(world.world.cluster.parked.isEmpty)
         expect(world.world.wire.waiting.isEmpty)
 
@@ -306,6 +306,6 @@ struct WorldWireTests {
         #expect(throws: SettingError(#"there is already a rule "x""#, field: "id")) {
             try world.add(WireRule("x", .all, .emptyList))
         }
-        expectEqual(world.world.wire.desk.entries.count, 1)
+        expectEqual(world.world.wire.ruleTable.entries.count, 1)
     }
 }

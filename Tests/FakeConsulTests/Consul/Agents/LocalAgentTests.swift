@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -65,7 +65,7 @@ struct LocalAgentTests {
         }
         harness.holdsWrites = true
         let ticket = try harness.request { try $0.add(try Self.registration("db"), at: $1) }
-        expect(harness.agent.isHeld)
+        expect(harness.agent.isLocked)
 
         harness.advance(by: .seconds(20))
         expectEqual(harness.status("service:web"), "passing")

@@ -35,7 +35,7 @@ final class LocalHarness {
     }
 
     func perform(_ body: (inout LocalAgent, Instant) throws -> Void) rethrows {
-        defer { carryOut() }
+        defer { applyEffects() }
         try body(&agent, now)
     }
 
@@ -81,7 +81,7 @@ final class LocalHarness {
         agent.state.check(id)?.status.name
     }
 
-    private func carryOut() {
+    private func applyEffects() {
         while true {
             let effects = agent.takeEffects()
             if effects.isEmpty {
@@ -89,12 +89,12 @@ final class LocalHarness {
             }
 
             for effect in effects {
-                carryOut(effect)
+                applyEffects(effect)
             }
         }
     }
 
-    private func carryOut(_ effect: LocalEffect) {
+    private func applyEffects(_ effect: LocalEffect) {
         switch effect {
         case .schedule(let timer, let deadline):
             timers[timer] = deadline
@@ -122,7 +122,7 @@ final class LocalHarness {
     }
 
     private func finish(_ write: LocalWrite) {
-        agent.wrote(write, failure.map { .failed($0) } ?? .done, at: now)
-        carryOut()
+        agent.writeCompleted(write, failure.map { .failed($0) } ?? .done, at: now)
+        applyEffects()
     }
 }

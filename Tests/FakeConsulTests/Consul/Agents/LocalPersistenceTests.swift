@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -175,7 +175,7 @@ struct LocalPersistenceTests {
     private static func files(_ written: [LocalFile]) -> LocalFiles {
         var files = LocalFiles()
         for file in written {
-            files.carryOut(file)
+            files.apply(file)
         }
         return files
     }

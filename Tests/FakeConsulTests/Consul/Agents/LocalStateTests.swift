@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -78,7 +78,7 @@ struct LocalStateTests {
 
         state.deferredSyncDue(check: "c")
         let signals3 = state.takeSignals()
-        expectEqual(signals3, [.syncWanted])
+        expectEqual(signals3, [.syncRequested])
         expectEqual(state.checks["c"]?.isInSync, false)
     }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -54,17 +54,17 @@ struct ClusterLogTests {
         let id = try world.inject(.partition([[Selector(stringLiteral: old.name)]]))
         world.advance(by: .seconds(30))
         let new = try require(world.cluster.agents.first { $0.isLeader && $0 !== old })
-        let news = "New leader elected: payload=\(new.identity.nodeName)"
+        let events = "New leader elected: payload=\(new.identity.nodeName)"
         let won = [
             "heartbeat timeout reached, starting election: last-leader-addr=\(old.identity.serverAddress) ",
             "election won: term=",
             "cluster leadership acquired",
-            news,
+            events,
         ]
         expect(Self.has(won, in: new))
         expect(
             Self.has(
-                ["agent.client: adding server: server=", "agent.client: " + news],
+                ["agent.client: adding server: server=", "agent.client: " + events],
                 in: world.cluster.agents[3]
             )
         )

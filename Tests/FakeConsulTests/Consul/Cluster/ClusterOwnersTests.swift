@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 /// Checks that the comments in `Cluster.swift` correctly list the folders that change each variable.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -121,7 +121,7 @@ struct ForwardingTests {
             isIn: Duration.seconds(14)...Duration.seconds(28),
             "\(harness.now - start)"
         )
-        expect(harness["c1"].local.isHeld)
+        expect(harness["c1"].local.isLocked)
         expect(harness.isWaiting(change))
     }
 
@@ -137,7 +137,7 @@ struct ForwardingTests {
         expectEqual(harness.send("PUT", "/v1/kv/k", "2", at: follower.name)?.text, "true")
 
         let start = harness.now
-        let ended = try require(harness.answer(to: hanging, within: .seconds(60)))
+        let ended = try require(harness.takeResponse(to: hanging, within: .seconds(60)))
         expectEqual(ended.response.text, "rpc error making call: EOF")
         expectGreaterThan(ended.at - start, .seconds(5))
         expectLessThan(ended.at - start, .seconds(41))

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -30,7 +30,7 @@ struct ShutdownTests {
     }
 
     private func outcome(of request: RequestID, in world: TestWorld) -> String {
-        let response = world.answer(to: request, within: .seconds(20))?.response
+        let response = world.takeResponse(to: request, within: .seconds(20))?.response
         return response.map { "\($0.status.code) \($0.text)" } ?? "no response"
     }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -8,12 +8,12 @@ import Testing
 /// Tokens of queries that wait.
 struct WaitingTokenTests {
     let world: TestWorld
-    private let manager = [("X-Consul-Token", ACLBearer.secret)]
+    private let manager = [("X-Consul-Token", ACLTestToken.secret)]
     private let secret: String
     private let accessor: String
 
     init() throws {
-        world = try TestWorld(json: ACLBearer.configuration(defaultPolicy: "deny"))
+        world = try TestWorld(json: ACLTestToken.configuration(defaultPolicy: "deny"))
         let rules =
             #"{"Name": "p", "Rules": "key_prefix \"\" {policy=\"read\"} node_prefix \"\" {policy=\"read\"}"#
             + #" service_prefix \"\" {policy=\"read\"}"}"#
@@ -39,12 +39,12 @@ struct WaitingTokenTests {
     }
 
     private func removeToken() {
-        let answer = world.send("DELETE", "/v1/acl/token/" + accessor, headers: manager)
-        expectEqual(answer.status, .ok)
+        let response = world.send("DELETE", "/v1/acl/token/" + accessor, headers: manager)
+        expectEqual(response.status, .ok)
     }
 
-    private func answer(_ id: RequestID, within limit: Duration = .seconds(1)) -> (Int, String)? {
-        world.answer(to: id, within: limit).map { ($0.0.status.code, $0.0.text) }
+    private func response(_ id: RequestID, within limit: Duration = .seconds(1)) -> (Int, String)? {
+        world.takeResponse(to: id, within: limit).map { ($0.0.status.code, $0.0.text) }
     }
 
     @Test func list_isRejected_whenItWakesWithoutItsToken() {
@@ -58,14 +58,14 @@ struct WaitingTokenTests {
             headers: manager,
             body: Array(#"{"Node": "n2", "Address": "1.1.1.1"}"#.utf8)
         )
-        expectEqual(answer(id)?.0, 403)
+        expectEqual(response(id)?.0, 403)
     }
 
     @Test func key_isReturned_becauseItsTokenWasResolvedBeforeItWaited() {
         let id = wait("/v1/kv/a")
         removeToken()
         _ = world.send("PUT", "/v1/kv/a", headers: manager, body: [0x32])
-        expectEqual(answer(id)?.0, 200)
+        expectEqual(response(id)?.0, 200)
         expectEqual(
             world.send("GET", "/v1/kv/a", headers: [("X-Consul-Token", secret)]).status,
             .forbidden
@@ -75,7 +75,7 @@ struct WaitingTokenTests {
     @Test func list_isReturned_whenItTimesOutAfterItsTokenWasDeleted() {
         let id = wait("/v1/catalog/nodes")
         removeToken()
-        let end = answer(id, within: .seconds(70))
+        let end = response(id, within: .seconds(70))
         expectEqual(end?.0, 200)
         expectEqual(end?.1.contains("10.0.0.1"), true)
     }
@@ -84,7 +84,7 @@ struct WaitingTokenTests {
         let id = wait("/v1/health/service/web")
         expect(world.isWaiting(id))
         removeToken()
-        let end = answer(id)
+        let end = response(id)
         expectEqual(end?.0, 403)
         expectEqual(end?.1, "ACL not found")
     }
@@ -99,7 +99,7 @@ struct WaitingTokenTests {
             headers: manager,
             body: Array(#"{"Node": "n2", "Address": "1.1.1.1"}"#.utf8)
         )
-        expectEqual(answer(id)?.1.contains("n2"), true)
-        expectEqual(answer(other)?.1.contains("n2"), false)
+        expectEqual(response(id)?.1.contains("n2"), true)
+        expectEqual(response(other)?.1.contains("n2"), false)
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -74,7 +74,7 @@ struct AddressTemplateTests {
         expectEqual(configuration.addresses.clients.map(\.description), ["10.0.1.7", "127.0.0.1"])
         expectEqual(configuration.join.lan, ["10.0.1.7", "fe80::42:ff", "plain host"])
         expectEqual(
-            refusal(["-dev", "-client={{ X }}"]),
+            errorMessage(["-dev", "-client={{ X }}"]),
             "1 error occurred:\n\t* client_addr: error parsing \"{{ X }}\": unable to parse template "
                 + "\"{{ X }}\": template: sockaddr.Parse:1: function \"X\" not defined\n\n"
         )

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -105,7 +105,7 @@ struct AgentConfigurationLoadingTests {
 
         let broken = #"{"acl": {"token_ttl": "5"}, "gossip_lan": {"probe_interval": "x"}, "ports": {"http": 70000}}"#
         expectEqual(
-            refusal(["-dev"], json: [broken]),
+            errorMessage(["-dev"], json: [broken]),
             "3 errors occurred:\n\t* ports.http: invalid port: 70000\n\t"
                 + "* gossip_lan..probe_interval: invalid duration: \"x\": time: invalid duration \"x\"\n\t"
                 + "* acl.token_ttl: invalid duration: \"5\": time: missing unit in duration \"5\"\n\n"
@@ -114,7 +114,7 @@ struct AgentConfigurationLoadingTests {
 
     @Test func shortestDurations_areKept() {
         expectEqual(
-            refusal(["-dev"], json: [#"{"server_rejoin_age_max": "5h"}"#]),
+            errorMessage(["-dev"], json: [#"{"server_rejoin_age_max": "5h"}"#]),
             "1 error occurred:\n\t* server_rejoin_age_max: duration '5h' cannot be less than: 6h0m0s\n\n"
         )
     }
@@ -152,15 +152,16 @@ struct AgentConfigurationLoadingTests {
             AgentConfiguration.Simulation(readyFile: "/s", seed: 9, release: .v1_22)
         )
         expectEqual(
-            refusal(["-dev", "-sim-consul-version=1.15"]),
-            "1 error occurred:\n\t* simulation.consul_version: must be \(ConsulRelease.form), " + "not \"1.15\"\n\n"
+            errorMessage(["-dev", "-sim-consul-version=1.15"]),
+            "1 error occurred:\n\t* simulation.consul_version: must be \(ConsulRelease.expectedFormat), "
+                + "not \"1.15\"\n\n"
         )
     }
 
     @Test func newKeys_areAcceptedByTheirRelease_whicheverSourceSetsIt() throws {
         let json = #"{"disable_kv_key_validation": true}"#
         expectEqual(
-            refusal(["-dev", "-sim-consul-version=1.20"], json: [json]),
+            errorMessage(["-dev", "-sim-consul-version=1.20"], json: [json]),
             "failed to parse 0.json: 1 error occurred:\n\t* invalid config key disable_kv_key_validation\n\n"
         )
         expect(try load(["-dev", "-sim-consul-version=1.22"], json: [json]).configuration.http.disableKVKeyValidation)
@@ -174,21 +175,21 @@ struct AgentConfigurationLoadingTests {
         let flags = ["-dev"]
         let old = ["-dev", "-sim-consul-version=1.16"]
         expectEqual(
-            refusal(old, json: [#"{"server": "yes"}"#]),
+            errorMessage(old, json: [#"{"server": "yes"}"#]),
             "failed to parse 0.json: 1 error(s) decoding:\n\n"
                 + "* 'server' expected type 'bool', got unconvertible type 'string', value: 'yes'"
         )
 
         let template = #"{"bind_addr": "{{ nothing }}"}"#
-        expectEqual(refusal(old, json: [template]), "bind_addr cannot be empty")
+        expectEqual(errorMessage(old, json: [template]), "bind_addr cannot be empty")
         expectEqual(
-            refusal(flags, json: [template])?.hasPrefix("1 error occurred:\n\t* bind_addr: "),
+            errorMessage(flags, json: [template])?.hasPrefix("1 error occurred:\n\t* bind_addr: "),
             true
         )
 
         let hostname = #"{"tls": {"defaults": {"verify_server_hostname": true}}}"#
-        expect(refusal(old, json: [hostname]) != nil)
-        expectEqual(refusal(flags, json: [hostname]), nil)
+        expect(errorMessage(old, json: [hostname]) != nil)
+        expectEqual(errorMessage(flags, json: [hostname]), nil)
     }
 
     @Test func tls_inheritsItsDefaults() throws {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -39,6 +39,6 @@ struct AgentConfigurationStartTests {
         ] as [([String], String?)]
     )
     func invalidSetting_isRejectedWithConsulsError_afterTheBanner(_ flags: [String], _ message: String?) throws {
-        try expectEqual(load(flags).configuration.startRefusal, message)
+        try expectEqual(load(flags).configuration.startupError, message)
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -63,7 +63,7 @@ struct AgentConfigurationValidationTests {
         ] as [([String], String?)]
     )
     func flags_areRejectedWithConsulsError(_ flags: [String], _ message: String?) {
-        expectEqual(refusal(flags), message)
+        expectEqual(errorMessage(flags), message)
     }
 
     @Test(arguments: [
@@ -151,7 +151,7 @@ struct AgentConfigurationValidationTests {
         ),
     ])
     func files_areRejectedWithConsulsError(_ json: String, _ message: String) {
-        expectEqual(refusal(["-dev"], json: [json]), message)
+        expectEqual(errorMessage(["-dev"], json: [json]), message)
     }
 
     @Test(arguments: [
@@ -189,20 +189,20 @@ struct AgentConfigurationValidationTests {
     }
 
     @Test func advertisedAddress_isDetectedOrRejected() {
-        func facts(_ addresses: [InterfaceAddress]) -> ConfigurationFacts {
-            ConfigurationFacts(hostName: "h", interfaces: NetworkInterfaces(addresses: addresses))
+        func environment(_ addresses: [InterfaceAddress]) -> ConfigurationEnvironment {
+            ConfigurationEnvironment(hostName: "h", interfaces: NetworkInterfaces(addresses: addresses))
         }
 
         let one = TestMachine.address("eth0", "10.0.0.1/8", .up)
         let two = TestMachine.address("eth1", "192.168.0.1/16", .up)
         #expect(throws: FormatError("No private IPv4 address found")) {
-            try load(["-data-dir=/d"], facts: facts([]))
+            try load(["-data-dir=/d"], environment: environment([]))
         }
         #expect(
             throws: FormatError(
                 "Multiple private IPv4 addresses found. Please configure one with 'bind' and/or 'advertise'."
             )
-        ) { try load(["-data-dir=/d"], facts: facts([one, two])) }
+        ) { try load(["-data-dir=/d"], environment: environment([one, two])) }
     }
 
     @Test func deprecatedKeys_moveWithConsulsWarnings() throws {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -36,12 +36,12 @@ struct AgentFlagsTests {
         ),
     ])
     func invalidFlags_areRejectedWithGosError(_ flags: [String], _ message: String) {
-        #expect(throws: FlagSet.Refusal.invalid(message)) { try AgentFlags(parsing: flags) }
+        #expect(throws: FlagSet.ParseError.invalid(message)) { try AgentFlags(parsing: flags) }
     }
 
     @Test func helpFlag_requestsHelp() {
         for flag in ["-h", "-help", "--help"] {
-            #expect(throws: FlagSet.Refusal.help) { try AgentFlags(parsing: [flag]) }
+            #expect(throws: FlagSet.ParseError.help) { try AgentFlags(parsing: [flag]) }
         }
     }
 
@@ -68,9 +68,9 @@ struct AgentFlagsTests {
     }
 
     @Test func argumentsAfterTheFlags_areRejected() {
-        #expect(throws: FlagSet.Refusal.extra(["extra", "-server"])) {
+        #expect(throws: FlagSet.ParseError.extra(["extra", "-server"])) {
             try AgentFlags(parsing: ["-dev", "extra", "-server"])
         }
-        #expect(throws: FlagSet.Refusal.extra(["-x"])) { try AgentFlags(parsing: ["-dev", "--", "-x"]) }
+        #expect(throws: FlagSet.ParseError.extra(["-x"])) { try AgentFlags(parsing: ["-dev", "--", "-x"]) }
     }
 }

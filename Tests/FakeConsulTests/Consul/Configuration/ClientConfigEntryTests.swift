@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -130,13 +130,13 @@ struct ClientConfigEntryTests {
     }
 
     @Test func response_isReorderedLikeTheClientsStruct() throws {
-        let answer = """
+        let response = """
             {"Kind": "service-intentions", "Name": "db", "Sources": [{"Name": "web", "Action": "allow", "Precedence": 9,
               "LegacyID": "x", "Type": "consul", "Description": "d", "Peer": "east"}],
               "Hash": 7, "Newer": {"Field": 1}, "CreateIndex": 5, "ModifyIndex": 6}
             """
 
-        let entry = try ClientConfigEntry(answer: JSONValue(parsing: Array(answer.utf8)), .v1_16)
+        let entry = try ClientConfigEntry(response: JSONValue(parsing: Array(response.utf8)), .v1_16)
         expectEqual(
             entry.json.orderedJSON,
             #"{"Kind":"service-intentions","Name":"db","Sources":[{"Name":"web","Peer":"east","Action":"allow","#
@@ -151,8 +151,8 @@ struct ClientConfigEntryTests {
         ("kind = \"bound-api-gateway\"", "invalid config entry kind: bound-api-gateway"),
         ("kind = \"toaster\"", "invalid config entry kind: toaster"),
     ])
-    func unknownKindOrKey_isRejected(_ text: String, _ words: String) {
-        #expect(throws: FormatError(words)) { try ClientConfigEntry(parsing: Array(text.utf8), .v1_16) }
+    func unknownKindOrKey_isRejected(_ text: String, _ message: String) {
+        #expect(throws: FormatError(message)) { try ClientConfigEntry(parsing: Array(text.utf8), .v1_16) }
     }
 
     @Test(arguments: ["kind = }", "{\"Kind\": "])

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -103,8 +103,8 @@ struct ClusterShapeTests {
         (["-sim-servers=3", "-bootstrap"], "simulation: bootstrap mode only works with one server per datacenter"),
         (["-sim-servers=3", "-bootstrap-expect=3"], "'bootstrap_expect > 0' not allowed in dev mode"),
     ])
-    func invalidTopology_isRejected(_ flags: [String], _ words: String) {
-        expectEqual(refusal(["-dev"] + flags), words)
+    func invalidTopology_isRejected(_ flags: [String], _ message: String) {
+        expectEqual(errorMessage(["-dev"] + flags), message)
     }
 
     @Test(arguments: [
@@ -117,19 +117,19 @@ struct ClusterShapeTests {
         "dc1=99999999999999999999",
     ])
     func malformedDatacenters_areRejected(_ text: String) {
-        let words =
+        let message =
             "simulation.datacenters must name each datacenter with its number of servers, and optionally of clients, "
             + #"such as "dc1=3,dc2=3+2""#
-        expectEqual(refusal(["-dev", "-sim-datacenters", text]), words)
+        expectEqual(errorMessage(["-dev", "-sim-datacenters", text]), message)
         expectEqual(
-            refusal(["-dev"], json: [#"{"simulation": {"datacenters": [["a=1"], ["b=1"]]}}"#]),
-            words
+            errorMessage(["-dev"], json: [#"{"simulation": {"datacenters": [["a=1"], ["b=1"]]}}"#]),
+            message
         )
-        expectEqual(refusal(["-dev"], json: [#"{"simulation": {"datacenters": {"a": 1.5}}}"#]), words)
-        expectEqual(refusal(["-dev"], json: [#"{"simulation": {"datacenters": 3}}"#]), words)
+        expectEqual(errorMessage(["-dev"], json: [#"{"simulation": {"datacenters": {"a": 1.5}}}"#]), message)
+        expectEqual(errorMessage(["-dev"], json: [#"{"simulation": {"datacenters": 3}}"#]), message)
         expectEqual(
-            refusal(["-dev"], json: [#"{"simulation": {"datacenters": {"a": {"servers": 1}}}}"#]),
-            words
+            errorMessage(["-dev"], json: [#"{"simulation": {"datacenters": {"a": {"servers": 1}}}}"#]),
+            message
         )
     }
 
@@ -149,8 +149,8 @@ struct ClusterShapeTests {
     }
 
     @Test func nodeName_causesAWarning_inACluster() throws {
-        let words = "node_name has no effect in a simulated cluster. Its agents are named s1, s2 ... and c1, c2 ..."
-        try expectEqual(load(["-dev", "-sim-servers=3", "-node=x"]).warnings, [words])
+        let message = "node_name has no effect in a simulated cluster. Its agents are named s1, s2 ... and c1, c2 ..."
+        try expectEqual(load(["-dev", "-sim-servers=3", "-node=x"]).warnings, [message])
         try expectEqual(load(["-dev", "-sim-servers=1", "-node=x"]).warnings, [])
     }
 }

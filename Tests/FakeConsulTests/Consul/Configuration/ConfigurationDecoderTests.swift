@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -8,11 +8,11 @@ import Testing
 struct ConfigurationDecoderTests {
     @Test func unknownKeys_areListed() {
         expectEqual(
-            refusal(["-dev"], json: [#"{"nonsense": 1}"#]),
+            errorMessage(["-dev"], json: [#"{"nonsense": 1}"#]),
             "failed to parse 0.json: 1 error occurred:\n\t* invalid config key nonsense\n\n"
         )
         expectEqual(
-            refusal(
+            errorMessage(
                 ["-dev"],
                 json: [#"{"acl": {"x": 1, "tokens": {"y": 2}}, "services": [{"name": "a", "z": 3}]}"#]
             ),
@@ -48,7 +48,7 @@ struct ConfigurationDecoderTests {
     ])
     func wrongTypes_areRejectedWithGosError(_ json: String, _ point: String) {
         expectEqual(
-            refusal(["-dev"], json: [json]),
+            errorMessage(["-dev"], json: [json]),
             "failed to parse 0.json: decoding failed due to the following error(s):\n\n" + point
         )
     }
@@ -56,7 +56,7 @@ struct ConfigurationDecoderTests {
     @Test func severalErrors_wereSorted_inOlderReleases() {
         let json = #"{"server": 1, "bootstrap": 2, "nonsense": 3}"#
         expectEqual(
-            refusal(["-dev", "-sim-consul-version=1.16"], json: [json]),
+            errorMessage(["-dev", "-sim-consul-version=1.16"], json: [json]),
             "failed to parse 0.json: 2 error(s) decoding:\n\n"
                 + "* 'bootstrap' expected type 'bool', got unconvertible type 'float64', value: '2'\n"
                 + "* 'server' expected type 'bool', got unconvertible type 'float64', value: '1'"
@@ -107,7 +107,7 @@ struct ConfigurationDecoderTests {
         (#"{"a" 1}"#, "invalid character '1' after object key"),
     ])
     func brokenJSON_isRejectedWithGosError(_ json: String, _ message: String) {
-        expectEqual(refusal(["-dev"], json: [json]), "failed to parse 0.json: " + message)
+        expectEqual(errorMessage(["-dev"], json: [json]), "failed to parse 0.json: " + message)
     }
 
     @Test func emptyFile_isAccepted() throws {

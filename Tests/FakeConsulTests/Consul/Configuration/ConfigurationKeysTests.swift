@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsulTestSupport
 import Foundation
-import TestSupport
 import Testing
 
 @testable import FakeConsul
@@ -18,20 +18,20 @@ struct ConfigurationKeysTests {
 
     @Test func everyKey_isReadSomewhere_orHasAnIgnoreReason() {
         let code = Self.readers()
-        var refusals: [String] = []
+        var errorMessages: [String] = []
         for key in Self.keys(of: .root) {
-            if key.field.unread != nil {
+            if key.field.ignoreReason != nil {
                 continue
             }
 
             if key.setting.isEmpty {
-                refusals.append("\(key.path) fills no setting")
+                errorMessages.append("\(key.path) fills no setting")
             } else if !Self.isNamed(key.setting, in: code) {
-                refusals.append("nothing reads \(key.setting), the setting of \(key.path)")
+                errorMessages.append("nothing reads \(key.setting), the setting of \(key.path)")
             }
         }
 
-        expectEqual(refusals, [])
+        expectEqual(errorMessages, [])
     }
 
     /// `docs/compatibility.md` lists the settings without effect. UPDATE_DOCUMENTS=1 regenerates the list.
@@ -39,13 +39,13 @@ struct ConfigurationKeysTests {
         var reasons: [(reason: String, paths: [String])] = []
         for key in Self.keys(of: .root) {
             let reason: String
-            switch key.field.unread {
-            case .missing(let words)?, .needless(let words)?: reason = words
+            switch key.field.ignoreReason {
+            case .notSimulated(let message)?, .unnecessary(let message)?: reason = message
             case .asInConsul?, .renamed?, nil: continue
             }
 
-            if let place = reasons.firstIndex(where: { $0.reason == reason }) {
-                reasons[place].paths.append(key.path)
+            if let index = reasons.firstIndex(where: { $0.reason == reason }) {
+                reasons[index].paths.append(key.path)
             } else {
                 reasons.append((reason, [key.path]))
             }
@@ -80,9 +80,9 @@ struct ConfigurationKeysTests {
                 setting: name.isEmpty ? "" : setting.isEmpty ? name : setting + "." + name
             )
 
-            guard field.unread == nil,
+            guard field.ignoreReason == nil,
                 case .table(let inner) = field.kind,
-                !inner.fields.contains(where: { $0.target == nil && $0.unread == nil })
+                !inner.fields.contains(where: { $0.target == nil && $0.ignoreReason == nil })
             else {
                 return [own]
             }

@@ -14,7 +14,7 @@ enum TestMachine {
         defaultInterface: "eth0"
     )
 
-    static let facts = ConfigurationFacts(
+    static let environment = ConfigurationEnvironment(
         hostName: "node1",
         interfaces: interfaces,
         openFileLimit: 1024
@@ -45,7 +45,7 @@ func load(
     _ flags: [String] = [],
     json: [String] = [],
     hcl: [String] = [],
-    facts: ConfigurationFacts = TestMachine.facts
+    environment: ConfigurationEnvironment = TestMachine.environment
 ) throws -> (configuration: AgentConfiguration, warnings: [String]) {
     let files = [(ConfigurationFormat.json, json), (.hcl, hcl)].flatMap { format, texts in
         texts.enumerated().map { index, text in
@@ -60,20 +60,20 @@ func load(
     let inputs = AgentConfiguration.Inputs(
         flags: try AgentFlags(parsing: flags),
         files: files,
-        facts: facts
+        facts: environment
     )
 
     return try AgentConfiguration.load(inputs)
 }
 
 /// Returns the error from loading the configuration, or nil if it loads.
-func refusal(_ flags: [String] = [], json: [String] = [], hcl: [String] = []) -> String? {
+func errorMessage(_ flags: [String] = [], json: [String] = [], hcl: [String] = []) -> String? {
     do {
         _ = try load(flags, json: json, hcl: hcl)
         return nil
     } catch let error as FormatError {
         return error.message
-    } catch FlagSet.Refusal.invalid(let message) {
+    } catch FlagSet.ParseError.invalid(let message) {
         return message
     } catch {
         return "\(error)"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -120,7 +120,7 @@ struct DeploymentGuideTests {
 
     @Test func placeholderOfTheKey_isRejectedAsConsulDoes() {
         expectEqual(
-            refusal(hcl: [Self.consulHCL]),
+            errorMessage(hcl: [Self.consulHCL]),
             "encrypt has invalid key: illegal base64 data at input byte 4"
         )
     }
@@ -150,8 +150,8 @@ struct DeploymentGuideTests {
                 "The 'acl.tokens.master' field is deprecated. Use the 'acl.tokens.initial_management' field instead."
         )
 
-        let refusal = "A real Consul refuses this configuration: the `ports.grpc` listener no longer supports TLS."
-        expect(warnings.contains { $0.hasPrefix(refusal) })
+        let errorMessage = "A real Consul refuses this configuration: the `ports.grpc` listener no longer supports TLS."
+        expect(warnings.contains { $0.hasPrefix(errorMessage) })
         expect(
             warnings,
             contains: "The 'ui' field is deprecated. Use the 'ui_config.enabled' field instead."
@@ -209,7 +209,7 @@ struct DeploymentGuideTests {
             }
             """
         expectEqual(
-            refusal(["-dev"], hcl: [hcl]),
+            errorMessage(["-dev"], hcl: [hcl]),
             "failed to parse 0.hcl: 1 error occurred:\n\t* invalid config key service.check_more\n\n"
         )
 
@@ -246,7 +246,7 @@ struct DeploymentGuideTests {
     ])
     func wrongTypes_ofHCL_areRejectedWithGosError(_ hcl: String, _ point: String) {
         expectEqual(
-            refusal(["-dev"], hcl: [hcl]),
+            errorMessage(["-dev"], hcl: [hcl]),
             "failed to parse 0.hcl: decoding failed due to the following error(s):\n\n" + point
         )
     }
@@ -257,7 +257,7 @@ struct DeploymentGuideTests {
             "b"
         )
         expectEqual(
-            refusal(["-dev", "-hcl", "x = 1"]),
+            errorMessage(["-dev", "-hcl", "x = 1"]),
             "failed to parse flags-0.hcl: 1 error occurred:\n\t* invalid config key x\n\n"
         )
     }

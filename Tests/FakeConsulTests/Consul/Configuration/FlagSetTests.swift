@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -10,7 +10,7 @@ struct FlagSetTests {
         FlagSet.Flag("name", "A value."),
         FlagSet.Flag("all", isSwitch: true, "A switch."),
         FlagSet.Flag("addr", "The `address` of the agent."),
-        FlagSet.Flag("format", placeholder: "string", standard: "\"pretty\"", "How to print."),
+        FlagSet.Flag("format", placeholder: "string", defaultValue: "\"pretty\"", "How to print."),
         FlagSet.Flag("x", isSwitch: true, "X."),
     ])
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -17,10 +17,10 @@ struct SettingsEffectTests {
         for (wait, seconds) in [("", 2), ("&wait=1s", 1), ("&wait=1h", 4)] as [(String, Int64)] {
             let id = world.submit("GET", "/v1/catalog/nodes?index=\(index)\(wait)")
             world.advance(by: .seconds(seconds) - .milliseconds(1))
-            expectNil(world.answers[id], "wait\(wait) has ended early")
+            expectNil(world.responses[id], "wait\(wait) has ended early")
             // The jitter is a sixteenth at most.
             world.advance(by: .seconds(seconds) / 16 + .milliseconds(1))
-            expect(world.answers[id] != nil, "wait\(wait) goes on")
+            expect(world.responses[id] != nil, "wait\(wait) goes on")
         }
     }
 

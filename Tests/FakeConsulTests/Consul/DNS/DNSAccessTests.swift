@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -37,31 +37,31 @@ struct DNSAccessTests {
     @Test func managementToken_seesAllNames() throws {
         let world = try world(token: "11111111-1111-1111-1111-111111111111")
         for (name, type) in Self.names {
-            expectEqual(world.ask(name, type).answers.count, 1, "\(name)")
+            expectEqual(world.query(name, type).answers.count, 1, "\(name)")
         }
     }
 
     @Test func missingToken_seesNothing_withPolicyDeny() throws {
         let world = try world(token: "")
         for (name, type) in Self.names {
-            let reply = world.ask(name, type)
+            let reply = world.query(name, type)
             expect(reply.answers.isEmpty, "\(name)")
             expectEqual(reply.code, .nameError, "\(name)")
         }
 
-        expect(world.ask("consul", .ns).answers.isEmpty)
+        expect(world.query("consul", .ns).answers.isEmpty)
     }
 
     @Test func missingToken_seesAllNames_withPolicyAllow() throws {
         let world = try world(token: "", policy: "allow")
         for (name, type) in Self.names {
-            expectEqual(world.ask(name, type).answers.count, 1, "\(name)")
+            expectEqual(world.query(name, type).answers.count, 1, "\(name)")
         }
     }
 
     @Test func unknownTokens_areAFailure() throws {
         let world = try world(token: "22222222-2222-2222-2222-222222222222")
-        expectEqual(world.ask("web.service.consul").code, .serverFailure)
-        expectEqual(world.ask("n1.node.consul").code, .serverFailure)
+        expectEqual(world.query("web.service.consul").code, .serverFailure)
+        expectEqual(world.query("n1.node.consul").code, .serverFailure)
     }
 }

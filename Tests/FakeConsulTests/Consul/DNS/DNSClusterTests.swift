@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -11,7 +11,7 @@ struct DNSClusterTests {
         let lab = ClusterLab(servers: 3, clients: 1, seed: 3, json: json)
         lab.run(for: .seconds(30))
         let body = #"{"Node": "n1", "Address": "10.0.0.1", "Service": {"Service": "web", "Port": 80}}"#
-        expectEqual(lab.ask("PUT", "/v1/catalog/register", body, at: 0).status, 200)
+        expectEqual(lab.request("PUT", "/v1/catalog/register", body, at: 0).status, 200)
         lab.run(for: .seconds(1))
         return lab
     }
@@ -26,9 +26,9 @@ struct DNSClusterTests {
     @Test func everyAgent_answersTheSame() {
         let lab = lab()
         for agent in lab.agents {
-            let reply = lab.askDNS("web.service.consul", at: agent)?.reply
+            let reply = lab.queryDNS("web.service.consul", at: agent)?.reply
             expectEqual(reply?.answers.map(\.text), ["web.service.consul. 0 A 10.0.0.1"])
-            expectEqual(lab.askDNS("consul", .ns, at: agent)?.reply.answers.count, 3)
+            expectEqual(lab.queryDNS("consul", .ns, at: agent)?.reply.answers.count, 3)
         }
     }
 
@@ -38,14 +38,14 @@ struct DNSClusterTests {
 
         for agent in [0, 3] {
             for name in ["web.service.consul", "n1.node.consul", "consul.service.consul"] {
-                let (reply, after) = try require(lab.askDNS(name, at: agent))
+                let (reply, after) = try require(lab.queryDNS(name, at: agent))
                 expectEqual(reply.code, .noError)
                 expect(!reply.answers.isEmpty)
                 expect(reply.flags.contains(.authoritative))
                 expectLessThan(after, .seconds(1))
             }
 
-            expectEqual(lab.askDNS("none.service.consul", at: agent)?.reply.code, .nameError)
+            expectEqual(lab.queryDNS("none.service.consul", at: agent)?.reply.code, .nameError)
         }
     }
 
@@ -54,14 +54,14 @@ struct DNSClusterTests {
         loseQuorum(lab)
 
         for name in ["web.service.consul", "none.service.consul", "n1.node.consul"] {
-            let (reply, after) = try require(lab.askDNS(name, at: 0))
+            let (reply, after) = try require(lab.queryDNS(name, at: 0))
             expectEqual(reply.code, .serverFailure)
             expect(reply.answers.isEmpty)
             expectGreaterThan(after, .seconds(6))
             expectLessThan(after, .seconds(20))
         }
 
-        let (zone, _) = try require(lab.askDNS("consul", .soa, at: 0))
+        let (zone, _) = try require(lab.queryDNS("consul", .soa, at: 0))
         expectEqual(zone.code, .noError)
         expectEqual(zone.answers.count, 1)
         expect(zone.authorities.isEmpty)
@@ -74,29 +74,29 @@ struct DNSClusterTests {
         }
 
         lab.run(for: .seconds(2))
-        let (reply, after) = try require(lab.askDNS("web.service.consul", at: 3))
+        let (reply, after) = try require(lab.queryDNS("web.service.consul", at: 3))
         expectEqual(reply.code, .serverFailure)
         expect(reply.answers.isEmpty)
         expectLessThan(after, .seconds(12))
         expectEqual(reply.flags, [.response, .authoritative, .recursionDesired])
-        expectEqual(lab.askDNS("consul", .soa, at: 3)?.reply.code, .noError)
+        expectEqual(lab.queryDNS("consul", .soa, at: 3)?.reply.code, .noError)
 
-        let servers = try require(lab.askDNS("consul", .ns, at: 3)?.reply)
+        let servers = try require(lab.queryDNS("consul", .ns, at: 3)?.reply)
         expectEqual(servers.code, .noError)
         expect(servers.answers.isEmpty)
     }
 
     @Test func cache_isUsed_whenNoServerResponds() throws {
         let lab = lab(#""dns_config": {"use_cache": true}"#)
-        expectEqual(lab.askDNS("web.service.consul", at: 3)?.reply.answers.count, 1)
+        expectEqual(lab.queryDNS("web.service.consul", at: 3)?.reply.answers.count, 1)
 
         for server in lab.servers {
             lab.crash(server)
         }
 
         lab.run(for: .seconds(2))
-        expectEqual(lab.askDNS("web.service.consul", at: 3)?.reply.answers.count, 1)
-        expectEqual(lab.askDNS("other.service.consul", at: 3)?.reply.code, .serverFailure)
+        expectEqual(lab.queryDNS("web.service.consul", at: 3)?.reply.answers.count, 1)
+        expectEqual(lab.queryDNS("other.service.consul", at: 3)?.reply.code, .serverFailure)
     }
 
     /// Consul refreshes everything in its cache except for prepared queries.
@@ -104,34 +104,34 @@ struct DNSClusterTests {
     func preparedQuery_agesInTheCache(setting: String, count: Int, isAnsweredWithoutServers: Bool) {
         let lab = lab(#""dns_config": {"use_cache": true\#(setting)}"#)
         expectEqual(
-            lab.ask("POST", "/v1/query", #"{"Name": "q", "Service": {"Service": "web"}}"#, at: 0).status,
+            lab.request("POST", "/v1/query", #"{"Name": "q", "Service": {"Service": "web"}}"#, at: 0).status,
             200
         )
 
         lab.run(for: .seconds(1))
-        expectEqual(lab.askDNS("q.query.consul", at: 3)?.reply.answers.count, 1)
+        expectEqual(lab.queryDNS("q.query.consul", at: 3)?.reply.answers.count, 1)
 
         let body = #"{"Node": "n2", "Address": "10.0.0.2", "Service": {"Service": "web", "Port": 80}}"#
-        expectEqual(lab.ask("PUT", "/v1/catalog/register", body, at: 0).status, 200)
+        expectEqual(lab.request("PUT", "/v1/catalog/register", body, at: 0).status, 200)
 
         lab.run(for: .seconds(1))
-        expectEqual(lab.askDNS("q.query.consul", at: 3)?.reply.answers.count, 1)
+        expectEqual(lab.queryDNS("q.query.consul", at: 3)?.reply.answers.count, 1)
 
         lab.run(for: .seconds(20))
-        expectEqual(lab.askDNS("q.query.consul", at: 3)?.reply.answers.count, count)
+        expectEqual(lab.queryDNS("q.query.consul", at: 3)?.reply.answers.count, count)
 
         for server in lab.servers {
             lab.crash(server)
         }
 
         lab.run(for: .seconds(20))
-        expectEqual(lab.askDNS("q.query.consul", at: 3)?.reply.code == .noError, isAnsweredWithoutServers)
+        expectEqual(lab.queryDNS("q.query.consul", at: 3)?.reply.code == .noError, isAnsweredWithoutServers)
     }
 
     @Test func staleAnswer_isRejected_beyondMaxStale() throws {
         let lab = lab(#""dns_config": {"max_stale": "5s"}"#)
         loseQuorum(lab)
-        let (reply, after) = try require(lab.askDNS("web.service.consul", at: 0))
+        let (reply, after) = try require(lab.queryDNS("web.service.consul", at: 0))
         expectEqual(reply.code, .serverFailure)
         expectGreaterThan(after, .seconds(6))
     }
@@ -140,7 +140,7 @@ struct DNSClusterTests {
         let lab = lab()
         lab.freeze(3)
         lab.after(.seconds(5)) { lab.thaw(3) }
-        let (reply, after) = try require(lab.askDNS("web.service.consul", at: 3))
+        let (reply, after) = try require(lab.queryDNS("web.service.consul", at: 3))
         expectEqual(reply.answers.count, 1)
         expectAtLeast(after, .seconds(5))
     }
@@ -148,11 +148,11 @@ struct DNSClusterTests {
     @Test func grayAgents_failOrAnswerLater() throws {
         let lab = lab()
         let failing = try lab.cluster.inject(Injection(.gray(.named("c1"), .error("boom"))))
-        expectEqual(lab.askDNS("web.service.consul", at: 3)?.reply.code, .serverFailure)
+        expectEqual(lab.queryDNS("web.service.consul", at: 3)?.reply.code, .serverFailure)
 
         lab.cluster.undo(failing.id)
         let slow = try lab.cluster.inject(Injection(.gray(.named("c1"), .stall(.seconds(3)))))
-        let (reply, after) = try require(lab.askDNS("web.service.consul", at: 3))
+        let (reply, after) = try require(lab.queryDNS("web.service.consul", at: 3))
         expectEqual(reply.answers.count, 1)
         expectAtLeast(after, .seconds(3))
 
@@ -163,6 +163,6 @@ struct DNSClusterTests {
         let lab = lab()
         lab.freeze(0)
         lab.after(.seconds(1)) { lab.crash(0) }
-        expectNil(lab.askDNS("web.service.consul", at: 0, within: .seconds(5)))
+        expectNil(lab.queryDNS("web.service.consul", at: 0, within: .seconds(5)))
     }
 }

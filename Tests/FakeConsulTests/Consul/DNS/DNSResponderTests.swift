@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
 
 /// DNS behavior that the recorded cases do not cover (consul agent/dns_test.go).
-struct DNSDeskTests {
+struct DNSResponderTests {
     private func world(_ json: String = "{}", _ registrations: String...) throws -> TestWorld {
         let world = try TestWorld(json: json)
         for body in registrations {
@@ -34,21 +34,21 @@ struct DNSDeskTests {
             #"{"Node": "n2", "Address": "10.0.0.2"}"#
         )
         expectEqual(
-            texts(world.ask("search.service.consul").answers),
+            texts(world.query("search.service.consul").answers),
             ["search.service.consul. 0 CNAME www.google.com."]
         )
 
-        let service = world.ask("search.service.consul", .srv)
+        let service = world.query("search.service.consul", .srv)
         expectEqual(texts(service.answers), ["search.service.consul. 0 SRV 1 1 80 www.google.com."])
         expect(service.additionals.allSatisfy { $0.type == .txt })
 
         // Names of the zone are looked up in the catalog.
         expectEqual(
-            texts(world.ask("web.service.consul").answers),
+            texts(world.query("web.service.consul").answers),
             ["n2.node.consul. 0 A 10.0.0.2", "web.service.consul. 0 CNAME n2.node.consul."]
         )
         expectEqual(
-            texts(world.ask("ext.node.consul").answers),
+            texts(world.query("ext.node.consul").answers),
             ["ext.node.consul. 0 CNAME www.google.com."]
         )
     }
@@ -60,10 +60,10 @@ struct DNSDeskTests {
             #"{"Node": "n2", "Address": "a.node.consul", "Service": {"Service": "b", "Address": "a.service.consul"}}"#
         )
 
-        let reply = world.ask("a.service.consul", isTCP: true)
+        let reply = world.query("a.service.consul", isTCP: true)
         expectEqual(reply.answers.count, 4)
         expect(reply.answers.allSatisfy { $0.type == .cname })
-        expectEqual(world.ask("n1.node.consul", .any).code, .noError)
+        expectEqual(world.query("n1.node.consul", .any).code, .noError)
     }
 
     @Test func serviceWithItsOwnDNSName_hasItsNodesAddress() throws {
@@ -71,7 +71,7 @@ struct DNSDeskTests {
             "{}",
             #"{"Node": "n1", "Address": "10.0.0.1", "Service": {"Service": "web", "Address": "web.service.consul"}}"#
         )
-        expectEqual(texts(world.ask("web.service.consul").answers), ["web.service.consul. 0 A 10.0.0.1"])
+        expectEqual(texts(world.query("web.service.consul").answers), ["web.service.consul. 0 A 10.0.0.1"])
     }
 
     @Test func weights_areThoseOfTheStatus() throws {
@@ -87,7 +87,7 @@ struct DNSDeskTests {
             """#
         )
         expectEqual(
-            texts(world.ask("web.service.consul", .srv).answers),
+            texts(world.query("web.service.consul", .srv).answers),
             [
                 "web.service.consul. 0 SRV 1 10 2 n2.node.dc1.consul.",
                 "web.service.consul. 0 SRV 1 3 1 n1.node.dc1.consul.",
@@ -103,8 +103,8 @@ struct DNSDeskTests {
              "Check": {"CheckID": "_node_maintenance", "Name": "m", "Status": "critical"}}
             """#
         )
-        expectEqual(world.ask("web.service.consul").code, .nameError)
-        expectEqual(world.ask("n1.node.consul").answers.count, 1)
+        expectEqual(world.query("web.service.consul").code, .nameError)
+        expectEqual(world.query("n1.node.consul").answers.count, 1)
     }
 
     @Test func sharedAddress_isListedOnce_butEveryPort() throws {
@@ -114,8 +114,8 @@ struct DNSDeskTests {
             #"{"Node": "n1", "Address": "10.0.0.1", "Service": {"ID": "b", "Service": "web", "Port": 2}}"#,
             #"{"Node": "n1", "Address": "10.0.0.1", "Service": {"ID": "c", "Service": "web", "Port": 2}}"#
         )
-        expectEqual(world.ask("web.service.consul").answers.count, 1)
-        expectEqual(world.ask("web.service.consul", .srv).answers.count, 2)
+        expectEqual(world.query("web.service.consul").answers.count, 1)
+        expectEqual(world.query("web.service.consul", .srv).answers.count, 2)
     }
 
     @Test func families_areTakenFromTaggedAddresses() throws {
@@ -128,15 +128,15 @@ struct DNSDeskTests {
             """#
         )
         expectEqual(
-            texts(world.ask("web.service.consul", .aaaa).answers),
+            texts(world.query("web.service.consul", .aaaa).answers),
             ["web.service.consul. 0 AAAA 2001:db8::5"]
         )
         expectEqual(
-            texts(world.ask("web.service.consul", .a).answers),
+            texts(world.query("web.service.consul", .a).answers),
             ["web.service.consul. 0 A 10.1.0.1"]
         )
         expectEqual(
-            texts(world.ask("n1.node.consul", .aaaa).answers),
+            texts(world.query("n1.node.consul", .aaaa).answers),
             ["n1.node.consul. 0 AAAA 2001:db8::1"]
         )
     }
@@ -148,7 +148,7 @@ struct DNSDeskTests {
                 let body = #"{"Node": "n\#(number)", "Address": "10.0.0.\#(number)", "Service": {"Service": "web"}}"#
                 _ = world.send("PUT", "/v1/catalog/register", body: Array(body.utf8))
             }
-            return (0..<20).map { _ in world.ask("web.service.consul").answers.map(\.text) }
+            return (0..<20).map { _ in world.query("web.service.consul").answers.map(\.text) }
         }
 
         let first = try orders(1)
@@ -171,7 +171,7 @@ struct DNSDeskTests {
             "web.service.dc1.consul",
             "n.1.node.dc1.dc.consul",
         ] {
-            expectEqual(world.ask(name).answers.count, 1, "\(name)")
+            expectEqual(world.query(name).answers.count, 1, "\(name)")
         }
 
         for name in [
@@ -180,11 +180,11 @@ struct DNSDeskTests {
             "n.1.node.p1.peer.consul",
             "node.consul",
         ] {
-            expectEqual(world.ask(name).code, .nameError, "\(name)")
+            expectEqual(world.query(name).code, .nameError, "\(name)")
         }
 
-        expectEqual(world.ask("_web._tcp.consul", .srv).answers.count, 1)
-        expectEqual(world.ask("_web._tcp.consul", .a).code, .nameError)
+        expectEqual(world.query("_web._tcp.consul", .srv).answers.count, 1)
+        expectEqual(world.query("_web._tcp.consul", .a).code, .nameError)
     }
 
     @Test func otherDomains_areServedAsQueried() throws {
@@ -194,23 +194,23 @@ struct DNSDeskTests {
         )
 
         let target = { (domain: String) in "web.service.\(domain). 0 SRV 1 1 1 n1.node.dc1.\(domain)." }
-        expectEqual(texts(world.ask("web.service.test", .srv).answers), [target("test")])
-        expectEqual(texts(world.ask("web.service.alt.test", .srv).answers), [target("alt.test")])
-        expectEqual(world.ask("none.alt.test").authorities.first?.name, DNSName("alt.test"))
-        expectEqual(world.ask("web.service.consul").code, .refused)
+        expectEqual(texts(world.query("web.service.test", .srv).answers), [target("test")])
+        expectEqual(texts(world.query("web.service.alt.test", .srv).answers), [target("alt.test")])
+        expectEqual(world.query("none.alt.test").authorities.first?.name, DNSName("alt.test"))
+        expectEqual(world.query("web.service.consul").code, .refused)
     }
 
     @Test func addresses_ofBothFamilies() throws {
         let world = try world()
         let name = "20010db8000000000000000000000001.addr.consul"
-        expectEqual(texts(world.ask(name, .aaaa).answers), ["\(name). 0 AAAA 2001:db8::1"])
-        expectEqual(world.ask(name, .a).additionals.count, 1)
-        expectEqual(world.ask("0a00000x.addr.consul").code, .nameError)
-        expectEqual(world.ask("a.0a000001.addr.consul").code, .nameError)
+        expectEqual(texts(world.query(name, .aaaa).answers), ["\(name). 0 AAAA 2001:db8::1"])
+        expectEqual(world.query(name, .a).additionals.count, 1)
+        expectEqual(world.query("0a00000x.addr.consul").code, .nameError)
+        expectEqual(world.query("a.0a000001.addr.consul").code, .nameError)
     }
 
     @Test func zoneTransfers_areNotImplemented() throws {
-        try expectEqual(world().ask("consul", .axfr).code, .notImplemented)
+        try expectEqual(world().query("consul", .axfr).code, .notImplemented)
     }
 
     @Test func reverseNames_ofIPv6AndOfServices() throws {
@@ -220,10 +220,10 @@ struct DNSDeskTests {
         )
 
         let name = DNSReverse.name(of: try require(IPAddress("2001:db8::567:89ab")))
-        expectEqual(texts(world.ask(name, .ptr).answers), ["\(name) 0 PTR n6.node.dc1.consul."])
+        expectEqual(texts(world.query(name, .ptr).answers), ["\(name) 0 PTR n6.node.dc1.consul."])
 
         let service = DNSReverse.name(of: try require(IPAddress("fd00::1")))
-        expectEqual(texts(world.ask(service, .ptr).answers), ["\(service) 0 PTR six.service.dc1.consul."])
+        expectEqual(texts(world.query(service, .ptr).answers), ["\(service) 0 PTR six.service.dc1.consul."])
     }
 
     @Test func subnets_areEchoed_withTheirScope() throws {
@@ -264,7 +264,7 @@ struct DNSDeskTests {
             )
         )
         expectEqual(world.sendDNS(packet), .some(nil))
-        expectEqual(world.ask("web.service.consul").answers.count, 1)
+        expectEqual(world.query("web.service.consul").answers.count, 1)
     }
 
     // MARK: Failures
@@ -285,7 +285,7 @@ struct DNSDeskTests {
             (.dnsCut, .noError, [.response, .authoritative, .truncated]),
         ] {
             let setup = try world.produce(failure)
-            let reply = world.ask("consul.service.consul", isRecursive: false)
+            let reply = world.query("consul.service.consul", isRecursive: false)
             expectEqual(reply.code, code, "\(failure.name)")
             expectEqual(reply.flags, flags, "\(failure.name)")
             expect(reply.answers.isEmpty, "\(failure.name)")
@@ -296,13 +296,13 @@ struct DNSDeskTests {
         expectEqual(world.sendDNS(packet), .some(nil))
 
         world.end(silence)
-        expectEqual(world.ask("consul.service.consul").answers.count, 1)
+        expectEqual(world.query("consul.service.consul").answers.count, 1)
     }
 
     @Test func questions_areCounted() throws {
         let world = try world()
-        _ = world.ask("consul.service.consul")
-        _ = world.ask("1.0.0.127.in-addr.arpa", .ptr)
+        _ = world.query("consul.service.consul")
+        _ = world.query("1.0.0.127.in-addr.arpa", .ptr)
         let names = world.world.cluster.agents[0].metrics.all.map(\.key.name)
         expect(names, contains: "dns.domain_query")
         expect(names, contains: "dns.ptr_query")
@@ -310,9 +310,9 @@ struct DNSDeskTests {
 
     @Test func reload_appliesTheNewSettings() throws {
         let world = try world()
-        expectEqual(world.ask("node1.node.consul").answers.first?.ttl, 0)
+        expectEqual(world.query("node1.node.consul").answers.first?.ttl, 0)
         let agent = world.world.cluster.agents[0]
         agent.configuration.dns.nodeTTL = .seconds(30)
-        expectEqual(world.ask("node1.node.consul").answers.first?.ttl, 30)
+        expectEqual(world.query("node1.node.consul").answers.first?.ttl, 30)
     }
 }

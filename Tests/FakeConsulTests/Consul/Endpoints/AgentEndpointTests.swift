@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -48,10 +48,10 @@ struct AgentEndpointTests {
         let parts = line.split(separator: " ").map(String.init)
         for (name, feature) in [("ns", "Namespaces"), ("partition", "Partitions")] {
             let target = "/v1/agent/" + parts[1] + (parts[1].contains("?") ? "&" : "?") + name + "=team1"
-            let answer = world.text(parts[0], target)
+            let response = world.text(parts[0], target)
             let words = "Invalid query parameter: \"\(name)\" - \(feature) are a Consul Enterprise feature"
-            expectEqual(answer.status, 400)
-            expectEqual(answer.text, words)
+            expectEqual(response.status, 400)
+            expectEqual(response.text, words)
         }
     }
 
@@ -103,15 +103,15 @@ struct AgentEndpointTests {
         let id = world.submit("GET", "/v1/agent/monitor?loglevel=info")
         _ = world.send("PUT", "/v1/agent/service/register", body: Array(#"{"Name":"web"}"#.utf8))
         expectEqual(
-            world.pieces[id]?.contains { $0.hasSuffix("[INFO]  agent: Synced service: service=web\n") },
+            world.chunks[id]?.contains { $0.hasSuffix("[INFO]  agent: Synced service: service=web\n") },
             true
         )
-        expectEqual(world.pieces[id]?.contains { $0.contains("[DEBUG]") }, false)
+        expectEqual(world.chunks[id]?.contains { $0.contains("[DEBUG]") }, false)
 
         world.hangUp(id)
-        let count = world.pieces[id]?.count
+        let count = world.chunks[id]?.count
         _ = world.send("PUT", "/v1/agent/service/deregister/web")
-        expectEqual(world.pieces[id]?.count, count)
+        expectEqual(world.chunks[id]?.count, count)
         expectEqual(world.send("GET", "/v1/agent/monitor?loglevel=odd").text, "Unknown log level: odd")
     }
 
@@ -121,7 +121,7 @@ struct AgentEndpointTests {
         _ = world.send("GET", "/v1/status/leader?token=secret&pretty")
         _ = world.send("GET", "/v1/health/state/odd")
         _ = world.send("GET", "/v1/kv/a?index=x")
-        let lines = try require(world.pieces[id])
+        let lines = try require(world.chunks[id])
         let finished = "[DEBUG] agent.http: Request finished: method=GET url=/v1/status/leader?token=<hidden>&pretty"
         expect(
             lines.contains { $0.hasSuffix("\(finished) from=127.0.0.1:50000 latency=0s\n") },
@@ -156,8 +156,8 @@ struct AgentEndpointTests {
         let world = try Self.world()
         let id = world.submit("GET", "/v1/agent/metrics/stream")
         world.advance(by: .seconds(30))
-        expectEqual(world.pieces[id]?.count, 3)
-        expectEqual(world.pieces[id]?.first?.hasPrefix("{\n    \"Timestamp\""), true)
+        expectEqual(world.chunks[id]?.count, 3)
+        expectEqual(world.chunks[id]?.first?.hasPrefix("{\n    \"Timestamp\""), true)
     }
 
     @Test func eventList_blocks_untilAnotherEventIsTheNewest() throws {
@@ -168,19 +168,19 @@ struct AgentEndpointTests {
         expect(world.isWaiting(id))
 
         _ = world.send("PUT", "/v1/event/fire/b")
-        let answer = try require(world.answer(to: id, within: .zero))
-        expectNotEqual(answer.0.headers[.consulIndex], index)
+        let response = try require(world.takeResponse(to: id, within: .zero))
+        expectNotEqual(response.0.headers[.consulIndex], index)
     }
 
     @Test func leave_stopsTheAgent() throws {
         let world = try Self.world()
         let id = world.submit("PUT", "/v1/agent/leave")
-        let asked = world.now
-        let answer = try require(world.answer(to: id, within: .seconds(20)))
+        let requested = world.now
+        let response = try require(world.takeResponse(to: id, within: .seconds(20)))
 
         // Three seconds for each of the two gossip pools, and five to drain requests.
-        expectEqual(answer.0.status, .ok)
-        expectEqual(answer.1 - asked, .seconds(11))
+        expectEqual(response.0.status, .ok)
+        expectEqual(response.1 - requested, .seconds(11))
         expectEqual(world.cluster.links[world.cluster.agents[0].machine], .dead)
     }
 
@@ -272,9 +272,9 @@ struct AgentEndpointTests {
             ("check/register", #"{"Name":"x"}"#),
             ("service/register", #"{"Name":"x","Kind":"connect-proxy"}"#),
         ] {
-            let answer = world.send("PUT", "/v1/agent/" + path, headers: stranger, body: Array(body.utf8))
-            expectEqual(answer.status, .forbidden)
-            expect(answer.text, hasSuffix: "ACL not found")
+            let response = world.send("PUT", "/v1/agent/" + path, headers: stranger, body: Array(body.utf8))
+            expectEqual(response.status, .forbidden)
+            expect(response.text, hasSuffix: "ACL not found")
         }
     }
 }

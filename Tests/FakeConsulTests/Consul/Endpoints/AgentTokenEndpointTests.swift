@@ -1,40 +1,40 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
 
 struct AgentTokenEndpointTests {
     let world: TestWorld
-    private static let manager = [("X-Consul-Token", ACLBearer.secret)]
+    private static let manager = [("X-Consul-Token", ACLTestToken.secret)]
 
     init() throws {
-        world = try TestWorld(json: ACLBearer.configuration(defaultPolicy: "deny"))
+        world = try TestWorld(json: ACLTestToken.configuration(defaultPolicy: "deny"))
     }
 
     private func set(_ name: String, _ body: String) -> (status: Int, text: String) {
-        let answer = world.send(
+        let response = world.send(
             "PUT",
             "/v1/agent/token/" + name,
             headers: Self.manager,
             body: Array(body.utf8)
         )
 
-        return (answer.status.code, answer.text)
+        return (response.status.code, response.text)
     }
 
     @Test(arguments: ["default", "acl_token"])
     func defaultToken_isUsed_forRequestsWithoutAToken(name: String) {
         expectEqual(world.text("GET", "/v1/agent/self").status, 403)
-        expect(set(name, #"{"Token": "\#(ACLBearer.secret)"}"#) == (200, ""))
+        expect(set(name, #"{"Token": "\#(ACLTestToken.secret)"}"#) == (200, ""))
         expectEqual(world.text("GET", "/v1/agent/self").status, 200)
     }
 
     @Test func recoveryToken_allowsAgentRequestsOnly() {
         expectEqual(set("agent_recovery", #"{"Token": "rescue"}"#).status, 200)
-        let answer = world.send("GET", "/v1/agent/self", headers: [("X-Consul-Token", "rescue")])
-        expectEqual(answer.status, .ok)
+        let response = world.send("GET", "/v1/agent/self", headers: [("X-Consul-Token", "rescue")])
+        expectEqual(response.status, .ok)
         expectEqual(
             world.send("GET", "/v1/kv/a", headers: [("X-Consul-Token", "rescue")]).status,
             .forbidden
@@ -45,7 +45,7 @@ struct AgentTokenEndpointTests {
         let world = try TestWorld(
             json: """
                 {"acl": {"enabled": true, "default_policy": "deny", "tokens":
-                 {"initial_management": "\(ACLBearer.secret)"}}}
+                 {"initial_management": "\(ACLTestToken.secret)"}}}
                 """
         )
 
@@ -64,7 +64,7 @@ struct AgentTokenEndpointTests {
             headers: Self.manager,
             body: body
         )
-        expectEqual(world.answer(to: register, within: .seconds(30))?.0.status, .ok)
+        expectEqual(world.takeResponse(to: register, within: .seconds(30))?.0.status, .ok)
 
         let seen = world.send("GET", "/v1/catalog/node/node1", headers: Self.manager)
         expect(seen.text, contains: #""web""#)

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsulTestSupport
 import Foundation
-import TestSupport
 import Testing
 
 @testable import FakeConsul
 
 struct BuiltInFileTests {
-    private static let folder = SourceFile.root + "/Sources/FakeConsul/Shell/Page"
+    private static let folder = SourceFile.root + "/Sources/FakeConsul/Shell/WebUI"
     private static let names = ((try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []).sorted()
 
     private func text(_ name: String) throws -> String {
@@ -16,7 +16,7 @@ struct BuiltInFileTests {
 
     @Test func everyFile_isInTheBinary() throws {
         for name in Self.names {
-            let file = try require(BuiltInFile.named(name), "\(name) is missing in CFiles.c")
+            let file = try require(BuiltInFile.named(name), "\(name) is missing in CFakeConsulFiles.c")
             expectEqual(
                 FileManager.default.contents(atPath: Self.folder + "/" + name),
                 Data(file.content)
@@ -36,7 +36,7 @@ struct BuiltInFileTests {
         }
     }
 
-    @Test(arguments: ["Library", "Situations", "Clients"])
+    @Test(arguments: ["Library", "ExamCases", "Clients"])
     func everyScenario_isInTheBinary(_ folder: String) throws {
         let files = try FileManager.default.contentsOfDirectory(
             atPath: SourceFile.root + "/Sources/Scenarios/" + folder

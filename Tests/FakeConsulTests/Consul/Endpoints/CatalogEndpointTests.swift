@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -30,9 +30,9 @@ struct CatalogEndpointTests {
         ("/v1/catalog/gateway-services/", "Missing gateway name"),
     ])
     func read_isRejected(_ target: String, _ message: String) {
-        let answer = world.text("GET", target)
-        expectEqual(answer.status, 400)
-        expectEqual(answer.text, message)
+        let response = world.text("GET", target)
+        expectEqual(response.status, 400)
+        expectEqual(response.text, message)
     }
 
     @Test func nodes_ignoreTheNamespace() {
@@ -40,9 +40,9 @@ struct CatalogEndpointTests {
     }
 
     @Test func namespaceHeader_isRejected() {
-        let answer = world.send("GET", "/v1/catalog/services", headers: [("X-Consul-Namespace", "a")])
+        let response = world.send("GET", "/v1/catalog/services", headers: [("X-Consul-Namespace", "a")])
         expectEqual(
-            answer.text,
+            response.text,
             "Invalid header: \"X-Consul-Namespace\" - Namespaces are a Consul Enterprise feature"
         )
     }
@@ -78,9 +78,9 @@ struct CatalogEndpointTests {
         ),
     ])
     func registration_isRejected(_ body: String, _ status: Int, _ message: String) {
-        let answer = register(body)
-        expectEqual(answer.status, status)
-        expectEqual(answer.text, message)
+        let response = register(body)
+        expectEqual(response.status, status)
+        expectEqual(response.text, message)
     }
 
     @Test func rejectedRegistration_storesNothing() {
@@ -165,14 +165,14 @@ struct CatalogEndpointTests {
         let world = try TestWorld()
         let text = "Cannot specify ?stale with ?consistent, conflicting semantics.Invalid Cache-Control header."
         for (encoding, type) in [("", "text/plain; charset=utf-8"), ("gzip", "application/json")] {
-            let answer = world.send(
+            let response = world.send(
                 "GET",
                 "/v1/catalog/datacenters?stale&consistent",
                 headers: [("Cache-Control", "max-age=x"), ("Accept-Encoding", encoding)]
             )
-            expectEqual(answer.status, .badRequest)
-            expectEqual(answer.headers[.contentType], type)
-            expectEqual(answer.text, text + "[\n    \"dc1\"\n]")
+            expectEqual(response.status, .badRequest)
+            expectEqual(response.headers[.contentType], type)
+            expectEqual(response.text, text + "[\n    \"dc1\"\n]")
 
             // The headers are sent with the error, unless compression buffers them.
             let cached = world.send(

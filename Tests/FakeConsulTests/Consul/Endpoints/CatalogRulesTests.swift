@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -12,30 +12,32 @@ struct CatalogRulesTests {
         ("n", "short", "Bad node ID: uuid string is wrong length"),
         ("n", "11111111-2222-3333-4444-555555555555", nil),
     ])
-    func nodes_needANameAndAUUID(name: String, id: String, refusal: String?) {
-        expectEqual(CatalogRules.refusal(ofNode: name, id: id), refusal)
+    func nodes_needANameAndAUUID(name: String, id: String, message: String?) {
+        expectEqual(CatalogRules.validationError(ofNode: name, id: id), message)
     }
 
     @Test func service_getsItsNameAsID() {
         var service = NodeService(id: "", name: "web")
-        expectNil(CatalogRules.settle(&service, .standard))
+        expectNil(CatalogRules.normalizeAndValidate(&service, .defaultRelease))
         expectEqual(service.id, "web")
     }
 
     @Test func service_isRejected_withConsulsMessages() {
         var service = NodeService(id: "web", name: "")
         expectEqual(
-            CatalogRules.settle(&service, .standard),
+            CatalogRules.normalizeAndValidate(&service, .defaultRelease),
             "Must provide service name (Service.Service) when service ID is provided"
         )
 
         service.name = "web"
         service.address = "0.0.0.0"
-        expectEqual(CatalogRules.settle(&service, .standard), "Invalid service address")
+        expectEqual(CatalogRules.normalizeAndValidate(&service, .defaultRelease), "Invalid service address")
 
         service.kind = .connectProxy
         expectEqual(
-            CatalogRules.settle(&service, .standard)?.contains("Port or SocketPath must be set for a connect-proxy"),
+            CatalogRules.normalizeAndValidate(&service, .defaultRelease)?.contains(
+                "Port or SocketPath must be set for a connect-proxy"
+            ),
             true
         )
     }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -88,8 +88,8 @@ struct ConfigEndpointTests {
                 + "strconv.ParseInt: invalid syntax"
         ),
     ])
-    func invalidEntry_isRejected(body: String, refusal: String) {
-        expectEqual(put(body), "Request decoding failed: " + refusal)
+    func invalidEntry_isRejected(body: String, message: String) {
+        expectEqual(put(body), "Request decoding failed: " + message)
     }
 
     @Test func deletion_reportsSuccess_onlyWithCAS() {
@@ -126,9 +126,9 @@ struct ConfigEndpointTests {
         let index = world.index("/v1/config/service-defaults/a") ?? 0
         let waiting = world.submit("GET", "/v1/config/service-defaults/a?index=\(index)&wait=10s")
         _ = put(#"{"Kind":"service-defaults","Name":"other"}"#)
-        expectNil(world.answer(to: waiting, within: .milliseconds(100)))
+        expectNil(world.takeResponse(to: waiting, within: .milliseconds(100)))
         _ = put(#"{"Kind":"service-defaults","Name":"a"}"#)
-        expectEqual(world.answer(to: waiting, within: .milliseconds(100))?.0.status, .ok)
+        expectEqual(world.takeResponse(to: waiting, within: .milliseconds(100))?.0.status, .ok)
     }
 
     @Test func mutatedEntries_neverCrash() {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -69,10 +69,10 @@ struct CoordinateEndpointTests {
     @Test func agent_sendsItsCoordinate_afterAWhile() {
         expectEqual(world.text("GET", "/v1/coordinate/node/node1").status, 404)
         world.advance(by: .seconds(31))
-        let answer = world.text("GET", "/v1/coordinate/node/NODE1?pretty=false")
-        expectEqual(answer.status, 200)
-        expect(answer.text, contains: "\"Node\": \"NODE1\"")
-        expect(answer.text, contains: "\"Height\": 0.00001")
+        let response = world.text("GET", "/v1/coordinate/node/NODE1?pretty=false")
+        expectEqual(response.status, 200)
+        expect(response.text, contains: "\"Node\": \"NODE1\"")
+        expect(response.text, contains: "\"Height\": 0.00001")
         expectEqual(nodes("/v1/health/state/any?near=_agent"), [])
 
         let index = world.index("/v1/coordinate/nodes")
@@ -90,9 +90,9 @@ struct CoordinateEndpointTests {
     @Test func disabled_isRejected() throws {
         let world = try TestWorld(json: #"{"disable_coordinates": true}"#)
         for path in ["datacenters", "nodes", "node/x"] {
-            let answer = world.text("GET", "/v1/coordinate/" + path)
-            expectEqual(answer.status, 401)
-            expectEqual(answer.text, "Coordinate support disabled")
+            let response = world.text("GET", "/v1/coordinate/" + path)
+            expectEqual(response.status, 401)
+            expectEqual(response.text, "Coordinate support disabled")
         }
 
         world.advance(by: .seconds(60))

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -40,8 +40,8 @@ struct DebugEndpointTests {
 
     @Test func profiles_areNotFound_withDebugDisabled() throws {
         let world = try TestWorld(json: #"{"enable_debug":false}"#)
-        let answer = world.text("GET", "/debug/pprof/heap")
-        expectEqual(answer.status, 404)
-        expect(answer.text.isEmpty)
+        let response = world.text("GET", "/debug/pprof/heap")
+        expectEqual(response.status, 404)
+        expect(response.text.isEmpty)
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -43,7 +43,7 @@ struct EventEndpointTests {
         expect(world.isWaiting(waiting))
 
         _ = world.send("PUT", "/v1/event/fire/b")
-        let (response, _) = try require(world.answer(to: waiting, within: .seconds(1)))
+        let (response, _) = try require(world.takeResponse(to: waiting, within: .seconds(1)))
         expectNotEqual(response.headers[.consulIndex], index)
     }
 

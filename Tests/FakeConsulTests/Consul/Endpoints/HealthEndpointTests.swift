@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -69,10 +69,10 @@ struct HealthEndpointTests {
     }
 
     @Test func invalidPassing_isReportedWithoutTheIndex() {
-        let answer = world.send("GET", "/v1/health/service/w?passing=perhaps")
-        expectEqual(answer.status, .badRequest)
-        expectNil(answer.headers[.consulIndex])
-        expectEqual(answer.text, "Invalid value for ?passing")
+        let response = world.send("GET", "/v1/health/service/w?passing=perhaps")
+        expectEqual(response.status, .badRequest)
+        expectNil(response.headers[.consulIndex])
+        expectEqual(response.text, "Invalid value for ?passing")
     }
 
     @Test func health_showsChangesOfCheckNodeAndService() {
@@ -132,9 +132,9 @@ struct HealthEndpointTests {
 
     @Test func streaming_canBeTurnedOff() throws {
         let world = try TestWorld(json: #"{"use_streaming_backend": false}"#)
-        let answer = world.send("GET", "/v1/health/service/consul?cached")
-        expectEqual(answer.headers[.consulQueryBackend], "blocking-query")
-        expectEqual(answer.headers[.cache], "MISS")
+        let response = world.send("GET", "/v1/health/service/consul?cached")
+        expectEqual(response.headers[.consulQueryBackend], "blocking-query")
+        expectEqual(response.headers[.cache], "MISS")
     }
 
     @Test func checksOfOtherNodes_doNotWake() {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -30,15 +30,15 @@ struct KVEndpointTests {
         ("cas=1_0", #"strconv.ParseUint: parsing "1_0": invalid syntax"#),
     ])
     func numbers_areRejectedWithGosMessages(query: String, message: String) {
-        let answer = world.text("PUT", "/v1/kv/a?" + query, "x")
-        expectEqual(answer.status, 500)
-        expectEqual(answer.text, message)
+        let response = world.text("PUT", "/v1/kv/a?" + query, "x")
+        expectEqual(response.status, 500)
+        expectEqual(response.text, message)
     }
 
     @Test func conflicts_nameAllParameters_sortedAndEscaped() {
-        let answer = world.text("PUT", "/v1/kv/a?release=x%26y&cas=1&acquire=b&acquire=a", "x")
-        expectEqual(answer.status, 400)
-        expectEqual(answer.text, "Conflicting flags: acquire=b&acquire=a&cas=1&release=x%26y\n")
+        let response = world.text("PUT", "/v1/kv/a?release=x%26y&cas=1&acquire=b&acquire=a", "x")
+        expectEqual(response.status, 400)
+        expectEqual(response.text, "Conflicting flags: acquire=b&acquire=a&cas=1&release=x%26y\n")
     }
 
     @Test func sharedParameters_areRejected_onWritesToo() {
@@ -83,13 +83,13 @@ struct KVEndpointTests {
     }
 
     @Test func namespaces_needEnterprise_butAMissingKeyIsReportedFirst() {
-        let refusal = #"Invalid query parameter: "ns" - Namespaces are a Consul Enterprise feature"#
+        let message = #"Invalid query parameter: "ns" - Namespaces are a Consul Enterprise feature"#
         for target in ["/v1/kv/a?ns=x", "/v1/kv/?keys&ns=x", "/v1/kv/?recurse&ns=x"] {
-            expectEqual(world.text("GET", target).text, refusal)
+            expectEqual(world.text("GET", target).text, message)
         }
 
-        expectEqual(world.text("PUT", "/v1/kv/?ns=x").text, refusal)
-        expectEqual(world.text("DELETE", "/v1/kv/?ns=x").text, refusal)
+        expectEqual(world.text("PUT", "/v1/kv/?ns=x").text, message)
+        expectEqual(world.text("DELETE", "/v1/kv/?ns=x").text, message)
         expectEqual(world.text("GET", "/v1/kv/?ns=x").text, "Missing key name")
     }
 
@@ -102,8 +102,8 @@ struct KVEndpointTests {
         expect(world.isWaiting(query))
 
         _ = world.send("PUT", "/v1/kv/q/b", body: [1])
-        let answer = try require(world.answer(to: query, within: .zero))
-        expectEqual(answer.0.status, .notFound)
+        let response = try require(world.takeResponse(to: query, within: .zero))
+        expectEqual(response.0.status, .notFound)
     }
 
     @Test func list_keepsWaiting_whenAnotherPrefixChanges() throws {
@@ -114,7 +114,7 @@ struct KVEndpointTests {
         expect(world.isWaiting(query))
 
         _ = world.send("DELETE", "/v1/kv/p?recurse")
-        try expectEqual(require(world.answer(to: query, within: .zero)).0.status, .notFound)
+        try expectEqual(require(world.takeResponse(to: query, within: .zero)).0.status, .notFound)
     }
 
     @Test func queryForAMissingKey_wakesOnlyForThatKey() throws {
@@ -126,7 +126,7 @@ struct KVEndpointTests {
         expect(world.isWaiting(query))
 
         _ = world.send("PUT", "/v1/kv/later", body: [1])
-        try expectEqual(require(world.answer(to: query, within: .zero)).0.status, .ok)
+        try expectEqual(require(world.takeResponse(to: query, within: .zero)).0.status, .ok)
     }
 
     @Test func timedOutWait_hasTheIndexOfItsLastRun() throws {
@@ -140,9 +140,9 @@ struct KVEndpointTests {
 
         // Consul only reruns queries for missing keys that would be next to the changed key in its radix tree.
         for (query, expected) in zip(queries, [newest, index]) {
-            let answer = try require(world.answer(to: query, within: .seconds(3))).0
-            expectEqual(answer.status, .notFound)
-            expectEqual(answer.headers[.consulIndex], "\(expected)")
+            let response = try require(world.takeResponse(to: query, within: .seconds(3))).0
+            expectEqual(response.status, .notFound)
+            expectEqual(response.headers[.consulIndex], "\(expected)")
         }
     }
 }

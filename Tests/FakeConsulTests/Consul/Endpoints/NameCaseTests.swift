@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -33,7 +33,7 @@ struct NameCaseTests {
     @Test func dnsAndTransactions_ignoreCase() throws {
         let world = try worldWithNode()
         for name in ["db1.node.consul", "WEB.service.consul"] {
-            expectEqual(world.ask(name).answers.count, 1)
+            expectEqual(world.query(name).answers.count, 1)
         }
 
         world.write(

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -17,21 +17,21 @@ struct OperatorEndpointTests {
 
     @Test func raftConfiguration_listsAllServers_onAnyAgent() throws {
         for agent in harness.cluster.agents {
-            let answer = try require(
+            let response = try require(
                 harness.send(
                     "GET",
                     "/v1/operator/raft/configuration",
                     at: agent.name
                 )
             )
-            expectEqual(answer.status, 200)
+            expectEqual(response.status, 200)
             expect(
-                answer.text,
+                response.text,
                 hasPrefix: #"{"Servers":[{"ID":"00000000-0000-0000-0000-000000000000","Node":"s1","#
             )
-            expect(answer.text, hasSuffix: #"}],"Index":0}"#)
-            expectEqual(answer.text.components(of: #""Leader":true"#), 1)
-            expectEqual(answer.text.components(of: #""Voter":true"#), 3)
+            expect(response.text, hasSuffix: #"}],"Index":0}"#)
+            expectEqual(response.text.components(of: #""Leader":true"#), 1)
+            expectEqual(response.text.components(of: #""Voter":true"#), 3)
         }
     }
 
@@ -39,9 +39,9 @@ struct OperatorEndpointTests {
         let old = try require(harness.leader)
         let target = follower
         let path = "/v1/operator/raft/transfer-leader?id=\(target.identity.nodeID)"
-        let answer = try require(harness.send("POST", path, at: "c1"))
-        expectEqual(answer.status, 200)
-        expectEqual(answer.text, #"{"Success":true}"#)
+        let response = try require(harness.send("POST", path, at: "c1"))
+        expectEqual(response.status, 200)
+        expectEqual(response.text, #"{"Success":true}"#)
 
         let harness = harness
         _ = harness.advance(upTo: .seconds(2)) { target.isLeader }
@@ -51,25 +51,25 @@ struct OperatorEndpointTests {
 
     @Test func transfer_isRejected_toAnUnknownServer() throws {
         let leader = try require(harness.leader)
-        let answer = try require(
+        let response = try require(
             harness.send(
                 "POST",
                 "/v1/operator/raft/transfer-leader?id=nope",
                 at: leader.name
             )
         )
-        expectEqual(answer.status, 500)
-        expectEqual(answer.text, "Could not find address for server id nope")
+        expectEqual(response.status, 500)
+        expectEqual(response.text, "Could not find address for server id nope")
     }
 
     @Test func peer_isRemoved_andReturnsWhenMembersAreReconciled() throws {
         let leader = try require(harness.leader)
         let peer = follower
-        let answer = try require(
+        let response = try require(
             harness.send("DELETE", "/v1/operator/raft/peer?id=\(peer.identity.nodeID)", at: leader.name)
         )
-        expectEqual(answer.status, 200)
-        expect(answer.text.isEmpty)
+        expectEqual(response.status, 200)
+        expect(response.text.isEmpty)
         expectEqual(leader.server?.raft.membership.latest.servers.count, 2)
 
         let unknown = try require(
@@ -84,14 +84,14 @@ struct OperatorEndpointTests {
     }
 
     @Test func autopilotState_listsEveryServer() throws {
-        let answer = try require(harness.send("GET", "/v1/operator/autopilot/state", at: follower.name))
-        expectEqual(answer.status, 200)
+        let response = try require(harness.send("GET", "/v1/operator/autopilot/state", at: follower.name))
+        expectEqual(response.status, 200)
         expect(
-            answer.text,
+            response.text,
             hasPrefix: #"{"Healthy":true,"FailureTolerance":1,"OptimisticFailureTolerance":1,"Servers":{"#
                 + #""00000000-0000-0000-0000-000000000000":{"ID":"00000000-0000-0000-0000-000000000000","Name":"s1","#
         )
-        expectEqual(answer.text.components(of: #""NodeType":"voter""#), 3)
+        expectEqual(response.text.components(of: #""NodeType":"voter""#), 3)
     }
 
     @Test func configuration_isReplicated() throws {
@@ -142,8 +142,8 @@ extension String {
     @Test func lastIndex_isAtMostTwoSecondsOld() throws {
         let world = try TestWorld()
         func lastIndex() throws -> Int64? {
-            let answer = world.send("GET", "/v1/operator/raft/configuration")
-            return try JSONParser.parse(answer.body).at("/Servers/0/LastIndex")?.integer.map(Int64.init)
+            let response = world.send("GET", "/v1/operator/raft/configuration")
+            return try JSONParser.parse(response.body).at("/Servers/0/LastIndex")?.integer.map(Int64.init)
         }
 
         try expectEqual(lastIndex(), 1)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -36,8 +36,8 @@ struct OperatorKeyringEndpointTests {
         ),
     ])
     func responses_matchConsul(method: String, query: String, status: Int, text: String) {
-        let answer = world.text(method, "/v1/operator/keyring" + query, method == "GET" ? "" : "{}")
-        expectEqual(answer.status, status)
-        expectEqual(answer.text, text)
+        let response = world.text(method, "/v1/operator/keyring" + query, method == "GET" ? "" : "{}")
+        expectEqual(response.status, status)
+        expectEqual(response.text, text)
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -24,8 +24,8 @@ struct PreparedQueryEndpointTests {
     }
 
     private func create(_ body: String) -> String {
-        let answer = world.text("POST", "/v1/query", body)
-        return answer.text.split(separator: "\"").first { $0.utf8.count == 36 }.map(String.init) ?? answer.text
+        let response = world.text("POST", "/v1/query", body)
+        return response.text.split(separator: "\"").first { $0.utf8.count == 36 }.map(String.init) ?? response.text
     }
 
     private func nodes(_ target: String) -> [String] {
@@ -72,12 +72,12 @@ struct PreparedQueryEndpointTests {
         let nearest = (1...6).reversed().map { String(repeating: "n", count: $0) }
         expectEqual(nodes("/v1/query/q/execute?near=nnnnnn"), nearest)
 
-        let answer = world.send(
+        let response = world.send(
             "GET",
             "/v1/query/ip/execute?limit=1",
             headers: [("X-Forwarded-For", "10.0.0.4, x")]
         )
-        expect(answer.text, contains: "\"Node\": \"nnnn\"")
+        expect(response.text, contains: "\"Node\": \"nnnn\"")
     }
 
     @Test(arguments: [
@@ -91,9 +91,9 @@ struct PreparedQueryEndpointTests {
         ("wait=x", 400, "Invalid wait time"),
     ])
     func execute_rejectsItsParameters(parameter: String, status: Int, text: String) {
-        let answer = world.text("GET", "/v1/query/q/execute?" + parameter)
-        expectEqual(answer.status, status)
-        expectEqual(answer.text, text)
+        let response = world.text("GET", "/v1/query/q/execute?" + parameter)
+        expectEqual(response.status, status)
+        expectEqual(response.text, text)
     }
 
     @Test func methods_areThoseOfEachPath() {
@@ -102,10 +102,10 @@ struct PreparedQueryEndpointTests {
             ("/v1/query/x/execute", "PUT", "GET"),
             ("/v1/query/x/explain", "DELETE", "GET"),
         ] {
-            let answer = world.send(method, path)
-            expectEqual(answer.status.code, 405)
-            expectEqual(answer.headers[.allow], allowed)
-            expectEqual(answer.text, "method \(method) not allowed")
+            let response = world.send(method, path)
+            expectEqual(response.status.code, 405)
+            expectEqual(response.headers[.allow], allowed)
+            expectEqual(response.text, "method \(method) not allowed")
         }
 
         expectEqual(world.send("OPTIONS", "/v1/query/x/execute").headers[.allow], "OPTIONS,GET")

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -24,21 +24,21 @@ struct ServicePortsTests {
 
     @Test func olderReleases_knowNoPorts() throws {
         let world = try world("1.21")
-        let refusal = #"json: unknown field "Ports""#
+        let message = #"json: unknown field "Ports""#
         expectEqual(
             world.text("PUT", "/v1/agent/service/register", Self.web).text,
-            "Request decode failed: " + refusal
+            "Request decode failed: " + message
         )
 
         let operation = #"[{"Service":{"Verb":"get","Node":"n1","Service":{"ID":"web","Ports":null}}}]"#
-        expectEqual(world.text("PUT", "/v1/txn", operation).text, "Failed to parse body: " + refusal)
+        expectEqual(world.text("PUT", "/v1/txn", operation).text, "Failed to parse body: " + message)
 
         world.write(
             "/v1/catalog/register",
             #"{"Node":"n1","Address":"10.0.0.1","Service":{"Service":"web"}}"#
         )
         expect(!world.send("GET", "/v1/catalog/service/web").text.contains("ServicePorts"))
-        expectEqual(world.ask("web.service.http.port.consul", .srv).code, .nameError)
+        expectEqual(world.query("web.service.http.port.consul", .srv).code, .nameError)
     }
 
     @Test func anotherDefault_staysAtTheAgent() throws {
@@ -85,7 +85,7 @@ struct ServicePortsTests {
             "web.service.admin.port.dc1.dc",
         ] {
             expectEqual(
-                world.ask(name + ".consul", .srv).answers.first?.text.contains(" 81 "),
+                world.query(name + ".consul", .srv).answers.first?.text.contains(" 81 "),
                 true,
                 name
             )

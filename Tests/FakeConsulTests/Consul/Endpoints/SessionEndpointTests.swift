@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -81,9 +81,9 @@ struct SessionEndpointTests {
         ("[]", "json: cannot unmarshal array into Go value of type struct { LockDelay interface {}; *structs.Alias }"),
     ])
     func decoding_rejectsWithGosMessages(body: String, message: String) {
-        let answer = world.text("PUT", "/v1/session/create", body)
-        expectEqual(answer.status, 400)
-        expectEqual(answer.text, "Request decode failed: " + message)
+        let response = world.text("PUT", "/v1/session/create", body)
+        expectEqual(response.status, 400)
+        expectEqual(response.text, "Request decode failed: " + message)
     }
 
     /// A check that tracks one session can invalidate others, transitively.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -32,9 +32,9 @@ struct SnapshotEndpointTests {
 
         _ = world.text("PUT", "/v1/session/destroy/" + session)
         _ = world.text("PUT", "/v1/kv/later", "2")
-        let answer = world.send("PUT", "/v1/snapshot", body: archive.body)
-        expectEqual(answer.status, .ok)
-        expect(answer.body.isEmpty)
+        let response = world.send("PUT", "/v1/snapshot", body: archive.body)
+        expectEqual(response.status, .ok)
+        expect(response.body.isEmpty)
         expectEqual(keys(), ["lock"])
 
         _ = world.text("PUT", "/v1/kv/after", "3")
@@ -53,13 +53,13 @@ struct SnapshotEndpointTests {
         expect(world.isWaiting(waiting))
 
         _ = world.send("PUT", "/v1/snapshot", body: archive.body)
-        let answer = world.answer(to: waiting, within: .seconds(1))
-        expectEqual(answer.map { $0.0.text }, "2")
-        expectEqual(answer?.0.headers[.consulIndex], index)
+        let response = world.takeResponse(to: waiting, within: .seconds(1))
+        expectEqual(response.map { $0.0.text }, "2")
+        expectEqual(response?.0.headers[.consulIndex], index)
 
         let start = world.now
         let next = try require(
-            world.answer(
+            world.takeResponse(
                 to: world.submit("GET", "/v1/kv/a?raw&index=\(index)&wait=16s"),
                 within: .seconds(20)
             )

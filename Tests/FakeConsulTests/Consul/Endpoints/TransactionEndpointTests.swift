@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -14,8 +14,8 @@ struct TransactionEndpointTests {
     }
 
     private func transact(_ body: String) -> (status: Int, text: String) {
-        let answer = world.text("PUT", "/v1/txn", body)
-        return (answer.status, answer.text.filter { !$0.isWhitespace || answer.status == 400 })
+        let response = world.text("PUT", "/v1/txn", body)
+        return (response.status, response.text.filter { !$0.isWhitespace || response.status == 400 })
     }
 
     @Test(arguments: [
@@ -29,16 +29,16 @@ struct TransactionEndpointTests {
         ("", "EOF"),
     ])
     func decoding_rejectsWithGosMessages(body: String, message: String) {
-        let answer = transact(body)
-        expectEqual(answer.status, 400)
-        expectEqual(answer.text, "Failed to parse body: " + message)
+        let response = transact(body)
+        expectEqual(response.status, 400)
+        expectEqual(response.text, "Failed to parse body: " + message)
     }
 
     @Test func emptyElements_areNotCounted() {
-        let answer = transact(#"[{}, {}, {"KV":{"Verb":"get","Key":"no"}}]"#)
-        expectEqual(answer.status, 409)
+        let response = transact(#"[{}, {}, {"KV":{"Verb":"get","Key":"no"}}]"#)
+        expectEqual(response.status, 409)
         expect(
-            answer.text,
+            response.text,
             hasPrefix: #"{"Results":null,"Errors":[{"OpIndex":0,"What":"key\"no\"doesn'texist"}]"#
         )
     }
@@ -50,9 +50,9 @@ struct TransactionEndpointTests {
         }
 
         expectEqual(transact(body(128)).status, 200)
-        let answer = world.text("PUT", "/v1/txn", body(129))
-        expectEqual(answer.status, 413)
-        expectEqual(answer.text, "Transaction contains too many operations (129 > 128)")
+        let response = world.text("PUT", "/v1/txn", body(129))
+        expectEqual(response.status, 413)
+        expectEqual(response.text, "Transaction contains too many operations (129 > 128)")
     }
 
     @Test func readTransaction_ignoresTheIndex_butValidatesTheWait() {
@@ -74,32 +74,32 @@ struct TransactionEndpointTests {
         let other = world.session()
         _ = world.send("PUT", "/v1/kv/l?acquire=" + holder)
         _ = world.send("PUT", "/v1/session/destroy/" + holder)
-        let answer = transact(#"[{"KV":{"Verb":"lock","Key":"l","Session":"\#(other)"}}]"#)
+        let response = transact(#"[{"KV":{"Verb":"lock","Key":"l","Session":"\#(other)"}}]"#)
         expectEqual(
-            answer.text,
+            response.text,
             #"{"Results":null,"Errors":[{"OpIndex":0,"What":"failedtolockkey\"l\"duetolockdelay"}]}"#
         )
     }
 
     @Test func catalogRecords_areReturnedAsStored() {
-        let answer = transact(
+        let response = transact(
             #"[{"Node":{"Verb":"set","Node":{"Node":"n2","Address":"10.0.0.2"}}},"#
                 + #"{"Service":{"Verb":"set","Node":"n2","Service":{"Service":"web","Port":80}}},"#
                 + #"{"Check":{"Verb":"set","Check":{"Node":"n2","Name":"c","Status":"passing","ServiceID":"web","#
                 + #""Definition":"# + #"{"Interval":"10s","TimeoutDuration":5000000000}}}}]"#
         )
-        expectEqual(answer.status, 200)
+        expectEqual(response.status, 200)
         expect(
-            answer.text,
+            response.text,
             contains: #"{"Node":{"ID":"","Node":"n2","Address":"10.0.0.2","Datacenter":"dc1""#
         )
         expect(
-            answer.text,
+            response.text,
             contains: #"{"Service":{"ID":"web","Service":"web","Tags":null,"Address":"","Meta":null,"Port":80,"#
         )
-        expect(answer.text, contains: #""CheckID":"c","Name":"c","Status":"passing""#)
-        expect(answer.text, contains: #""ServiceName":"web""#)
-        expect(answer.text, contains: #""Definition":{"Interval":"10s","Timeout":"5s"}"#)
+        expect(response.text, contains: #""CheckID":"c","Name":"c","Status":"passing""#)
+        expect(response.text, contains: #""ServiceName":"web""#)
+        expect(response.text, contains: #""Definition":{"Interval":"10s","Timeout":"5s"}"#)
     }
 
     /// Consul's handler panics, and Go closes the connection.

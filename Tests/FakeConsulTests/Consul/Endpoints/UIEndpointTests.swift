@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsulTestSupport
 import Foundation
-import TestSupport
 import Testing
 
 @testable import FakeConsul
@@ -41,9 +41,9 @@ struct UIEndpointTests {
     }
 
     @Test func node_withoutName_isRejected() {
-        let answer = world.text("GET", "/v1/internal/ui/node/")
-        expectEqual(answer.status, 400)
-        expectEqual(answer.text, "Missing node name")
+        let response = world.text("GET", "/v1/internal/ui/node/")
+        expectEqual(response.status, 400)
+        expectEqual(response.text, "Missing node name")
         expectEqual(world.text("GET", "/v1/internal/ui/node/node1?peer=p").status, 404)
     }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -49,7 +49,7 @@ struct UIMetricsEndpointTests {
             (HTTPHeader("Keep-Alive"), "5"),
         ])
 
-        world.answerRelayed(
+        world.respondToRelayed(
             Response(
                 status: .unsupportedMediaType,
                 headers: headers,
@@ -57,7 +57,7 @@ struct UIMetricsEndpointTests {
             )
         )
 
-        let (response, _) = try require(world.answer(to: id, within: .zero))
+        let (response, _) = try require(world.takeResponse(to: id, within: .zero))
         expectEqual(response.status, .unsupportedMediaType)
         expectEqual(response.body, Array("<a/>".utf8))
         expectEqual(response.headers.all(.contentType), ["application/xml"])
@@ -69,8 +69,8 @@ struct UIMetricsEndpointTests {
     @Test func unreachableServer_isABadGateway() throws {
         let world = try Self.world(Self.prometheus)
         let id = world.submit("GET", "/v1/internal/ui/metrics-proxy/api")
-        world.answerRelayed(nil)
-        let (response, _) = try require(world.answer(to: id, within: .zero))
+        world.respondToRelayed(nil)
+        let (response, _) = try require(world.takeResponse(to: id, within: .zero))
         expectEqual(response.status, .badGateway)
         expect(response.body.isEmpty)
     }
@@ -79,7 +79,7 @@ struct UIMetricsEndpointTests {
         let world = try Self.world(Self.prometheus)
         let id = world.submit("GET", "/v1/internal/ui/metrics-proxy/api")
         world.hangUp(id)
-        world.answerRelayed(Response(status: .ok, headers: HTTPHeaders(), body: []))
+        world.respondToRelayed(Response(status: .ok, headers: HTTPHeaders(), body: []))
         expect(world.isWaiting(id))
         expect(world.world.cluster.requests.open.isEmpty)
     }
@@ -100,9 +100,9 @@ struct UIMetricsEndpointTests {
 
         let open = try Self.world(#"{"base_url":"http://prom:9090/base"}"#)
         for path in ["%252e%252e/other", "%25zz"] {
-            let answer = open.text("GET", "/v1/internal/ui/metrics-proxy/\(path)")
-            expectEqual(answer.status, 400, "\(path)")
-            expectEqual(answer.text, "Invalid path.", "\(path)")
+            let response = open.text("GET", "/v1/internal/ui/metrics-proxy/\(path)")
+            expectEqual(response.status, 400, "\(path)")
+            expectEqual(response.text, "Invalid path.", "\(path)")
         }
 
         expect(world.relayed.isEmpty)

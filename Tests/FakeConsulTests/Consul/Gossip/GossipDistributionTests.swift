@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -21,7 +21,7 @@ struct GossipDistributionTests {
     @Test func crashedMember_isSeenAsFailed_afterThisLong() {
         let crash = sample { seed in
             var pool = GossipHarness(6, seed: seed)
-            pool.fact { $0.stopped(5, at: $1) }
+            pool.input { $0.stopped(5, at: $1) }
             pool.run(.seconds(30))
             return pool.times(of: 5, .failed)
         }
@@ -34,11 +34,11 @@ struct GossipDistributionTests {
         var alive = Sample()
         for seed in Self.seeds {
             var pool = GossipHarness(6, seed: seed)
-            pool.fact { $0.froze(5, at: $1) }
+            pool.input { $0.froze(5, at: $1) }
             pool.run(.seconds(12))
             failed.add(pool.times(of: 5, .failed))
             pool.mark()
-            pool.fact { $0.resumed(5, at: $1) }
+            pool.input { $0.resumed(5, at: $1) }
             pool.run(.seconds(12))
             alive.add(pool.times(of: 5, .alive))
         }
@@ -50,11 +50,11 @@ struct GossipDistributionTests {
     @Test func restartedMember_isSeenAsAlive_afterThisLong() {
         let restart = sample { seed in
             var pool = GossipHarness(6, seed: seed)
-            pool.fact { $0.stopped(5, at: $1) }
+            pool.input { $0.stopped(5, at: $1) }
             pool.run(.seconds(60))
             pool.mark()
-            pool.fact { $0.started(5, at: $1) }
-            pool.fact { $0.joined(5, to: 0, after: .restart, at: $1) }
+            pool.input { $0.started(5, at: $1) }
+            pool.input { $0.joined(5, to: 0, after: .restart, at: $1) }
             pool.run(.seconds(5))
             return pool.times(of: 5, .alive)
         }
@@ -102,7 +102,7 @@ struct GossipDistributionTests {
     @Test func wanPool_needsMoreThanHalfAMinute() {
         let wan = sample { seed in
             var pool = GossipHarness(3, seed: seed, timings: .wan)
-            pool.fact { $0.stopped(1, at: $1) }
+            pool.input { $0.stopped(1, at: $1) }
             pool.run(.seconds(120))
             return pool.times(of: 1, .failed)
         }
@@ -164,7 +164,7 @@ struct GossipDistributionTests {
         var left = Sample()
         for seed in Self.seeds {
             var pool = GossipHarness(6, seed: seed)
-            pool.fact { $0.leaves(5, at: $1) }
+            pool.input { $0.leaves(5, at: $1) }
             pool.run(.seconds(3))
             leaving.add(pool.times(of: 5, .leaving))
             left.add(pool.times(of: 5, .left))

@@ -31,8 +31,8 @@ struct GossipHarness {
             count: count
         )
 
-        pool.circles[0] = GossipPool.Circle(members: Array(0..<count), followed: Array(0..<count))
-        pool.formComponents()
+        pool.groups[0] = GossipPool.MemberGroup(members: Array(0..<count), followed: Array(0..<count))
+        pool.computeComponents()
     }
 
     /// Times count from now; what was seen before is forgotten.
@@ -54,14 +54,14 @@ struct GossipHarness {
     }
 
     /// Something happens now.
-    mutating func fact(_ body: (inout GossipPool, Instant) -> Void) {
+    mutating func input(_ body: (inout GossipPool, Instant) -> Void) {
         body(&pool, now)
         note()
     }
 
     /// Members of different groups do not hear each other; none for no partition.
     mutating func split(_ groups: [[Int]]) {
-        var silence = GossipPool.Silence(zones: pool.participants.map { _ in -1 })
+        var silence = GossipPool.BrokenLinks(zones: pool.participants.map { _ in -1 })
         for (index, group) in groups.enumerated() {
             for member in group {
                 silence.zones[member] = index
@@ -71,7 +71,7 @@ struct GossipHarness {
             }
         }
 
-        fact { $0.linksChanged(silence, at: $1) }
+        input { $0.linksChanged(silence, at: $1) }
     }
 
     func status(_ subject: Int, by observer: Int) -> Member.Status {
@@ -81,21 +81,21 @@ struct GossipHarness {
     /// When each observer came to see a member so, in order.
     func times(of subject: Int, _ status: Member.Status, by observers: [Int]? = nil) -> [Double] {
         seen
-            .filter { news in
-                news.subject == subject && news.status == status && news.observer != subject
-                    && (observers?.contains(news.observer) ?? true)
+            .filter { events in
+                events.subject == subject && events.status == status && events.observer != subject
+                    && (observers?.contains(events.observer) ?? true)
             }
             .map(\.after)
     }
 
     private mutating func note() {
-        for news in pool.takeNews() {
+        for events in pool.takeMemberEvents() {
             let after = Double((now - marked).nanoseconds) / 1e9
             seen.append(
                 Seen(
-                    observer: news.observer,
-                    subject: news.subject,
-                    status: news.status,
+                    observer: events.observer,
+                    subject: events.subject,
+                    status: events.status,
                     after: after
                 )
             )

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -9,7 +9,7 @@ struct GossipPoolTests {
     @Test func seriesOfDeaths_doesNotHideTheFirst() {
         var harness = GossipHarness(60)
         for member in (10..<60).reversed() {
-            harness.fact { $0.stopped(member, at: $1) }
+            harness.input { $0.stopped(member, at: $1) }
             harness.run(.milliseconds(500))
         }
         expectEqual(harness.status(59, by: 0), .failed)
@@ -26,7 +26,7 @@ struct GossipPoolTests {
     @Test func observersOfOneComponent_learnWithinFourTenthsOfASecond() throws {
         for seed in UInt64(1)...50 {
             var pool = GossipHarness(20, seed: seed)
-            pool.fact { $0.stopped(7, at: $1) }
+            pool.input { $0.stopped(7, at: $1) }
             pool.run(.seconds(20))
             let times = pool.times(of: 7, .failed)
             try require(times.count == 19)
@@ -37,7 +37,7 @@ struct GossipPoolTests {
     @Test func sameSeed_givesTheSameRun() {
         func run() -> [GossipHarness.Seen] {
             var pool = GossipHarness(9, seed: 5)
-            pool.fact { $0.stopped(3, at: $1) }
+            pool.input { $0.stopped(3, at: $1) }
             pool.split([[0, 1], [2, 4, 5, 6, 7, 8]])
             pool.run(.seconds(40))
             pool.split([])
@@ -61,9 +61,9 @@ struct GossipPoolTests {
     @Test func contact_isTransitive() {
         var pool = GossipHarness(5)
         // 2 hears all; 0 and 1 do not hear 3 and 4.
-        pool.fact { pool, now in
+        pool.input { pool, now in
             let pairs = [MemberPair(0, 3), MemberPair(0, 4), MemberPair(1, 3), MemberPair(1, 4)]
-            pool.linksChanged(GossipPool.Silence(zones: Array(0..<5), pairs: Set(pairs)), at: now)
+            pool.linksChanged(GossipPool.BrokenLinks(zones: Array(0..<5), pairs: Set(pairs)), at: now)
         }
 
         pool.run(.seconds(120))
@@ -73,14 +73,14 @@ struct GossipPoolTests {
 
     @Test func frozenObserver_changesNothing_andCatchesUpImmediately() {
         var pool = GossipHarness(4)
-        pool.fact { $0.froze(0, at: $1) }
-        pool.fact { $0.stopped(3, at: $1) }
+        pool.input { $0.froze(0, at: $1) }
+        pool.input { $0.stopped(3, at: $1) }
         pool.run(.seconds(20))
         expectEqual(pool.status(3, by: 0), .alive)
         expectEqual(pool.status(3, by: 1), .failed)
         expectEqual(pool.status(0, by: 1), .failed)
 
-        pool.fact { $0.resumed(0, at: $1) }
+        pool.input { $0.resumed(0, at: $1) }
         pool.run(.seconds(1))
         expectEqual(pool.status(3, by: 0), .failed)
         expectEqual(pool.status(0, by: 1), .alive)
@@ -88,12 +88,12 @@ struct GossipPoolTests {
 
     @Test func fastRestart_isNotNoticed() {
         var pool = GossipHarness(4)
-        pool.fact { $0.stopped(3, at: $1) }
+        pool.input { $0.stopped(3, at: $1) }
         pool.run(.seconds(1))
-        pool.fact { $0.started(3, at: $1) }
+        pool.input { $0.started(3, at: $1) }
         expectEqual(pool.pool.members(seenBy: 3), [3])
 
-        pool.fact { $0.joined(3, to: 1, at: $1) }
+        pool.input { $0.joined(3, to: 1, at: $1) }
         pool.run(.seconds(60))
         expect(pool.times(of: 3, .failed).isEmpty)
         expectEqual(pool.pool.members(seenBy: 3), [0, 1, 2, 3])
@@ -101,9 +101,9 @@ struct GossipPoolTests {
 
     @Test func restartedMember_isFound_evenWithoutJoining() {
         var pool = GossipHarness(4)
-        pool.fact { $0.stopped(3, at: $1) }
+        pool.input { $0.stopped(3, at: $1) }
         pool.run(.seconds(60))
-        pool.fact { $0.started(3, at: $1) }
+        pool.input { $0.started(3, at: $1) }
         pool.run(.seconds(40))
         expectEqual(pool.status(3, by: 0), .alive)
         expectEqual(pool.status(0, by: 3), .alive)
@@ -111,12 +111,12 @@ struct GossipPoolTests {
 
     @Test func newMember_isSeenByAll_andSeesOnlyTheLiving() {
         var pool = GossipHarness(4)
-        pool.fact { $0.stopped(3, at: $1) }
+        pool.input { $0.stopped(3, at: $1) }
         pool.run(.seconds(20))
-        pool.fact { $0.started(4, at: $1) }
+        pool.input { $0.started(4, at: $1) }
         expectEqual(pool.status(4, by: 0), .none)
 
-        pool.fact { $0.joined(4, to: 2, at: $1) }
+        pool.input { $0.joined(4, to: 2, at: $1) }
         pool.run(.seconds(1))
         expect([0, 1, 2].allSatisfy { pool.status(4, by: $0) == .alive })
         expectEqual(pool.pool.members(seenBy: 4), [0, 1, 2, 4])
@@ -126,15 +126,15 @@ struct GossipPoolTests {
     @Test func twoPools_becomeOne_whenAMemberOfOneJoinsTheOther() {
         var pool = GossipHarness(2)
         for member in [2, 3] {
-            pool.fact { $0.started(member, at: $1) }
+            pool.input { $0.started(member, at: $1) }
         }
 
-        pool.fact { $0.joined(3, to: 2, at: $1) }
+        pool.input { $0.joined(3, to: 2, at: $1) }
         pool.run(.seconds(1))
         expectEqual(pool.pool.members(seenBy: 0), [0, 1])
         expectEqual(pool.pool.members(seenBy: 2), [2, 3])
 
-        pool.fact { $0.joined(3, to: 0, at: $1) }
+        pool.input { $0.joined(3, to: 0, at: $1) }
         pool.run(.seconds(1))
 
         for member in 0..<4 {
@@ -145,18 +145,18 @@ struct GossipPoolTests {
     @Test func restartedPool_reassembles() {
         var pool = GossipHarness(5)
         for member in 0..<5 {
-            pool.fact { $0.stopped(member, at: $1) }
+            pool.input { $0.stopped(member, at: $1) }
         }
 
         pool.run(.seconds(100))
         expect(pool.seen.isEmpty)
 
         for member in 0..<5 {
-            pool.fact { $0.started(member, at: $1) }
+            pool.input { $0.started(member, at: $1) }
         }
 
         for member in 1..<5 {
-            pool.fact { $0.joined(member, to: 0, at: $1) }
+            pool.input { $0.joined(member, to: 0, at: $1) }
         }
 
         pool.run(.seconds(2))
@@ -167,10 +167,10 @@ struct GossipPoolTests {
 
     @Test func leftMember_isForgottenAfterADay_failedOneAfterThree() {
         var pool = GossipHarness(4)
-        pool.fact { $0.leaves(3, at: $1) }
+        pool.input { $0.leaves(3, at: $1) }
         pool.run(.seconds(1))
-        pool.fact { $0.stopped(3, at: $1) }
-        pool.fact { $0.stopped(2, at: $1) }
+        pool.input { $0.stopped(3, at: $1) }
+        pool.input { $0.stopped(2, at: $1) }
         pool.run(.seconds(86_380))
         expectEqual(pool.status(3, by: 0), .left)
 
@@ -185,14 +185,14 @@ struct GossipPoolTests {
 
     @Test func leftMember_comesBack_whenItStartsAgain() {
         var pool = GossipHarness(4)
-        pool.fact { $0.leaves(3, at: $1) }
+        pool.input { $0.leaves(3, at: $1) }
         pool.run(.seconds(5))
-        pool.fact { $0.stopped(3, at: $1) }
+        pool.input { $0.stopped(3, at: $1) }
         pool.run(.seconds(50))
         expect(pool.times(of: 3, .failed).isEmpty)
 
-        pool.fact { $0.started(3, at: $1) }
-        pool.fact { $0.joined(3, to: 0, at: $1) }
+        pool.input { $0.started(3, at: $1) }
+        pool.input { $0.joined(3, to: 0, at: $1) }
         pool.run(.seconds(1))
         expect((0..<3).allSatisfy { pool.status(3, by: $0) == .alive })
     }
@@ -200,10 +200,10 @@ struct GossipPoolTests {
     @Test func forcedLeave_makesAFailedMemberLeft_orForgotten() {
         for prune in [false, true] {
             var pool = GossipHarness(4)
-            pool.fact { $0.stopped(3, at: $1) }
+            pool.input { $0.stopped(3, at: $1) }
             pool.run(.seconds(20))
             pool.mark()
-            pool.fact { $0.forcedToLeave(3, by: 1, prune: prune, at: $1) }
+            pool.input { $0.forcedToLeave(3, by: 1, prune: prune, at: $1) }
             pool.run(.seconds(1))
             let times = pool.times(of: 3, prune ? .none : .left)
             expectEqual(times.count, 3)
@@ -213,16 +213,16 @@ struct GossipPoolTests {
 
     @Test func forcedLeave_changesNothing_ofOneThatLives() {
         var pool = GossipHarness(4)
-        pool.fact { $0.forcedToLeave(3, by: 1, prune: true, at: $1) }
+        pool.input { $0.forcedToLeave(3, by: 1, prune: true, at: $1) }
         pool.run(.seconds(60))
         expect(pool.seen.isEmpty)
     }
 
     @Test func forcedLeave_makesAStoppedMemberLeft_insteadOfFailed() {
         var pool = GossipHarness(4)
-        pool.fact { $0.stopped(3, at: $1) }
+        pool.input { $0.stopped(3, at: $1) }
         pool.run(.seconds(1))
-        pool.fact { $0.forcedToLeave(3, by: 1, prune: false, at: $1) }
+        pool.input { $0.forcedToLeave(3, by: 1, prune: false, at: $1) }
         expectEqual(pool.status(3, by: 0), .leaving)
 
         pool.run(.seconds(60))
@@ -233,7 +233,7 @@ struct GossipPoolTests {
         var pool = GossipHarness(5)
         pool.split([[0], [1, 2, 3, 4]])
         pool.run(.seconds(10))
-        pool.fact { $0.forcedToLeave(0, by: 1, prune: false, at: $1) }
+        pool.input { $0.forcedToLeave(0, by: 1, prune: false, at: $1) }
         pool.run(.seconds(2))
         expectEqual(pool.status(0, by: 2), .left)
 
@@ -246,9 +246,9 @@ struct GossipPoolTests {
         var pool = GossipHarness(5)
         pool.split([[0, 1], [2, 3, 4]])
         pool.run(.seconds(40))
-        pool.fact { $0.leaves(4, at: $1) }
+        pool.input { $0.leaves(4, at: $1) }
         pool.run(.seconds(2))
-        pool.fact { $0.stopped(4, at: $1) }
+        pool.input { $0.stopped(4, at: $1) }
         expectEqual(pool.status(4, by: 0), .failed)
 
         pool.split([])

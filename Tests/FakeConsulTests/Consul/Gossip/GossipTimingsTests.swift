@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
 
 struct GossipTimingsTests {
     @Test func exchangeInterval_growsWithEachDoubling() {
-        let intervals = [1, 32, 33, 64, 65, 10_000].map(GossipTimings.exchangeInterval)
+        let intervals = [1, 32, 33, 64, 65, 10_000].map(GossipTimings.pushPullInterval)
         expectEqual(intervals, [30, 30, 60, 60, 90, 300].map { Duration.seconds($0) })
     }
 

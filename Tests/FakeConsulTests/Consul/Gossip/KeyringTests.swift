@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -11,22 +11,22 @@ struct KeyringTests {
 
     @Test func operations_areMemberlists() {
         var ring = Keyring(primary: first)
-        expectEqual(ring.carryOut(.install([1, 2])), "key size must be 16, 24 or 32 bytes")
-        expectEqual(ring.carryOut(.use(second)), "Requested key is not in the keyring")
-        expectNil(ring.carryOut(.install(second)))
-        expectNil(ring.carryOut(.install(second)))
+        expectEqual(ring.perform(.install([1, 2])), "key size must be 16, 24 or 32 bytes")
+        expectEqual(ring.perform(.use(second)), "Requested key is not in the keyring")
+        expectNil(ring.perform(.install(second)))
+        expectNil(ring.perform(.install(second)))
         expectEqual(ring.keys, [first, second])
-        expectNil(ring.carryOut(.use(second)))
+        expectNil(ring.perform(.use(second)))
         expectEqual(ring.keys, [second, first])
-        expectEqual(ring.carryOut(.remove(second)), "Removing the primary key is not allowed")
-        expectNil(ring.carryOut(.remove(first)))
-        expectNil(ring.carryOut(.remove(first)))
+        expectEqual(ring.perform(.remove(second)), "Removing the primary key is not allowed")
+        expectNil(ring.perform(.remove(first)))
+        expectNil(ring.perform(.remove(first)))
         expectEqual(ring.keys, [second])
     }
 
     @Test func file_isReadBack_andBrokenOnesAreNone() {
         var ring = Keyring(primary: first)
-        _ = ring.carryOut(.install(second))
+        _ = ring.perform(.install(second))
         expectEqual(Keyring(file: ring.file), ring)
         for text in ["", "[]", "{}", "[1]", #"["x"]"#, #"["AAAA"]"#, "[null]"] {
             expectNil(Keyring(file: Array(text.utf8)))
@@ -36,17 +36,17 @@ struct KeyringTests {
     @Test func responses_areCounted_andFailuresNamed() {
         var response = KeyringResponse(datacenter: "dc1", memberCount: 3)
         var (ring, none): (Keyring?, Keyring?) = (Keyring(primary: first), nil)
-        expect(!response.gather(.list, from: "a", &ring))
+        expect(!response.addResponse(.list, from: "a", &ring))
 
-        response.summarize(answers: 1)
+        response.summarize(responseCount: 1)
         expectEqual(response.keys.pairs.map(\.value), [1])
         expectEqual(response.error, "1/3 nodes reported success")
-        expect(response.gather(.install(second), from: "a", &ring))
+        expect(response.addResponse(.install(second), from: "a", &ring))
         expectEqual(ring?.keys, [first, second])
-        expect(!response.gather(.install(second), from: "b", &none))
+        expect(!response.addResponse(.install(second), from: "b", &none))
 
-        response.summarize(answers: 3)
-        expectEqual(response.problems.last, "b: No keyring to modify (encryption not enabled)")
+        response.summarize(responseCount: 3)
+        expectEqual(response.errorMessages.last, "b: No keyring to modify (encryption not enabled)")
         expectEqual(response.error, "1/3 nodes reported failure")
     }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -56,7 +56,7 @@ struct MetricsFilterTests {
 
     @Test func newerRelease_countsDNSQueries_andNamesTheHostInGauges() throws {
         let world = try TestWorld(json: #"{"simulation":{"consul_version":"1.22"}}"#)
-        _ = world.ask("none.service.consul")
+        _ = world.query("none.service.consul")
         world.advance(by: .seconds(10))
         let text = String(decoding: world.send("GET", "/v1/agent/metrics").body, as: UTF8.self)
         expect(text, contains: "\"consul.dns.query\"")

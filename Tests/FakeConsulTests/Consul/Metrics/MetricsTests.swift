@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -32,8 +32,8 @@ struct MetricsTests {
 
         expectEqual(aggregate.mean, 2.5)
         expectLessThan(abs(aggregate.standardDeviation - 1.2909944487358056), 1e-12)
-        expectEqual(aggregate.least, 1)
-        expectEqual(aggregate.most, 4)
+        expectEqual(aggregate.minimum, 1)
+        expectEqual(aggregate.maximum, 4)
     }
 
     @Test func summary_isWrittenInConsulsOrder() {
@@ -122,12 +122,12 @@ struct MetricsTableTests {
             let scope = entry.text("of")
             let beginning = entry.text("from")
             expect(scope.isEmpty || Metric.Scope(rawValue: scope) != nil, "\(name)")
-            expect(beginning.isEmpty || Metric.Beginning(rawValue: beginning) != nil, "\(name)")
+            expect(beginning.isEmpty || Metric.FirstReported(rawValue: beginning) != nil, "\(name)")
         }
     }
 
     @Test func configurationEntries_haveAllTheirKinds() {
-        expectEqual(Metric.Event.fsmConfigEntry.metric.words, ConfigKind.allCases.map(\.rawValue))
+        expectEqual(Metric.Event.fsmConfigEntry.metric.wildcardValues, ConfigKind.allCases.map(\.rawValue))
     }
 
     @Test func names_areUnique_andLabelsSorted() {

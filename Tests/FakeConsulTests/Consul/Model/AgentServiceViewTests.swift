@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -10,7 +10,7 @@ struct AgentServiceViewTests {
         var service = NodeService(id: "web", name: "web")
         service.port = 1
 
-        func hash(_ datacenter: String = "dc1", _ release: ConsulRelease = .standard) -> String {
+        func hash(_ datacenter: String = "dc1", _ release: ConsulRelease = .defaultRelease) -> String {
             AgentServiceView(service: service, datacenter: datacenter).hashed(release).contentHash
         }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -21,7 +21,7 @@ struct CatalogViewsTests {
         return service
     }
 
-    private func holds(_ filter: String, for value: some Filterable) throws -> Bool {
+    private func matches(_ filter: String, for value: some Filterable) throws -> Bool {
         try CompiledFilter(filter, for: type(of: value).filterSchema).matches(value)
     }
 
@@ -52,9 +52,9 @@ struct CatalogViewsTests {
     func serviceNode_isFiltered(_ filter: String) throws {
         let view = ServiceNode(nodeName: "n1", node: node, service: service)
         if filter.contains(" is empty or ") {
-            #expect(throws: FormatError.self) { try holds(filter, for: view) }
+            #expect(throws: FormatError.self) { try matches(filter, for: view) }
         } else {
-            try expect(holds(filter, for: view))
+            try expect(matches(filter, for: view))
         }
     }
 
@@ -65,15 +65,15 @@ struct CatalogViewsTests {
         ]
 
         let view = CheckServiceNode(node: node, service: service, checks: checks)
-        try expect(holds("Checks.Status == critical and Node.Node == N1", for: view))
-        try expect(holds("Service.TaggedAddresses.wan.Address == \"1.2.3.4\"", for: view))
-        try expect(holds("Service.Meta is empty and Service.Proxy.Upstreams is empty", for: view))
-        try expect(!holds("Checks.Status == warning", for: view))
+        try expect(matches("Checks.Status == critical and Node.Node == N1", for: view))
+        try expect(matches("Service.TaggedAddresses.wan.Address == \"1.2.3.4\"", for: view))
+        try expect(matches("Service.Meta is empty and Service.Proxy.Upstreams is empty", for: view))
+        try expect(!matches("Checks.Status == warning", for: view))
     }
 
     @Test(arguments: ["Locality.Region == r", "CreateIndex == 1", "Definition.HTTP == x", "Nope == 1"])
     func hiddenFields_cannotBeSelected(_ filter: String) {
-        #expect(throws: FormatError.self) { try holds(filter, for: node) }
-        #expect(throws: FormatError.self) { try holds(filter, for: HealthCheck(node: "n", id: "c")) }
+        #expect(throws: FormatError.self) { try matches(filter, for: node) }
+        #expect(throws: FormatError.self) { try matches(filter, for: HealthCheck(node: "n", id: "c")) }
     }
 }

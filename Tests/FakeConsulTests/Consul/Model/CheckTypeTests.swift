@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -22,8 +22,8 @@ struct CheckTypeTests {
             "FailuresBeforeWarning can't be higher than FailuresBeforeCritical"
         ),
     ])
-    func contradictions_areRejectedWithConsulsError(json: String, refusal: String) throws {
-        try expectEqual(Self.decode(json).refusal, refusal)
+    func contradictions_areRejectedWithConsulsError(json: String, errorMessage: String) throws {
+        try expectEqual(Self.decode(json).validationError, errorMessage)
     }
 
     @Test func names_areReadInEveryCaseAndSpelling() throws {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -15,7 +15,7 @@ struct MetadataTests {
     ])
     func key_isRejected(_ key: String, _ reason: String) {
         expectEqual(
-            Metadata.refusal(ofNode: [key: "v"]),
+            Metadata.validationError(ofNode: [key: "v"]),
             "Couldn't load metadata pair ('\(key)', 'v'): \(reason)"
         )
     }
@@ -26,24 +26,24 @@ struct MetadataTests {
             meta["k\(index)"] = String(repeating: "v", count: 512)
         }
 
-        expectNil(Metadata.refusal(ofNode: meta))
+        expectNil(Metadata.validationError(ofNode: meta))
         meta["one"] = "more"
         expectEqual(
-            Metadata.refusal(ofNode: meta),
+            Metadata.validationError(ofNode: meta),
             "Node metadata cannot contain more than 64 key/value pairs"
         )
 
         let long = String(repeating: "v", count: 513)
         expectEqual(
-            Metadata.refusal(ofNode: ["k": long])?.hasSuffix("Value is too long (limit: 512 characters)"),
+            Metadata.validationError(ofNode: ["k": long])?.hasSuffix("Value is too long (limit: 512 characters)"),
             true
         )
     }
 
     @Test func reservedKeys_areForAgentsAndMeshGateways() {
-        expectNil(Metadata.refusal(ofNode: ["consul-x": ""], allowsReserved: true))
+        expectNil(Metadata.validationError(ofNode: ["consul-x": ""], allowsReserved: true))
         let meta: StringMap = ["consul-wan-federation": "1"]
-        expectNil(Metadata.refusal(ofService: meta, kind: .meshGateway))
-        expect(Metadata.refusal(ofService: meta, kind: .typical) != nil)
+        expectNil(Metadata.validationError(ofService: meta, kind: .meshGateway))
+        expect(Metadata.validationError(ofService: meta, kind: .typical) != nil)
     }
 }

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
 
 struct NodeServiceValidationTests {
-    private func refusals(_ text: String) throws -> [String] {
-        try NodeService.shape.read(text) { NodeService(&$0) }.refusals(.v1_22)
+    private func errorMessages(_ text: String) throws -> [String] {
+        try NodeService.shape.read(text) { NodeService(&$0) }.validationErrors(.v1_22)
     }
 
     @Test(arguments: [
@@ -34,8 +34,8 @@ struct NodeServiceValidationTests {
             "A SidecarService cannot have a nested SidecarService"
         ),
     ])
-    func service_isRejected(_ text: String, _ refusal: String) throws {
-        try expectEqual(refusals(text), [refusal])
+    func service_isRejected(_ text: String, _ errorMessage: String) throws {
+        try expectEqual(errorMessages(text), [errorMessage])
     }
 
     @Test(arguments: [
@@ -55,10 +55,10 @@ struct NodeServiceValidationTests {
             "upstreams cannot contain duplicates by local bind address and port or unix path; \"127.0.0.1:1\" is specified twice"
         ),
     ])
-    func upstream_isRejected(_ upstreams: String, _ refusal: String) throws {
+    func upstream_isRejected(_ upstreams: String, _ errorMessage: String) throws {
         let text =
             #"{"Kind":"connect-proxy","Port":1,"Proxy":{"DestinationServiceName":"w","Upstreams":\#(upstreams)}}"#
-        try expectEqual(refusals(text), [refusal])
+        try expectEqual(errorMessages(text), [errorMessage])
     }
 
     @Test func exposedPaths_areRejectedOneByOne() throws {
@@ -66,7 +66,7 @@ struct NodeServiceValidationTests {
             #"{"Kind":"connect-proxy","Port":1,"Proxy":{"DestinationServiceName":"w","Expose":{"Paths":"#
             + #"[{"listener_port":1,"Path":"/a"},{"ListenerPort":1,"Protocol":"TCP"},{"Path":"/b"}]}}}"#
         try expectEqual(
-            refusals(text),
+            errorMessages(text),
             [
                 "expose.paths: empty path exposed",
                 "expose.paths: duplicate listener ports exposed",
@@ -77,7 +77,7 @@ struct NodeServiceValidationTests {
     }
 
     @Test func ordinaryServices_needNothing() throws {
-        try expect(refusals(#"{"Service":"web"}"#).isEmpty)
-        try expect(refusals(#"{"Service":"p","Kind":"bogus"}"#).isEmpty)
+        try expect(errorMessages(#"{"Service":"web"}"#).isEmpty)
+        try expect(errorMessages(#"{"Service":"p","Kind":"bogus"}"#).isEmpty)
     }
 }

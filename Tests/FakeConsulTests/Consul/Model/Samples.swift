@@ -178,9 +178,11 @@ enum Samples {
     )
 
     /// Encodes the value, decodes it and encodes it again.
-    static func again<Value: BinaryCodable>(_ value: Value) throws -> (value: Value, before: [UInt8], after: [UInt8]) {
-        let before = value.binaryForm
-        let copy = try Value(binaryForm: before)
-        return (copy, before, copy.binaryForm)
+    static func roundTrip<Value: BinaryCodable>(
+        _ value: Value
+    ) throws -> (value: Value, before: [UInt8], after: [UInt8]) {
+        let before = value.binaryEncoding
+        let copy = try Value(binaryEncoding: before)
+        return (copy, before, copy.binaryEncoding)
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -43,7 +43,7 @@ struct ServiceDefinitionTests {
                 + #""Connect":{"SidecarService":{}}}"#
         )
 
-        let sidecar = try require(definition.sidecarRegistration(token: "secret", .standard))
+        let sidecar = try require(definition.sidecarRegistration(token: "secret", .defaultRelease))
         expectEqual(sidecar.service.id, "w1-sidecar-proxy")
         expectEqual(sidecar.service.name, "web-sidecar-proxy")
         expectEqual(sidecar.service.kind, .connectProxy)
@@ -61,7 +61,7 @@ struct ServiceDefinitionTests {
         let definition = try Self.decode(
             #"{"Name":"web","Connect":{"sidecar_service":{"Name":"p","Port":9,"Token":"t"}}}"#
         )
-        let sidecar = try require(definition.sidecarRegistration(token: "secret", .standard))
+        let sidecar = try require(definition.sidecarRegistration(token: "secret", .defaultRelease))
         expectEqual(sidecar.service.name, "p")
         expectEqual(sidecar.service.port, 9)
         expectEqual(sidecar.token, "t")

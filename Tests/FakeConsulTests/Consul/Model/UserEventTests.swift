@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -17,13 +17,13 @@ struct UserEventTests {
     @Test func filters_mustBeRegularExpressions() {
         var event = UserEvent(name: "e")
         event.nodeFilter = "["
-        expectEqual(event.refusal, "Invalid node filter: error parsing regexp: missing closing ]: `[`")
+        expectEqual(event.validationError, "Invalid node filter: error parsing regexp: missing closing ]: `[`")
 
         event = UserEvent(name: "e")
         event.tagFilter = "a"
-        expectEqual(event.refusal, "Cannot provide tag filter without service filter")
-        expectEqual(UserEvent(name: "").refusal, "User event missing name")
-        expectNil(UserEvent(name: "e").refusal)
+        expectEqual(event.validationError, "Cannot provide tag filter without service filter")
+        expectEqual(UserEvent(name: "").validationError, "User event missing name")
+        expectNil(UserEvent(name: "e").validationError)
     }
 
     @Test func filters_pickNodeServiceAndTag() {
@@ -47,20 +47,20 @@ struct UserEventTests {
         var event = UserEvent(name: "e")
         event.id = String(repeating: "0", count: 36)
 
-        func refusal(_ count: Int, at time: UInt64 = 1) -> String? {
+        func errorMessage(_ count: Int, at time: UInt64 = 1) -> String? {
             event.payload = [UInt8](repeating: 0, count: count)
-            return event.sizeRefusal(at: time)
+            return event.sizeError(at: time)
         }
 
         let before = "user event exceeds configured limit of 512 bytes before encoding"
         let after = "encoded user event exceeds configured limit of 512 bytes after encoding"
-        expectNil(refusal(0))
-        expectNil(refusal(400))
-        expectNil(refusal(414))
-        expectEqual(refusal(414, at: 200), after)
-        expectEqual(refusal(415), after)
-        expectEqual(refusal(444), after)
-        expectEqual(refusal(445), before)
-        expectEqual(refusal(10_000), before)
+        expectNil(errorMessage(0))
+        expectNil(errorMessage(400))
+        expectNil(errorMessage(414))
+        expectEqual(errorMessage(414, at: 200), after)
+        expectEqual(errorMessage(415), after)
+        expectEqual(errorMessage(444), after)
+        expectEqual(errorMessage(445), before)
+        expectEqual(errorMessage(10_000), before)
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -40,6 +40,6 @@ struct AutopilotCommandTests {
         configuration.redundancyZoneTag = "zone"
         configuration.serverStabilizationTime = .seconds(3)
         _ = store.apply(.autopilot(configuration, isConditional: false), index: 5, at: time)
-        try expectEqual(StateSnapshot(binaryForm: store.snapshot.binaryForm).autopilot, store.autopilot)
+        try expectEqual(StateSnapshot(binaryEncoding: store.snapshot.binaryEncoding).autopilot, store.autopilot)
     }
 }

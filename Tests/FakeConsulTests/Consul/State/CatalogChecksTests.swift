@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -71,10 +71,10 @@ struct CatalogChecksTests {
     }
 
     @Test func check_needsItsNodeAndItsService() {
-        #expect(throws: StateRefusal("Missing node registration")) {
+        #expect(throws: StateError("Missing node registration")) {
             try catalog.store.ensureCheck(HealthCheck(node: "n9", id: "c"), index: 6)
         }
-        #expect(throws: StateRefusal("Missing service registration")) {
+        #expect(throws: StateError("Missing service registration")) {
             try catalog.store.ensureCheck(HealthCheck(node: "n1", id: "c", serviceID: "x"), index: 6)
         }
 
@@ -83,7 +83,7 @@ struct CatalogChecksTests {
             skipNodeUpdate: true,
             checks: [HealthCheck(node: "n2", id: "c")]
         )
-        expectEqual(catalog.register(6, stray).refusal, "check node \"n2\" does not match node \"n1\"")
+        expectEqual(catalog.register(6, stray).errorMessage, "check node \"n2\" does not match node \"n1\"")
     }
 
     @Test func serviceDeletion_deletesItsChecks() {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -42,7 +42,7 @@ struct CatalogNodesTests {
     @Test func rename_movesTheNodeAndDropsWhatWasOnIt() {
         catalog.node(3, "n1", id: id)
         catalog.service(4, "web", on: "n1")
-        expectNil(catalog.node(5, "n2", id: id).refusal)
+        expectNil(catalog.node(5, "n2", id: id).errorMessage)
         expectNil(node("n1"))
         expectEqual(node("n2")?.indexes, RaftIndexes(create: 3, modify: 5))
         expect(catalog.store.catalog.services.isEmpty)
@@ -53,22 +53,22 @@ struct CatalogNodesTests {
         catalog.node(3, "n1", id: id)
         catalog.check(4, "serfHealth", on: "n1")
         let other = "33333333-3333-3333-3333-333333333333"
-        let refusal = catalog.node(5, "n1", id: other, address: "10.0.0.2").refusal
+        let errorMessage = catalog.node(5, "n1", id: other, address: "10.0.0.2").errorMessage
         expectEqual(
-            refusal,
+            errorMessage,
             "failed inserting node: Error while renaming Node ID: \"\(other)\": Node name n1 is reserved by " + "node "
                 + "\(id) with name n1 (10.0.0.1)"
         )
 
         catalog.check(6, "serfHealth", on: "n1", status: .critical)
-        expectNil(catalog.node(7, "n1", id: other, address: "10.0.0.2").refusal)
+        expectNil(catalog.node(7, "n1", id: other, address: "10.0.0.2").errorMessage)
         expectEqual(node("n1")?.id, other)
     }
 
     @Test func nameWithoutID_isTakenOver() {
         catalog.node(3, "n1")
         catalog.check(4, "serfHealth", on: "n1")
-        expectNil(catalog.node(5, "n1", id: id).refusal)
+        expectNil(catalog.node(5, "n1", id: id).errorMessage)
         expectEqual(node("n1")?.indexes, RaftIndexes(create: 3, modify: 5))
     }
 
@@ -76,9 +76,9 @@ struct CatalogNodesTests {
         catalog.node(3, "n1", id: id)
         catalog.node(4, "n2")
         catalog.check(5, "serfHealth", on: "n2")
-        let refusal = catalog.node(6, "n2", id: id, address: "10.0.0.3").refusal
+        let errorMessage = catalog.node(6, "n2", id: id, address: "10.0.0.3").errorMessage
         expectEqual(
-            refusal,
+            errorMessage,
             "failed inserting node: Error while renaming Node ID: \"\(id)\" (10.0.0.3): Node name n2 is "
                 + "reserved by node " + " with name n2 (10.0.0.1)"
         )
@@ -151,20 +151,20 @@ struct CatalogNodesTests {
     @Test func cas_comparesTheModifyIndex() throws {
         catalog.node(3, "n1")
         var node = Node(name: "n1", address: "10.0.0.5")
-        func carryOut(_ verb: String, _ index: UInt64) throws {
-            _ = try catalog.store.carryOut(verb, node, index: index)
+        func perform(_ verb: String, _ index: UInt64) throws {
+            _ = try catalog.store.perform(verb, node, index: index)
         }
 
-        #expect(throws: StateRefusal.self) { try carryOut("cas", 4) }
+        #expect(throws: StateError.self) { try perform("cas", 4) }
         node.indexes.modify = 2
-        #expect(throws: StateRefusal.self) { try carryOut("cas", 4) }
+        #expect(throws: StateError.self) { try perform("cas", 4) }
 
         node.indexes.modify = 3
-        try carryOut("cas", 4)
-        #expect(throws: StateRefusal.self) { try carryOut("delete-cas", 5) }
+        try perform("cas", 4)
+        #expect(throws: StateError.self) { try perform("delete-cas", 5) }
 
         node.indexes.modify = 4
-        try carryOut("delete-cas", 5)
+        try perform("delete-cas", 5)
     }
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -13,7 +13,7 @@ struct CatalogServicesTests {
     }
 
     @Test func instance_needsItsNode() throws {
-        #expect(throws: StateRefusal("Missing node registration")) {
+        #expect(throws: StateError("Missing node registration")) {
             try catalog.store.ensureService(NodeService(id: "web", name: "web"), onNode: "n1", index: 3)
         }
     }
@@ -105,9 +105,9 @@ struct CatalogServicesTests {
 
     @Test func metadata_isValidatedAsInConsul() {
         catalog.node(3, "n1")
-        let refusal = catalog.service(4, "web", on: "n1") { $0.meta = ["consul-x": "1"] }.refusal
+        let errorMessage = catalog.service(4, "web", on: "n1") { $0.meta = ["consul-x": "1"] }.errorMessage
         expectEqual(
-            refusal,
+            errorMessage,
             "failed inserting service: Invalid Service Meta for node n1 and serviceID web: Couldn't load metadata "
                 + "pair " + "('consul-x', '1'): Key prefix 'consul-' is reserved for internal use"
         )
@@ -122,7 +122,7 @@ struct CatalogServicesTests {
             checks: [check]
         )
         expectEqual(
-            catalog.register(3, command).refusal,
+            catalog.register(3, command).errorMessage,
             "failed inserting check on node \"n1\": Missing service registration"
         )
         expect(catalog.store.catalog.nodes.isEmpty)
@@ -160,19 +160,19 @@ struct CatalogServicesTests {
     @Test func cas_comparesTheModifyIndex() throws {
         catalog.node(3, "n1")
         var service = NodeService(id: "web", name: "web")
-        func carryOut(_ verb: String, _ index: UInt64) throws {
-            _ = try catalog.store.carryOut(verb, service, onNode: "n1", index: index)
+        func perform(_ verb: String, _ index: UInt64) throws {
+            _ = try catalog.store.perform(verb, service, onNode: "n1", index: index)
         }
 
-        try carryOut("cas", 4)
+        try perform("cas", 4)
         service.port = 1
-        #expect(throws: StateRefusal.self) { try carryOut("cas", 5) }
+        #expect(throws: StateError.self) { try perform("cas", 5) }
 
         service.indexes.modify = 4
-        try carryOut("cas", 5)
-        #expect(throws: StateRefusal.self) { try carryOut("delete-cas", 6) }
+        try perform("cas", 5)
+        #expect(throws: StateError.self) { try perform("delete-cas", 6) }
 
         service.indexes.modify = 5
-        try carryOut("delete-cas", 6)
+        try perform("delete-cas", 6)
     }
 }

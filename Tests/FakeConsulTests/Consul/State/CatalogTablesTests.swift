@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -22,7 +22,7 @@ struct CatalogTablesTests {
 
     @Test func virtualIPs_countUp_andTheLastFreedComesFirst() {
         var addresses = VirtualIPs()
-        let range = VirtualIPs.standardRange
+        let range = VirtualIPs.defaultRange
         expectEqual(addresses.assign(to: "a", in: range), "240.0.0.1")
         expectEqual(addresses.assign(to: "b", in: range), "240.0.0.2")
         expectEqual(addresses.address(of: "A", in: range), "240.0.0.1")
@@ -51,10 +51,10 @@ struct CatalogTablesTests {
 
     @Test func indexes_neverDecrease() {
         var indexes = CatalogIndexes()
-        indexes.moveService("Web", to: 5)
-        indexes.moveService("web", to: 4)
-        indexes.moveNodes(to: 3)
-        indexes.moveNodes(to: 2)
+        indexes.raiseService("Web", to: 5)
+        indexes.raiseService("web", to: 4)
+        indexes.raiseNodes(to: 3)
+        indexes.raiseNodes(to: 2)
         expectEqual(indexes.service("WEB"), 5)
         expectEqual(indexes.nodes, 3)
 

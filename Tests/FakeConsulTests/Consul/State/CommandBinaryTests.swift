@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -36,7 +36,7 @@ struct CommandBinaryTests {
 
     @Test(arguments: commands)
     func command_roundTrips(_ command: Command) throws {
-        let (copy, before, after) = try Samples.again(command)
+        let (copy, before, after) = try Samples.roundTrip(command)
         expectEqual(before, after)
         // The decoded command has the same description as the original.
         expectEqual("\(copy)", "\(command)")
@@ -44,15 +44,15 @@ struct CommandBinaryTests {
 
     @Test(arguments: commands)
     func truncatedInput_throws_atAnyLength(_ command: Command) {
-        let bytes = command.binaryForm
+        let bytes = command.binaryEncoding
         for count in stride(from: 0, to: bytes.count, by: 3) {
-            #expect(throws: FormatError.self) { try Command(binaryForm: Array(bytes[..<count])) }
+            #expect(throws: FormatError.self) { try Command(binaryEncoding: Array(bytes[..<count])) }
         }
     }
 
     @Test func unknownKinds_areRejected() {
         for bytes: [UInt8] in [[0], [99], [2, 3], [3, 1, 7]] {
-            #expect(throws: FormatError.self) { try Command(binaryForm: bytes) }
+            #expect(throws: FormatError.self) { try Command(binaryEncoding: bytes) }
         }
     }
 
@@ -60,11 +60,11 @@ struct CommandBinaryTests {
         var random = SeededRandom(seed: 7)
         for command in Self.commands {
             for _ in 0..<200 {
-                var bytes = command.binaryForm
+                var bytes = command.binaryEncoding
                 for _ in 0...random.below(3) {
                     bytes[Int(random.below(UInt64(bytes.count)))] = UInt8(random.below(256))
                 }
-                _ = try? Command(binaryForm: bytes)
+                _ = try? Command(binaryEncoding: bytes)
             }
         }
     }

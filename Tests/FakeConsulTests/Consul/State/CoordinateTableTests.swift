@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -70,7 +70,7 @@ struct CoordinateTableTests {
 
     @Test func snapshot_keepsCoordinates() throws {
         test.apply(.coordinates([coordinate(1)]), at: 5)
-        let (snapshot, before, after) = try Samples.again(test.store.snapshot)
+        let (snapshot, before, after) = try Samples.roundTrip(test.store.snapshot)
         expectEqual(before, after)
 
         let other = StateStore()

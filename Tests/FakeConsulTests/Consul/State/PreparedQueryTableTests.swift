@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -24,7 +24,7 @@ struct PreparedQueryTableTests {
     }
 
     private func set(_ query: PreparedQuery, at index: UInt64) -> String? {
-        test.apply(.preparedQuery(.set(query)), at: index).refusal
+        test.apply(.preparedQuery(.set(query)), at: index).errorMessage
     }
 
     private func resolved(_ name: String) throws -> String? {
@@ -43,10 +43,10 @@ struct PreparedQueryTableTests {
         try expectEqual(resolved("geo-x"), "geo-:x")
         try expectEqual(resolved("GEO-DB-1"), "geo-db-:db")
         try expectEqual(resolved("other"), ":any-other")
-        #expect(throws: StateRefusal("prepared query templates can only be resolved up by name, not by ID")) {
+        #expect(throws: StateError("prepared query templates can only be resolved up by name, not by ID")) {
             try resolved(Self.ids[3])
         }
-        #expect(throws: StateRefusal("Missing query ID")) { try resolved("") }
+        #expect(throws: StateError("Missing query ID")) { try resolved("") }
     }
 
     @Test func set_rejectsDuplicateNames() {
@@ -119,7 +119,7 @@ struct PreparedQueryTableTests {
             ("-" + String(repeating: "0", count: 35), "Input (without hyphens) must be even length"),
             (String(repeating: "z", count: 36), "Invalid UUID: encoding/hex: invalid byte: U+007A 'z'"),
         ] {
-            #expect(throws: StateRefusal("failed prepared query lookup: index error: " + words)) { try table.get(id) }
+            #expect(throws: StateError("failed prepared query lookup: index error: " + words)) { try table.get(id) }
         }
     }
 
@@ -137,7 +137,7 @@ struct PreparedQueryTableTests {
         whole.dnsTTL = "10s"
         expectNil(set(whole, at: 5))
 
-        let (snapshot, before, after) = try Samples.again(test.store.snapshot)
+        let (snapshot, before, after) = try Samples.roundTrip(test.store.snapshot)
         expectEqual(before, after)
 
         let other = StateStore()

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -28,7 +28,7 @@ struct StateSnapshotTests {
     }
 
     @Test func restoredStore_returnsTheSameResults() throws {
-        let (snapshot, before, after) = try Samples.again(test.store.snapshot)
+        let (snapshot, before, after) = try Samples.roundTrip(test.store.snapshot)
         expectEqual(before, after)
 
         let other = TestStore()
@@ -52,7 +52,7 @@ struct StateSnapshotTests {
     /// Derived data is not in the records, so it is checked by applying the same commands afterwards.
     @Test func restoredStore_appliesLaterCommandsIdentically() throws {
         let other = TestStore()
-        other.store.restore(try Samples.again(test.store.snapshot).value)
+        other.store.restore(try Samples.roundTrip(test.store.snapshot).value)
 
         for store in [test, other] {
             store.apply(.kv("lock", KVPair(key: "b", session: "s")), at: 10)
@@ -61,7 +61,7 @@ struct StateSnapshotTests {
             store.apply(.deregister(DeregisterCommand(node: "n1")), at: 13)
         }
 
-        expectEqual(test.store.snapshot.binaryForm, other.store.snapshot.binaryForm)
+        expectEqual(test.store.snapshot.binaryEncoding, other.store.snapshot.binaryEncoding)
         expectEqual(other.pair("held")?.session, "")
     }
 
@@ -77,14 +77,16 @@ struct StateSnapshotTests {
     }
 
     @Test func hostileInput_throwsOrReads_andNeverTraps() {
-        let whole = test.store.snapshot.binaryForm
+        let whole = test.store.snapshot.binaryEncoding
         var random = SeededRandom(seed: 3)
         for _ in 0..<1_000 {
             var bytes = whole
             for _ in 0...random.below(3) {
                 bytes[Int(random.below(UInt64(bytes.count)))] = UInt8(random.below(256))
             }
-            _ = try? StateSnapshot(binaryForm: random.below(4) == 0 ? Array(bytes[..<Int(random.below(200))]) : bytes)
+            _ = try? StateSnapshot(
+                binaryEncoding: random.below(4) == 0 ? Array(bytes[..<Int(random.below(200))]) : bytes
+            )
         }
     }
 }

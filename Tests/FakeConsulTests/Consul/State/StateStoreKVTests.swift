@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -71,9 +71,9 @@ struct StateStoreKVTests {
 
     @Test func lock_rejectsUnknownSessions() {
         let test = TestStore()
-        expectEqual(test.apply(.lock(pair("l")), at: 1).refusal, "missing session")
-        expectEqual(test.apply(.lock(pair("l", session: "no")), at: 2).refusal, #"invalid session "no""#)
-        expectEqual(test.apply(.unlock(pair("l")), at: 3).refusal, "missing session")
+        expectEqual(test.apply(.lock(pair("l")), at: 1).errorMessage, "missing session")
+        expectEqual(test.apply(.lock(pair("l", session: "no")), at: 2).errorMessage, #"invalid session "no""#)
+        expectEqual(test.apply(.unlock(pair("l")), at: 3).errorMessage, "missing session")
         expectEqual(test.store.kv.maxIndex, 0)
     }
 

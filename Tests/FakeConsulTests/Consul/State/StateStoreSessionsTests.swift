@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -29,13 +29,13 @@ struct StateStoreSessionsTests {
 
     @Test func creation_needsItsNode_andHealthyChecks() {
         register([check("bad", .critical), check("good", .warning)], at: 1)
-        expectEqual(create("s", node: "x", checks: [], at: 2).refusal, "Missing node registration")
-        expectEqual(create("s", checks: ["no"], at: 3).refusal, "Missing check 'no' registration")
+        expectEqual(create("s", node: "x", checks: [], at: 2).errorMessage, "Missing node registration")
+        expectEqual(create("s", checks: ["no"], at: 3).errorMessage, "Missing check 'no' registration")
         expectEqual(
-            create("s", checks: ["good", "bad"], at: 4).refusal,
+            create("s", checks: ["good", "bad"], at: 4).errorMessage,
             "Check 'bad' is in critical state"
         )
-        expectEqual(create("", checks: [], at: 5).refusal, "Missing session ID")
+        expectEqual(create("", checks: [], at: 5).errorMessage, "Missing session ID")
         expectEqual(create("s", checks: ["good"], at: 6).id, "s")
         expectEqual(test.store.sessions["s"]?.createIndex, 6)
         expectEqual(test.store.sessions.index, 6)

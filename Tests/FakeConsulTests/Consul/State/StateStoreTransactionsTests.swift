@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -145,7 +145,7 @@ struct StateStoreTransactionsTests {
         expectEqual(result.items.count, 4)
         expectEqual(test.store.catalog.service("web", onNode: "n")?.value.service.port, 80)
 
-        guard case .check(let stored) = result.items[2] else { throw StateRefusal("no check") }
+        guard case .check(let stored) = result.items[2] else { throw StateError("no check") }
         expectEqual(stored.indexes, RaftIndexes(create: 2, modify: 2))
     }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -18,9 +18,9 @@ struct StoredFormTests {
         _ values: [Value],
         _ location: SourceLocation = #_sourceLocation
     ) throws {
-        #expect(self.digest(values.flatMap(\.binaryForm)) == digest, sourceLocation: location)
+        #expect(self.digest(values.flatMap(\.binaryEncoding)) == digest, sourceLocation: location)
         for value in values {
-            let (_, before, after) = try Samples.again(value)
+            let (_, before, after) = try Samples.roundTrip(value)
             #expect(before == after, sourceLocation: location)
         }
     }
@@ -37,7 +37,7 @@ struct StoredFormTests {
 
     @Test func raftRecords_keepTheirBytes() throws {
         let configuration = LogEntryBinaryTests.configuration
-        let mark = SnapshotMark(index: 300, term: 3, configuration: configuration, configurationIndex: 2)
+        let mark = RaftSnapshotMeta(index: 300, term: 3, configuration: configuration, configurationIndex: 2)
         try expect("2c7e6fca46182c9a", [mark])
 
         let records: [DurableRecord] = [
@@ -129,23 +129,23 @@ extension Samples {
         catalog.put(node)
         catalog.put(ServiceRecord(node: "n1", service: service))
         catalog.put(check)
-        catalog.indexes.moveNodes(to: 1)
-        catalog.indexes.moveServices(to: 2)
-        catalog.indexes.moveChecks(to: 3)
-        catalog.indexes.moveServiceExtinction(to: 4)
-        catalog.indexes.moveNodeExtinction(to: 5)
-        catalog.indexes.moveNode("n1", to: 6)
-        catalog.indexes.moveService("web", to: 7)
-        catalog.indexes.moveKind(.connectProxy, to: 8)
+        catalog.indexes.raiseNodes(to: 1)
+        catalog.indexes.raiseServices(to: 2)
+        catalog.indexes.raiseChecks(to: 3)
+        catalog.indexes.raiseServiceExtinction(to: 4)
+        catalog.indexes.raiseNodeExtinction(to: 5)
+        catalog.indexes.raiseNode("n1", to: 6)
+        catalog.indexes.raiseService("web", to: 7)
+        catalog.indexes.raiseKind(.connectProxy, to: 8)
         catalog.kindNames.insert("web", kind: .connectProxy, index: 9)
 
         for name in ["a", "b", "c"] {
-            _ = catalog.virtualIPs.assign(to: name, in: VirtualIPs.standardRange)
+            _ = catalog.virtualIPs.assign(to: name, in: VirtualIPs.defaultRange)
         }
 
         catalog.virtualIPs.free("b")
         catalog.mesh.manualVIPs.set(["1.1.1.1"], of: "a")
-        catalog.mesh.manualVIPs.move(to: 10)
+        catalog.mesh.manualVIPs.raiseIndex(to: 10)
         let link = MeshLink(upstream: "u", downstream: "d", references: ["y", "x"], indexes: indexes)
         catalog.mesh.topology.insert(link, index: 11)
         let mapping = GatewayService(

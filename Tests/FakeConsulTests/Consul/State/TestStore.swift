@@ -71,8 +71,8 @@ extension CommandResult {
         }
     }
 
-    var refusal: String? {
-        if case .refused(let message) = self {
+    var errorMessage: String? {
+        if case .rejected(let message) = self {
             message
         } else {
             nil

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -17,9 +17,9 @@ struct ConnectCAEndpointTests {
     }
 
     @Test func firstLeader_createsARoot() throws {
-        let answer = world.send("GET", "/v1/connect/ca/roots")
-        expectEqual(answer.status, .ok)
-        expectEqual(answer.headers[.consulKnownLeader], "true")
+        let response = world.send("GET", "/v1/connect/ca/roots")
+        expectEqual(response.status, .ok)
+        expectEqual(response.headers[.consulKnownLeader], "true")
 
         let roots = try roots()
         let root = try require(roots["Roots"]?.elements.first)
@@ -38,9 +38,9 @@ struct ConnectCAEndpointTests {
     }
 
     @Test func roots_areAvailableAsPEM() throws {
-        let answer = world.send("GET", "/v1/connect/ca/roots?pem=true")
-        expectEqual(answer.headers[.contentType], "application/pem-certificate-chain")
-        _ = try Certificate(pem: answer.text)
+        let response = world.send("GET", "/v1/connect/ca/roots?pem=true")
+        expectEqual(response.headers[.contentType], "application/pem-certificate-chain")
+        _ = try Certificate(pem: response.text)
         let refused = world.text("GET", "/v1/connect/ca/roots?pem=maybe")
         expect(refused == (400, "The 'pem' query parameter must be a boolean value"))
     }
@@ -50,9 +50,9 @@ struct ConnectCAEndpointTests {
     }
 
     @Test func configuration_usesTheBuiltInProvider() {
-        let answer = world.send("GET", "/v1/connect/ca/configuration")
-        expectNil(answer.headers[.consulIndex])
-        let text = answer.text
+        let response = world.send("GET", "/v1/connect/ca/configuration")
+        expectNil(response.headers[.consulIndex])
+        let text = response.text
         expect(text, contains: #""Provider": "consul""#)
         expect(text, contains: #""LeafCertTTL": "72h""#)
         expect(text, contains: #""State": null"#)
@@ -131,10 +131,10 @@ struct ConnectCAEndpointTests {
 
     @Test func requests_areRejected_withoutConnect() throws {
         let world = try TestWorld(json: #"{"connect":{"enabled":false}}"#)
-        let refusal = (500, "Connect must be enabled in order to use this endpoint")
-        expect(world.text("GET", "/v1/connect/ca/roots") == refusal)
-        expect(world.text("GET", "/v1/connect/ca/configuration") == refusal)
-        expect(world.text("PUT", "/v1/connect/ca/configuration", "{}") == refusal)
+        let error = (500, "Connect must be enabled in order to use this endpoint")
+        expect(world.text("GET", "/v1/connect/ca/roots") == error)
+        expect(world.text("GET", "/v1/connect/ca/configuration") == error)
+        expect(world.text("PUT", "/v1/connect/ca/configuration", "{}") == error)
     }
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -25,7 +25,7 @@ struct ConsulCAProviderTests {
     @Test func root_matchesConsulsFormat() throws {
         let root = try Certificate(pem: state.rootCert)
         expect(root.isSigned(by: root.publicKey))
-        expect(root.isAuthority)
+        expect(root.isCA)
         expectNil(root.pathLength)
         expectEqual(root.serialNumber, [7])
         expect(root.subject.commonName, hasPrefix: "pri-")
@@ -35,7 +35,7 @@ struct ConsulCAProviderTests {
         expectEqual(root.notAfter, now + 87600 * 3600)
         expectEqual(root.subjectKeyID, SHA256.hash(root.publicKey.info))
         expectEqual(root.authorityKeyID, root.subjectKeyID)
-        expectEqual(root.keyUsage, [.certificateSigning, .listSigning, .digitalSignature])
+        expectEqual(root.keyUsage, [.certificateSigning, .crlSigning, .digitalSignature])
 
         let told = try CARoot(pem: state.rootCert, provider: "consul", clusterID: clusterID)
         expectEqual(told.name, "Consul CA Primary Cert")
@@ -61,7 +61,7 @@ struct ConsulCAProviderTests {
         expectEqual(leaf.alternativeNames.uris, [uri])
         expectEqual(leaf.alternativeNames.dnsNames, ["a.b"])
         expectEqual(leaf.authorityKeyID, root.subjectKeyID)
-        expect(!leaf.isAuthority)
+        expect(!leaf.isCA)
     }
 
     @Test func newRoot_isTrustedThroughTheOldOne() throws {
@@ -83,7 +83,7 @@ struct ConsulCAProviderTests {
         expectEqual(bridge.publicKey, newRoot.publicKey)
         expectEqual(bridge.subjectKeyID, newRoot.subjectKeyID)
         expectEqual(bridge.notAfter - bridge.notBefore, 7 * 86_400)
-        expect(bridge.isAuthority)
+        expect(bridge.isCA)
     }
 
     @Test func secondary_getsAnIntermediateWithPathLengthZero() throws {
@@ -98,7 +98,7 @@ struct ConsulCAProviderTests {
         expect(request.isSigned)
 
         let signed = try provider.signIntermediate(request, by: state, serial: 11, at: now)
-        expect(signed.isAuthority)
+        expect(signed.isCA)
         expectEqual(signed.pathLength, 0)
 
         let ready = try secondary.settingIntermediate(signed.pem, root: state.rootCert, of: asking)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -10,7 +10,7 @@ struct LeafCertificatesTests {
         let world = try TestWorld(json: #"{"connect":{"enabled":false}}"#)
         let leaves = LeafCertificates(of: world.cluster.agents[0], in: world.cluster)
         let request = LeafRequest(service: "web", options: QueryOptions(datacenter: "dc1"))
-        _ = leaves.asked(for: request.key, at: world.cluster.now)
+        _ = leaves.access(for: request.key, at: world.cluster.now)
         leaves.refresh(request, revalidates: true)
         world.advance(by: .seconds(1))
         expectEqual(leaves[request.key]?.lastError, .connectNotEnabled)

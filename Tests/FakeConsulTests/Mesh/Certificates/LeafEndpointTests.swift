@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -23,17 +23,17 @@ struct LeafEndpointTests {
     }
 
     @Test func roots_areThoseOfTheServers() {
-        let answer = world.send("GET", "/v1/agent/connect/ca/roots")
-        expectEqual(answer.body, world.send("GET", "/v1/connect/ca/roots").body)
-        expect(answer.headers[.cache] != nil)
+        let response = world.send("GET", "/v1/agent/connect/ca/roots")
+        expectEqual(response.body, world.send("GET", "/v1/connect/ca/roots").body)
+        expect(response.headers[.cache] != nil)
         expectEqual(world.send("GET", "/v1/agent/connect/ca/roots").headers[.cache], "HIT")
     }
 
     @Test func leaf_isSignedByTheActiveRoot() throws {
-        let answer = world.send("GET", path)
-        let leaf = try leaf(answer)
-        expectEqual(answer.headers[.cache], "MISS")
-        expectEqual(answer.headers[.consulIndex], index(of: leaf))
+        let response = world.send("GET", path)
+        let leaf = try leaf(response)
+        expectEqual(response.headers[.cache], "MISS")
+        expectEqual(response.headers[.consulIndex], index(of: leaf))
         expectEqual(leaf["Service"]?.text, "web")
 
         let certificate = try Certificate(pem: leaf["CertPEM"]?.text ?? "")
@@ -68,8 +68,8 @@ struct LeafEndpointTests {
 
         while renewed == nil, world.now - start < .seconds(72 * 3600) {
             let id = world.submit("GET", "\(path)?index=\(index)&wait=600s")
-            let (answer, _) = try require(world.answer(to: id, within: .seconds(700)))
-            let found = try leaf(answer)
+            let (response, _) = try require(world.takeResponse(to: id, within: .seconds(700)))
+            let found = try leaf(response)
             if self.index(of: found) != index {
                 renewed = found
             }
@@ -87,10 +87,10 @@ struct LeafEndpointTests {
         let body = #"{"Provider":"consul","Config":{"PrivateKeyBits":384}}"#
         world.write("/v1/connect/ca/configuration", body)
         let start = world.now
-        let (answer, at) = try require(world.answer(to: id, within: .seconds(60)))
+        let (response, at) = try require(world.takeResponse(to: id, within: .seconds(60)))
         expectAtMost(at - start, .seconds(30))
 
-        let second = try leaf(answer)
+        let second = try leaf(response)
         expectNotEqual(second["ModifyIndex"], first["ModifyIndex"])
 
         // The leaf, and the new root cross-signed by the old one.

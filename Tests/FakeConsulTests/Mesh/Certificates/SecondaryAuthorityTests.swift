@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -31,7 +31,7 @@ struct SecondaryAuthorityTests {
         expectAtLeast(chain.count, 2)
 
         let issuer = try require(chain.dropFirst().first { chain[0].isSigned(by: $0.publicKey) })
-        expect(issuer.isAuthority)
+        expect(issuer.isCA)
         expectEqual(issuer.pathLength, 0)
         expect(issuer.isSigned(by: root.publicKey))
         expect(chain[0].alternativeNames.uris[0], contains: "/dc/dc2/svc/web")

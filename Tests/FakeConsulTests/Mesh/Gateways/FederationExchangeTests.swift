@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -20,12 +20,12 @@ struct FederationExchangeTests {
 
     @Test func ownGateways_areWrittenInThePrimary_andAgainAfterAFailure() {
         primary.federationStates = .success([])
-        primary.refusal = .noPathToDatacenter
-        let duty = FederationExchange(of: leader, with: primary)
-        leader.begin(duty)
+        primary.error = .noPathToDatacenter
+        let routine = FederationExchange(of: leader, with: primary)
+        leader.begin(routine)
         expect(primary.written.isEmpty)
 
-        primary.refusal = nil
+        primary.error = nil
         leader.advance(by: .seconds(60))
         expectEqual(primary.written.map(\.datacenter), ["dc2"])
     }

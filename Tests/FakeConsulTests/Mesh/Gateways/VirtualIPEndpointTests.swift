@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -13,8 +13,8 @@ struct VirtualIPEndpointTests {
     }
 
     private func assign(_ body: String) -> (status: Int, text: String) {
-        let answer = world.text("PUT", "/v1/internal/service-virtual-ip", body)
-        return (answer.status, answer.text.filter { $0 != " " && $0 != "\n" })
+        let response = world.text("PUT", "/v1/internal/service-virtual-ip", body)
+        return (response.status, response.text.filter { $0 != " " && $0 != "\n" })
     }
 
     private func registerNative(_ name: String) {

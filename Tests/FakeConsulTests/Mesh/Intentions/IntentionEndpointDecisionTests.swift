@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -14,16 +14,16 @@ struct IntentionEndpointDecisionTests {
 
     private func authorize(_ uri: String, target: String = "db") -> (status: Int, text: String) {
         let body = #"{"Target":"\#(target)","ClientCertURI":"\#(uri)","ClientCertSerial":"1"}"#
-        let answer = world.text("POST", "/v1/agent/connect/authorize", body)
-        return (answer.status, answer.text.replacing("\n", with: "").replacing("    ", with: ""))
+        let response = world.text("POST", "/v1/agent/connect/authorize", body)
+        return (response.status, response.text.replacing("\n", with: "").replacing("    ", with: ""))
     }
 
     @Test func decision_namesTheIntention() {
         let body = #"{"Action":"deny"}"#
         world.write("/v1/connect/intentions/exact?source=web&destination=db", body)
-        let answer = authorize("spiffe://x/ns/default/dc/dc1/svc/web")
+        let response = authorize("spiffe://x/ns/default/dc/dc1/svc/web")
         expectEqual(
-            answer.text,
+            response.text,
             #"{"Authorized": false,"Reason": "Matched L4 intention: default/web =\u003e default/db "#
                 + #"(Precedence: 9, Action: DENY)"}"#
         )
@@ -40,9 +40,9 @@ struct IntentionEndpointDecisionTests {
         ("spiffe://x/agent/client/dc/dc1/id/n", "ClientCertURI not a valid Service identifier"),
     ])
     func uri_isRejected(_ uri: String, _ message: String) {
-        let answer = authorize(uri)
-        expectEqual(answer.status, 400)
-        expectEqual(answer.text, message)
+        let response = authorize(uri)
+        expectEqual(response.status, 400)
+        expectEqual(response.text, message)
     }
 
     @Test func secondResponse_comesFromTheCache() {

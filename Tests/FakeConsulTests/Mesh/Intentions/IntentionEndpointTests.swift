@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -105,15 +105,15 @@ struct IntentionEndpointTests {
         ("/exact?source=x/a&destination=b", #"Invalid SourceNS "x": Namespaces is a Consul Enterprise feature"#),
     ])
     func read_isRejected(_ target: String, _ message: String) {
-        let answer = world.text("GET", path + target)
-        expectEqual(answer.status, 500)
-        expectEqual(answer.text, message)
+        let response = world.text("GET", path + target)
+        expectEqual(response.status, 500)
+        expectEqual(response.text, message)
     }
 
     @Test func id_mustBeAUUID() {
-        let answer = world.text("GET", path + "/short")
-        expectEqual(answer.status, 400)
-        expectEqual(answer.text, "failed config entry lookup: index error: UUID must be 36 characters")
+        let response = world.text("GET", path + "/short")
+        expectEqual(response.status, 400)
+        expectEqual(response.text, "failed config entry lookup: index error: UUID must be 36 characters")
         expectEqual(
             world.text("DELETE", path + "/short").text,
             "Intention lookup failed: failed config entry lookup: index error: UUID must be 36 characters"
@@ -130,13 +130,13 @@ struct IntentionEndpointTests {
     @Test func legacyIntention_isUpdatedAndDeleted() throws {
         let id = create(#"{"SourceName":"web","DestinationName":"db","Action":"allow","Meta":{"a":"b"}}"#)
         world.advance(by: .seconds(5))
-        let answer = world.text(
+        let response = world.text(
             "PUT",
             "\(path)/\(id)",
             #"{"SourceName":"web","DestinationName":"db","Action":"deny","Description":"d"}"#
         )
-        expectEqual(answer.status, 200)
-        expect(answer.text.contains(id))
+        expectEqual(response.status, 200)
+        expect(response.text.contains(id))
 
         let found = try world.json("\(path)/\(id)")
         expectEqual(found["Action"]?.text, "deny")
@@ -226,9 +226,9 @@ struct IntentionEndpointTests {
             ("GET", "\(path)/check?source=a&destination=b"),
             ("POST", path),
         ] {
-            let answer = world.text(method, target, method == "POST" ? "{}" : "")
-            expectEqual(answer.status, 500)
-            expectEqual(answer.text, "Connect must be enabled in order to use this endpoint")
+            let response = world.text(method, target, method == "POST" ? "{}" : "")
+            expectEqual(response.status, 500)
+            expectEqual(response.text, "Connect must be enabled in order to use this endpoint")
         }
     }
 }

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
 
 struct PeeringEndpointTests {
     private func token(_ world: TestWorld, _ name: String = "other") throws -> PeeringToken {
-        let answer = world.text("POST", "/v1/peering/token", #"{"PeerName":"\#(name)"}"#)
-        expectEqual(answer.status, 200)
-        let json = try require(JSONValue.reading(Array(answer.text.utf8)))
+        let response = world.text("POST", "/v1/peering/token", #"{"PeerName":"\#(name)"}"#)
+        expectEqual(response.status, 200)
+        let json = try require(JSONValue.reading(Array(response.text.utf8)))
         return try PeeringToken(encoded: json["PeeringToken"]?.text ?? "")
     }
 
@@ -21,7 +21,7 @@ struct PeeringEndpointTests {
         expectEqual(token.datacenter, "dc1")
         expectEqual(token.partition, "default")
         expectNil(token.manualServerAddresses)
-        try expectEqual(token.caPems?.map { try Certificate(pem: $0).isAuthority }, [true])
+        try expectEqual(token.caPems?.map { try Certificate(pem: $0).isCA }, [true])
 
         let read = world.text("GET", "/v1/peering/other").text
         expect(read, contains: #""State": "PENDING""#)
@@ -60,10 +60,10 @@ struct PeeringEndpointTests {
         let world = try TestWorld(json: #"{"ports":{"grpc_tls":8503}}"#)
         let token = try token(world)
         let body = #"{"PeerName":"self","PeeringToken":"\#(token.encoded)"}"#
-        let answer = world.text("POST", "/v1/peering/establish", body)
-        expectEqual(answer.status, 500)
+        let response = world.text("POST", "/v1/peering/establish", body)
+        expectEqual(response.status, 500)
         expect(
-            answer.text,
+            response.text,
             hasPrefix: "cannot create a peering within the same cluster \"server.dc1.peering."
         )
     }
@@ -78,12 +78,12 @@ struct PeeringEndpointTests {
         let body = #"{"PeerName":"far","PeeringToken":"\#(token.encoded)"}"#
         let start = world.now
         let id = world.submit("POST", "/v1/peering/establish", body: Array(body.utf8))
-        let (answer, at) = try require(world.answer(to: id, within: .seconds(10)))
+        let (response, at) = try require(world.takeResponse(to: id, within: .seconds(10)))
         expectAtLeast(at - start, .seconds(3))
         expectLessThan(at - start, .milliseconds(3200))
-        expectEqual(answer.status, .serviceUnavailable)
+        expectEqual(response.status, .serviceUnavailable)
 
-        let text = answer.text
+        let text = response.text
         expect(
             text.contains(
                 "errors occurred:\n\t* failed to exchange peering secret through address "
@@ -103,9 +103,9 @@ struct PeeringEndpointTests {
             ("DELETE", "/v1/peering/a"),
         ] {
             // gRPC retries reads for up to twelve seconds.
-            let answer = world.answer(to: world.submit(method, path), within: .seconds(12))?.0
-            expectEqual(answer?.status, .internalServerError)
-            let text = answer.map { $0.text }
+            let response = world.takeResponse(to: world.submit(method, path), within: .seconds(12))?.0
+            expectEqual(response?.status, .internalServerError)
+            let text = response.map { $0.text }
             expectEqual(text, "peering must be enabled to use this endpoint")
         }
     }
@@ -137,12 +137,12 @@ struct PeeringEndpointTests {
 
         let waiting = harness.submit("GET", "/v1/peerings", at: survivor.name)
         harness.advance(by: .seconds(20))
-        expectNil(harness.answers[waiting])
+        expectNil(harness.responses[waiting])
 
         for agent in others {
             harness.cluster.restart(agent)
         }
 
-        expectEqual(harness.answer(to: waiting, within: .seconds(60))?.response.status, .ok)
+        expectEqual(harness.takeResponse(to: waiting, within: .seconds(60))?.response.status, .ok)
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -39,27 +39,27 @@ struct PeeringExportTests {
     @Test func export_sendsOneChangedServiceAtATime() {
         var export = PeeringExport()
         register(NodeService(id: "web", name: "web"), index: 1)
-        export.look(at: ["api", "web"], in: store)
-        expectEqual(services(export.begin()), ["all: api web", "api 0", "web 1"])
+        export.checkForChanges(inServices: ["api", "web"], in: store)
+        expectEqual(services(export.takeBatch()), ["all: api web", "api 0", "web 1"])
 
         register(NodeService(id: "web2", name: "web"), index: 2)
-        export.look(at: ["web"], in: store)
-        expectNil(export.begin())
+        export.checkForChanges(inServices: ["web"], in: store)
+        expectNil(export.takeBatch())
 
         export.isSending = false
-        expectEqual(services(export.begin()), ["all: web", "web 2"])
+        expectEqual(services(export.takeBatch()), ["all: web", "web 2"])
 
         export.isSending = false
-        export.look(at: ["web"], in: store)
-        export.look(atServers: ["a:1"])
-        export.look(atServers: ["a:1"])
-        expectEqual(services(export.begin()), ["a:1"])
+        export.checkForChanges(inServices: ["web"], in: store)
+        export.checkForChanges(inServers: ["a:1"])
+        export.checkForChanges(inServers: ["a:1"])
+        expectEqual(services(export.takeBatch()), ["a:1"])
 
-        var anew = export.anew
-        expectEqual(anew.services, ["web"])
+        var restarted = export.restarted
+        expectEqual(restarted.services, ["web"])
 
-        anew.look(at: ["web"], in: store)
-        expectEqual(services(anew.begin()), ["all: web", "web 2"])
+        restarted.checkForChanges(inServices: ["web"], in: store)
+        expectEqual(services(restarted.takeBatch()), ["all: web", "web 2"])
     }
 
     @Test func export_skipsChangesThatPeersCannotSee() {
@@ -70,14 +70,14 @@ struct PeeringExportTests {
             index: 1
         )
 
-        export.look(at: ["web"], in: store)
-        _ = export.begin()
+        export.checkForChanges(inServices: ["web"], in: store)
+        _ = export.takeBatch()
         export.isSending = false
 
         // One of two checks gets worse, but the other already had that status.
         register(NodeService(id: "web", name: "web"), checks: [("a", .warning)], index: 2)
-        export.look(at: ["web"], in: store)
-        expectNil(export.begin())
+        export.checkForChanges(inServices: ["web"], in: store)
+        expectNil(export.takeBatch())
     }
 
     @Test(

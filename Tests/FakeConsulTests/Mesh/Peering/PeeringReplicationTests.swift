@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -46,18 +46,18 @@ struct PeeringReplicationTests {
         try peers.establish()
         try peers.register("web", at: "10.0.0.1", check: "passing")
         try peers.export(["web"])
-        let answer = peers.world.submit("GET", "/v1/health/service/web?peer=one", at: peers.second)
-        let index = try require(peers.world.answer(to: answer)?.headers[.consulIndex])
+        let response = peers.world.submit("GET", "/v1/health/service/web?peer=one", at: peers.second)
+        let index = try require(peers.world.takeResponse(to: response)?.headers[.consulIndex])
         let waiting = peers.world.submit(
             "GET",
             "/v1/health/service/web?peer=one&index=\(index)",
             at: peers.second
         )
-        expectNil(peers.world.answer(to: waiting))
+        expectNil(peers.world.takeResponse(to: waiting))
 
         try peers.register("web", at: "10.0.0.1", check: "critical")
         peers.world.advance(by: .seconds(1))
-        let woken = try require(peers.world.answer(to: waiting))
+        let woken = try require(peers.world.takeResponse(to: waiting))
         expect(woken.text, contains: "critical")
         try expect(peers.health("web", "&passing").isEmpty)
     }
@@ -185,11 +185,11 @@ struct PeeringReplicationTests {
         try peers.export(["web"])
         let body = #"{"Name":"q","Service":{"Service":"web","Failover":{"Targets":[{"Peer":"one"}]}}}"#
         _ = try peers.world.json("POST", "/v1/query", body, at: peers.second)
-        let answer = try peers.world.json("GET", "/v1/query/q/execute", at: peers.second)
-        expectEqual(answer["Nodes"]?.elements.count, 1)
-        expectEqual(answer["Failovers"], .number("1"))
-        expectEqual(answer["Datacenter"]?.text, "")
-        expectEqual(answer["PeerName"]?.text, "one")
+        let response = try peers.world.json("GET", "/v1/query/q/execute", at: peers.second)
+        expectEqual(response["Nodes"]?.elements.count, 1)
+        expectEqual(response["Failovers"], .number("1"))
+        expectEqual(response["Datacenter"]?.text, "")
+        expectEqual(response["PeerName"]?.text, "one")
     }
 
     @Test func dns_findsWhatPeersExport() throws {
@@ -197,21 +197,21 @@ struct PeeringReplicationTests {
         try peers.register("web", at: "10.0.0.1", check: "passing")
         try peers.export(["web"])
         let second = peers.second
-        let found = try require(peers.world.askDNS("web.service.one.peer.consul", at: second))
+        let found = try require(peers.world.queryDNS("web.service.one.peer.consul", at: second))
         expectEqual(found.answers, ["web.service.one.peer.consul. 0 A 10.0.0.1"])
 
-        let node = try require(peers.world.askDNS("n-web.node.one.peer.consul", at: second))
+        let node = try require(peers.world.queryDNS("n-web.node.one.peer.consul", at: second))
         expectEqual(node.answers, ["n-web.node.one.peer.consul. 0 A 10.0.0.1"])
 
-        let ports = try require(peers.world.askDNS("web.service.one.peer.consul", .srv, at: second))
+        let ports = try require(peers.world.queryDNS("web.service.one.peer.consul", .srv, at: second))
         expectEqual(
             ports.answers,
             ["web.service.one.peer.consul. 0 SRV 1 1 80 n-web.node.one.peer.consul."]
         )
-        expectEqual(peers.world.askDNS("web.service.consul", at: second)?.code, .nameError)
+        expectEqual(peers.world.queryDNS("web.service.consul", at: second)?.code, .nameError)
 
         try peers.register("web", at: "10.0.0.1", check: "critical")
-        expectEqual(peers.world.askDNS("web.service.one.peer.consul", at: second)?.code, .nameError)
+        expectEqual(peers.world.queryDNS("web.service.one.peer.consul", at: second)?.code, .nameError)
     }
 
     @Test func replication_continues_whenTheExportersLeaderCrashes() throws {

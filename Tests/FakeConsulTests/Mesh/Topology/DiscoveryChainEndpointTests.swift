@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -14,8 +14,8 @@ struct DiscoveryChainEndpointTests {
     }
 
     private func put(_ body: String) -> String {
-        let answer = world.text("PUT", "/v1/config", body)
-        return answer.status == 200 ? "ok" : answer.text
+        let response = world.text("PUT", "/v1/config", body)
+        return response.status == 200 ? "ok" : response.text
     }
 
     private func http(_ services: String...) {
@@ -137,11 +137,11 @@ struct DiscoveryChainEndpointTests {
         let index = world.index("/v1/discovery-chain/a") ?? 0
         let waiting = world.submit("GET", "/v1/discovery-chain/a?index=\(index)&wait=10s")
         _ = put(#"{"Kind":"service-resolver","Name":"c"}"#)
-        expectNil(world.answer(to: waiting, within: .milliseconds(100)))
+        expectNil(world.takeResponse(to: waiting, within: .milliseconds(100)))
 
         _ = put(#"{"Kind":"service-resolver","Name":"b","ConnectTimeout":"9s"}"#)
-        let answer = world.answer(to: waiting, within: .milliseconds(100))
-        let body = String(decoding: answer?.0.body ?? [], as: UTF8.self)
+        let response = world.takeResponse(to: waiting, within: .milliseconds(100))
+        let body = String(decoding: response?.0.body ?? [], as: UTF8.self)
         expect(body, contains: "9s")
     }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -114,14 +114,14 @@ struct UIMeshEndpointTests {
         ("/gateway-intentions/", "Missing gateway name"),
     ])
     func read_isRejected(_ target: String, _ message: String) {
-        let answer = world.text("GET", "/v1/internal/ui" + target)
-        expectEqual(answer.status, 400)
-        expectEqual(answer.text, message)
+        let response = world.text("GET", "/v1/internal/ui" + target)
+        expectEqual(response.status, 400)
+        expectEqual(response.text, message)
     }
 
     @Test func apiGateway_withoutAnEntry_isAnError() {
-        let answer = world.text("GET", "/v1/internal/ui/service-topology/gw?kind=api-gateway")
-        expectEqual(answer.status, 500)
-        expectEqual(answer.text, "not an APIGateway")
+        let response = world.text("GET", "/v1/internal/ui/service-topology/gw?kind=api-gateway")
+        expectEqual(response.status, 500)
+        expectEqual(response.text, "not an APIGateway")
     }
 }

@@ -39,7 +39,7 @@ struct Stopwatch {
     }
 
     /// Records the current time, unless this agent has already made this observation.
-    mutating func note(_ what: String, _ whom: Int = 0, ifTrue isSeen: Bool = true) {
+    mutating func record(_ what: String, _ whom: Int = 0, ifTrue isSeen: Bool = true) {
         guard isSeen, seen[what]?[whom] == nil else { return }
         seen[what, default: [:]][whom] = lab.now - start
     }

@@ -22,10 +22,10 @@ extension MeasuredEvent {
         var watch = Stopwatch(lab)
         lab.wait(.seconds(60)) {
             let leader = lab.agreedLeader(of: Array(lab.servers))
-            watch.note("leaderOnServers", ifTrue: leader != nil)
+            watch.record("leaderOnServers", ifTrue: leader != nil)
             guard let leader else { return false }
 
-            watch.note(
+            watch.record(
                 "all",
                 ifTrue: lab.allSeeAllAlive && lab.agents.allSatisfy { lab.serfHealth(of: $0, at: leader) == .passing }
             )
@@ -56,12 +56,12 @@ extension MeasuredEvent {
             lab.wait(.seconds(90)) {
                 for server in survivors {
                     let seen = lab.leader(seenBy: server)
-                    watch.note("blind", server, ifTrue: seen == nil)
-                    watch.note("sees", server, ifTrue: seen != nil && seen != leader)
+                    watch.record("blind", server, ifTrue: seen == nil)
+                    watch.record("sees", server, ifTrue: seen != nil && seen != leader)
                 }
 
                 let agreed = lab.agreedLeader(of: survivors)
-                watch.note("newLeader", ifTrue: agreed != nil && agreed != leader)
+                watch.record("newLeader", ifTrue: agreed != nil && agreed != leader)
                 return watch.has("newLeader")
             }
 
@@ -119,13 +119,13 @@ extension MeasuredEvent {
         var watch = Stopwatch(lab)
         lab.world.send("PUT", "/v1/agent/leave", at: leader) {
             if $0 != nil {
-                watch.note("answered")
+                watch.record("answered")
             }
         }
 
         lab.wait(.seconds(30), every: .milliseconds(2)) {
             let agreed = lab.agreedLeader(of: survivors)
-            watch.note("newLeader", ifTrue: agreed != nil && agreed != leader)
+            watch.record("newLeader", ifTrue: agreed != nil && agreed != leader)
             return watch.has("newLeader") && (watch.has("answered") || lab.now - watch.start > .seconds(20))
         }
 
@@ -143,10 +143,10 @@ extension MeasuredEvent {
 
         var watch = Stopwatch(lab)
         lab.world.send("PUT", "/v1/kv/x", "1", at: leader) {
-            watch.note("writeRefused", ifTrue: $0?.status.code == 500)
+            watch.record("writeRefused", ifTrue: $0?.status.code == 500)
         }
         lab.wait(.seconds(20), every: .milliseconds(5)) {
-            watch.note("stepDown", ifTrue: lab.leader(seenBy: leader) == nil)
+            watch.record("stepDown", ifTrue: lab.leader(seenBy: leader) == nil)
             return watch.has("stepDown") && watch.has("writeRefused")
         }
 

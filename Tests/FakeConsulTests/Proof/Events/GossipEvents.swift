@@ -49,7 +49,7 @@ extension MeasuredEvent {
             let isServer = target < lab.serverCount
             lab.wait(.seconds(isServer ? 30 : 15)) {
                 for observer in observers {
-                    watch.note("failed", observer, ifTrue: lab.isLost(target, for: observer))
+                    watch.record("failed", observer, ifTrue: lab.isLost(target, for: observer))
                 }
 
                 guard let leader = lab.leader,
@@ -58,13 +58,13 @@ extension MeasuredEvent {
                     return false
                 }
 
-                watch.note("critical", ifTrue: lab.serfHealth(of: target, at: leader) == .critical)
+                watch.record("critical", ifTrue: lab.serfHealth(of: target, at: leader) == .critical)
                 if !isServer {
                     return watch.has("critical") && watch.has("failed", observers.count)
                 }
 
                 let isGone = !lab.isInCatalog(target, at: leader)
-                watch.note("left", ifTrue: isGone && lab.status(of: target, seenBy: leader) == .left)
+                watch.record("left", ifTrue: isGone && lab.status(of: target, seenBy: leader) == .left)
                 return watch.has("left")
             }
 
@@ -95,10 +95,10 @@ extension MeasuredEvent {
         let observers = lab.agents.filter { $0 != client }
         lab.wait(.seconds(60)) {
             for observer in observers {
-                watch.note("alive", observer, ifTrue: lab.status(of: client, seenBy: observer) == .alive)
+                watch.record("alive", observer, ifTrue: lab.status(of: client, seenBy: observer) == .alive)
             }
             guard let leader = lab.leader else { return false }
-            watch.note("passing", ifTrue: lab.serfHealth(of: client, at: leader) == .passing)
+            watch.record("passing", ifTrue: lab.serfHealth(of: client, at: leader) == .passing)
             return watch.has("alive", observers.count) && watch.has("passing")
         }
 
@@ -111,14 +111,14 @@ extension MeasuredEvent {
         var watch = Stopwatch(lab)
         lab.world.send("PUT", "/v1/agent/leave", at: client) {
             if $0 != nil {
-                watch.note("answered")
+                watch.record("answered")
             }
         }
 
         lab.wait(.seconds(20)) {
             guard let leader = lab.leader else { return false }
-            watch.note("left", ifTrue: lab.status(of: client, seenBy: leader) == .left)
-            watch.note("gone", ifTrue: !lab.isInCatalog(client, at: leader))
+            watch.record("left", ifTrue: lab.status(of: client, seenBy: leader) == .left)
+            watch.record("gone", ifTrue: !lab.isInCatalog(client, at: leader))
             return watch.has("left") && watch.has("gone") && watch.has("answered")
         }
 
@@ -151,10 +151,10 @@ extension MeasuredEvent {
         lab.start(server)
         var watch = Stopwatch(lab)
         lab.wait(.seconds(40), every: .milliseconds(100)) {
-            watch.note("voter", ifTrue: lab.isVoter(server))
+            watch.record("voter", ifTrue: lab.isVoter(server))
             guard watch.has("voter") else { return false }
-            let health = lab.ask("GET", "/v1/operator/autopilot/health", at: leader)
-            watch.note("tolerance", ifTrue: health.text.contains(#""FailureTolerance":1"#))
+            let health = lab.request("GET", "/v1/operator/autopilot/health", at: leader)
+            watch.record("tolerance", ifTrue: health.text.contains(#""FailureTolerance":1"#))
             return watch.has("tolerance")
         }
 

@@ -25,7 +25,7 @@ extension MeasuredEvent {
         var watch = Stopwatch(lab)
         lab.world.send("PUT", "/v1/agent/service/register", #"{"Name":"web"}"#, at: client) { _ in }
         lab.wait(.seconds(10), every: .milliseconds(5)) {
-            watch.note("visible", ifTrue: lab.hasService("web", of: client, at: follower))
+            watch.record("visible", ifTrue: lab.hasService("web", of: client, at: follower))
             return watch.has("visible")
         }
 
@@ -35,10 +35,10 @@ extension MeasuredEvent {
     private static let catalogDeregistration = MeasuredEvent(name: "catalog-deregister", multipliers: [1]) { seed, _ in
         let lab = settled(seed)
         let client = lab.clients.lowerBound
-        _ = lab.ask("PUT", "/v1/agent/service/register", #"{"Name":"web"}"#, at: client)
+        _ = lab.request("PUT", "/v1/agent/service/register", #"{"Name":"web"}"#, at: client)
         lab.run(for: .seconds(1 + Int(seed % 60)))
         let node = lab.cluster.agents[client].identity.nodeName
-        _ = lab.ask("PUT", "/v1/catalog/deregister", #"{"Node":"\#(node)","ServiceID":"web"}"#, at: 0)
+        _ = lab.request("PUT", "/v1/catalog/deregister", #"{"Node":"\#(node)","ServiceID":"web"}"#, at: 0)
         guard let leader = lab.leader, !lab.hasService("web", of: client, at: leader) else { return [:] }
 
         return [
@@ -53,7 +53,7 @@ extension MeasuredEvent {
         let client = lab.clients.lowerBound
         let identity = lab.cluster.agents[client].identity
         let node = #""Node":"\#(identity.nodeName)","Address":"\#(identity.address)""#
-        _ = lab.ask("PUT", "/v1/catalog/register", "{\(node),\"Service\":{\"Service\":\"alien\"}}", at: 0)
+        _ = lab.request("PUT", "/v1/catalog/register", "{\(node),\"Service\":{\"Service\":\"alien\"}}", at: 0)
         guard let leader = lab.leader, lab.hasService("alien", of: client, at: leader) else { return [:] }
 
         return [
@@ -86,17 +86,17 @@ extension MeasuredEvent {
     private static let ttlCheck = MeasuredEvent(name: "check-ttl", multipliers: [1]) { seed, _ in
         let lab = settled(seed)
         let client = lab.clients.lowerBound
-        _ = lab.ask(
+        _ = lab.request(
             "PUT",
             "/v1/agent/check/register",
             #"{"ID":"beat","Name":"beat","TTL":"3s"}"#,
             at: client
         )
 
-        _ = lab.ask("PUT", "/v1/agent/check/pass/beat", at: client)
+        _ = lab.request("PUT", "/v1/agent/check/pass/beat", at: client)
         let start = lab.now
         while lab.now - start < .seconds(10) {
-            let checks = lab.ask("GET", "/v1/agent/checks", at: client).text
+            let checks = lab.request("GET", "/v1/agent/checks", at: client).text
             if checks.contains("critical") {
                 return ["critical": [lab.now - start]]
             }
@@ -110,9 +110,9 @@ extension MeasuredEvent {
         let lab = settled(seed)
         let client = lab.clients.lowerBound
         let check = #"{"CheckID":"beat","TTL":"10s","DeregisterCriticalServiceAfter":"1m","Status":"passing"}"#
-        _ = lab.ask("PUT", "/v1/agent/service/register", #"{"Name":"web","Check":\#(check)}"#, at: client)
+        _ = lab.request("PUT", "/v1/agent/service/register", #"{"Name":"web","Check":\#(check)}"#, at: client)
         lab.run(for: .milliseconds(Int(seed % 9) * 1_000))
-        _ = lab.ask("PUT", "/v1/agent/check/fail/beat", at: client)
+        _ = lab.request("PUT", "/v1/agent/check/fail/beat", at: client)
         guard let leader = lab.leader else { return [:] }
 
         return [

@@ -41,8 +41,8 @@ extension MeasuredEvent {
             lab.healLinks()
             watch = Stopwatch(lab)
             lab.wait(.seconds(60), every: .milliseconds(50)) {
-                watch.note("alive", ifTrue: lab.allSeeAllAlive)
-                watch.note("sameLeader", ifTrue: lab.agreedLeader(of: Array(lab.servers)) != nil)
+                watch.record("alive", ifTrue: lab.allSeeAllAlive)
+                watch.record("sameLeader", ifTrue: lab.agreedLeader(of: Array(lab.servers)) != nil)
                 return watch.has("alive") && watch.has("sameLeader")
             }
 
@@ -65,21 +65,21 @@ extension MeasuredEvent {
         _ watch: inout Stopwatch
     ) {
         for server in minority where server < lab.serverCount {
-            watch.note("minorityBlind", ifTrue: lab.leader(seenBy: server) == nil)
+            watch.record("minorityBlind", ifTrue: lab.leader(seenBy: server) == nil)
         }
 
         let servers = majority.filter { $0 < lab.serverCount }
         if changes {
             for server in servers {
-                watch.note("majorityBlind", server, ifTrue: lab.leader(seenBy: server) == nil)
+                watch.record("majorityBlind", server, ifTrue: lab.leader(seenBy: server) == nil)
             }
             let agreed = lab.agreedLeader(of: servers)
-            watch.note("newLeader", ifTrue: agreed != nil && agreed != leader)
+            watch.record("newLeader", ifTrue: agreed != nil && agreed != leader)
         }
 
         for observer in majority {
             for subject in minority {
-                watch.note(
+                watch.record(
                     "failedSeenByMajority",
                     observer * 100 + subject,
                     ifTrue: lab.isLost(subject, for: observer)
@@ -89,7 +89,7 @@ extension MeasuredEvent {
 
         for observer in minority {
             for subject in majority {
-                watch.note(
+                watch.record(
                     "failedSeenByMinority",
                     observer * 100 + subject,
                     ifTrue: lab.isLost(subject, for: observer)

@@ -14,8 +14,8 @@ extension MeasuredEvent {
 
     /// Creates a session at an agent, and returns its ID.
     private static func session(at agent: Int, in lab: ClusterLab, ttl: String = "10s") -> String {
-        let answer = lab.ask("PUT", "/v1/session/create", #"{"TTL":"\#(ttl)"}"#, at: agent)
-        let parts = answer.text.split(separator: "\"", omittingEmptySubsequences: false)
+        let response = lab.request("PUT", "/v1/session/create", #"{"TTL":"\#(ttl)"}"#, at: agent)
+        let parts = response.text.split(separator: "\"", omittingEmptySubsequences: false)
         return parts.count > 3 ? String(parts[3]) : ""
     }
 
@@ -35,13 +35,13 @@ extension MeasuredEvent {
         let agent = lab.clients.lowerBound
         let holder = session(at: agent, in: lab)
         let rival = session(at: agent, in: lab, ttl: "60s")
-        _ = lab.ask("PUT", "/v1/kv/lock?acquire=\(holder)", "h", at: agent)
-        _ = lab.ask("PUT", "/v1/session/destroy/\(holder)", at: agent)
+        _ = lab.request("PUT", "/v1/kv/lock?acquire=\(holder)", "h", at: agent)
+        _ = lab.request("PUT", "/v1/session/destroy/\(holder)", at: agent)
         let start = lab.now
 
         while lab.now - start < .seconds(20) {
-            let answer = lab.ask("PUT", "/v1/kv/lock?acquire=\(rival)", "r", at: agent)
-            if answer.text.hasPrefix("true") {
+            let response = lab.request("PUT", "/v1/kv/lock?acquire=\(rival)", "r", at: agent)
+            if response.text.hasPrefix("true") {
                 return ["acquired": [lab.now - start]]
             }
             lab.run(for: .milliseconds(20))

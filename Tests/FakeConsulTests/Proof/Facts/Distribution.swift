@@ -13,7 +13,7 @@ struct MeasuredTime: Sendable {
 
     static let all: [String: MeasuredTime] = {
         var all: [String: MeasuredTime] = [:]
-        for json in FactsFile.read("distributions.json")["measures"]?.elements ?? [] {
+        for json in MeasurementsFile.read("distributions.json")["measures"]?.elements ?? [] {
             let measure = MeasuredTime(json)
             all[measure.id] = measure
         }
@@ -55,10 +55,10 @@ struct TimeComparison {
     let measured: MeasuredTime
     let sample: TimeSample
     /// The real clusters were polled every 20 to 50 ms.
-    static let grain = 0.05
+    static let resolution = 0.05
 
-    var lowest: Double { measured.least * 0.75 - Self.grain }
-    var highest: Double { measured.greatest * 1.25 + Self.grain }
+    var lowest: Double { measured.least * 0.75 - Self.resolution }
+    var highest: Double { measured.greatest * 1.25 + Self.resolution }
 
     /// The number of runs whose time is outside the widened range.
     var outside: Int { sample.values.filter { $0 < lowest || $0 > highest }.count }
@@ -68,14 +68,15 @@ struct TimeComparison {
     var isInside: Bool { Double(outside) <= Double(sample.values.count) * (isShort ? 0.2 : 0.1) }
 
     var isMedianRight: Bool {
-        abs(sample.median - measured.median) <= max(measured.median * (isShort ? 0.4 : 0.25), Self.grain)
+        abs(sample.median - measured.median) <= max(measured.median * (isShort ? 0.4 : 0.25), Self.resolution)
     }
 
     private var isShort: Bool { sample.values.count < 100 }
 
     /// Whether the measured values are among the simulated ones.
     var containsMeasured: Bool {
-        measured.least >= sample.least * 0.75 - Self.grain && measured.greatest <= sample.greatest * 1.25 + Self.grain
+        measured.least >= sample.least * 0.75 - Self.resolution
+            && measured.greatest <= sample.greatest * 1.25 + Self.resolution
     }
 
     var isRight: Bool {

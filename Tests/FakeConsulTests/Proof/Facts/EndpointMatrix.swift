@@ -36,7 +36,7 @@ struct EndpointMatrix {
     let rows: [Row]
     private let texts: [String: String]
 
-    static let recorded = EndpointMatrix(FactsFile.read("endpoint-matrix.json"))
+    static let recorded = EndpointMatrix(MeasurementsFile.read("endpoint-matrix.json"))
 
     private init(_ json: JSONValue) {
         texts = Dictionary(uniqueKeysWithValues: (json["texts"]?.members ?? []).map { ($0.name, $0.value.text ?? "") })
@@ -45,9 +45,9 @@ struct EndpointMatrix {
     }
 
     /// Returns the message for a name such as `MC:NCL`.
-    func words(_ name: String, own: String, leader: String) -> String {
+    func message(_ name: String, own: String, leader: String) -> String {
         if name.hasPrefix("MC:") {
-            return (texts["MC"] ?? "") + words(String(name.dropFirst(3)), own: own, leader: leader)
+            return (texts["MC"] ?? "") + message(String(name.dropFirst(3)), own: own, leader: leader)
         }
 
         var parts: [Substring] = []
@@ -64,9 +64,9 @@ struct EndpointMatrix {
 
 extension EndpointMatrix.Row {
     fileprivate init(_ json: JSONValue, holds: JSONValue) {
-        let words = (json["request"]?.text ?? " ").split(separator: " ", maxSplits: 1).map(String.init)
-        method = words[0]
-        target = words[1]
+        let message = (json["request"]?.text ?? " ").split(separator: " ", maxSplits: 1).map(String.init)
+        method = message[0]
+        target = message[1]
         needsACLs = json["acl"] != nil
         headers = Dictionary(
             uniqueKeysWithValues: (json["headers"]?.members ?? []).map { member in

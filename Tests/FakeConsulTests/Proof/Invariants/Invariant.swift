@@ -38,7 +38,7 @@ struct Exchange {
 }
 
 /// Checks the invariants of a simulation, and keeps the first violation.
-final class InvariantWatch {
+final class InvariantChecker {
     private var invariants: [any Invariant]
     private(set) var violation: (name: String, text: String)?
 
@@ -47,9 +47,9 @@ final class InvariantWatch {
     }
 
     /// A checker with all invariants.
-    static var all: InvariantWatch {
-        InvariantWatch([
-            OneLeaderATerm(),
+    static var all: InvariantChecker {
+        InvariantChecker([
+            OneLeaderPerTerm(),
             CommittedEntriesStay(),
             ServerStatesAgree(),
             AppliesInOrder(),

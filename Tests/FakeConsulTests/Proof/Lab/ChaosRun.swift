@@ -15,13 +15,13 @@ struct ChaosRun {
     static let chaos = Duration.seconds(20)
     /// The time limit for convergence. Gossip tries to reconnect every 30 seconds, and a removed server becomes a voter
     /// ten seconds after it returns.
-    static let peace = Duration.seconds(120)
+    static let recoveryTime = Duration.seconds(120)
 
     init(
         servers: Int,
         seed: UInt64,
-        release: ConsulRelease = .standard,
-        invariants: InvariantWatch = .all,
+        release: ConsulRelease = .defaultRelease,
+        invariants: InvariantChecker = .all,
         staleReads: Set<KVClients.ReadKind> = []
     ) {
         lab = ClusterLab(
@@ -42,7 +42,7 @@ struct ChaosRun {
         let end = lab.now + Self.chaos
         while lab.now < end, lab.invariants.violation == nil {
             lab.run(for: random.duration(in: .milliseconds(100)..<(.milliseconds(2_500))))
-            strike()
+            injectFault()
         }
 
         if let violation = lab.invariants.violation {
@@ -52,14 +52,15 @@ struct ChaosRun {
         heal()
         lab.run(for: .seconds(2))
         clients.stop()
-        let isAgreed = lab.wait(Self.peace, every: .milliseconds(500)) { clients.isIdle && lab.hasConverged } != nil
+        let isAgreed =
+            lab.wait(Self.recoveryTime, every: .milliseconds(500)) { clients.isIdle && lab.hasConverged } != nil
 
         if let violation = lab.invariants.violation {
             return report("\(violation.name): \(violation.text)")
         }
 
         guard isAgreed else {
-            return report("no agreement \(Self.peace) after the last fault was healed")
+            return report("no agreement \(Self.recoveryTime) after the last fault was healed")
         }
 
         if case .violated(let text) = LinearizabilityChecker.check(clients.history) {
@@ -75,7 +76,7 @@ struct ChaosRun {
     }
 
     /// Injects or heals one random fault.
-    private mutating func strike() {
+    private mutating func injectFault() {
         let server = Int(random.below(UInt64(lab.serverCount)))
         let dead = lab.servers.filter { lab.cluster.links[MachineID($0)] == .dead }
         let frozen = lab.servers.filter { lab.cluster.links[MachineID($0)] == .frozen }
@@ -133,7 +134,7 @@ struct ChaosRun {
             : LinkQuality(latency: .milliseconds(1), jitter: .milliseconds(5), loss: Ratio(1, in: 4))
 
         lab.act { cluster in
-            cluster.links.usual = quality
+            cluster.links.defaultQuality = quality
             cluster.topologyChanged()
         }
     }

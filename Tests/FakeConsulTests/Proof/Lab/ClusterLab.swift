@@ -13,7 +13,7 @@ final class ClusterLab {
     var random: SeededRandom
     /// Called with every observation, after the invariants.
     var onObservation: [(Observation) -> Void] = []
-    let invariants: InvariantWatch
+    let invariants: InvariantChecker
     private var cuts: [LinkSet] = []
 
     var cluster: Cluster { world.cluster }
@@ -28,9 +28,9 @@ final class ClusterLab {
         clients: Int = 2,
         multiplier: Int = 1,
         seed: UInt64,
-        release: ConsulRelease = .standard,
+        release: ConsulRelease = .defaultRelease,
         json: String = "",
-        invariants: InvariantWatch = InvariantWatch([])
+        invariants: InvariantChecker = InvariantChecker([])
     ) {
         self.seed = seed
         self.invariants = invariants
@@ -44,7 +44,7 @@ final class ClusterLab {
             \(json.isEmpty ? "" : ", " + json)}
             """
 
-        guard let configuration = try? load(json: [text], facts: .bareMachine).configuration else {
+        guard let configuration = try? load(json: [text], environment: .bareMachine).configuration else {
             preconditionFailure("the configuration is refused: \(text)")
         }
 
@@ -95,36 +95,36 @@ final class ClusterLab {
     // MARK: Clients
 
     /// Sends a request and waits for its response.
-    func ask(
+    func request(
         _ method: String,
         _ target: String,
         _ body: String = "",
         at agent: Int,
         within limit: Duration = .seconds(60)
-    ) -> Answer {
-        var answer: Answer?
+    ) -> TimedResponse {
+        var response: TimedResponse?
         let start = now
         let id = world.send(method, target, body, at: agent) { [world] in
-            answer = Answer($0, after: world.now - start)
+            response = TimedResponse($0, after: world.now - start)
         }
 
-        if !world.wait(limit, until: { answer != nil }) {
+        if !world.wait(limit, until: { response != nil }) {
             run(until: start + limit)
             world.hangUp(id)
         }
 
-        return answer ?? Answer(nil, after: now - start)
+        return response ?? TimedResponse(nil, after: now - start)
     }
 
     /// Sends a DNS query to an agent and waits for the response. Returns nil on a timeout.
-    func askDNS(
+    func queryDNS(
         _ name: String,
         _ type: DNSType = .a,
         at agent: Int,
         within limit: Duration = .seconds(60)
     ) -> (reply: DNSMessage, after: Duration)? {
         let start = now
-        return world.embedded.ask(name, type, at: agent, within: limit).map { ($0, now - start) }
+        return world.embedded.query(name, type, at: agent, within: limit).map { ($0, now - start) }
     }
 
     // MARK: Faults
@@ -170,7 +170,7 @@ final class ClusterLab {
         cuts = []
         act { cluster in
             cluster.links.healAll()
-            cluster.links.usual = .local
+            cluster.links.defaultQuality = .local
             cluster.topologyChanged()
         }
     }

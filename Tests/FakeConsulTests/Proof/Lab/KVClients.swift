@@ -10,7 +10,7 @@ final class KVClients {
     private var random: SeededRandom
     private let start: Instant
     private(set) var history = KVHistory()
-    private(set) var answers = 0
+    private(set) var responses = 0
     private var isRunning = true
     private var written = 0
     private var underWay = 0
@@ -71,9 +71,9 @@ final class KVClients {
         let agent: Int
         let isRead: Bool
         let isConsistent: Bool
-        let ticket: KVHistory.Ticket
+        let ticket: KVHistory.OperationID
         let asked: Int
-        let askedAt: Instant
+        let requestedAt: Instant
         let latestChange: UInt64
     }
 
@@ -175,7 +175,7 @@ final class KVClients {
             isConsistent: isConsistent,
             ticket: history.invoke(action, key, by: client, at: lab.now - start),
             asked: events,
-            askedAt: lab.now,
+            requestedAt: lab.now,
             latestChange: latestChanges[KVKey(key)] ?? 0
         )
 
@@ -197,7 +197,7 @@ final class KVClients {
     private func answered(_ question: Question, _ response: Response?) {
         events += 1
         underWay -= 1
-        answers += 1
+        responses += 1
         think(question.client)
         guard let response, response.status == .ok || response.status == .notFound else {
             if question.isRead {
@@ -208,7 +208,7 @@ final class KVClients {
 
         // Leaders serve default reads from their local state (Consul's documented window). While that state may be
         // stale, the responses are not checked.
-        if question.isRead, !question.isConsistent, isDisputed(since: question.askedAt) {
+        if question.isRead, !question.isConsistent, isDisputed(since: question.requestedAt) {
             return history.drop(question.ticket)
         }
 

@@ -7,17 +7,17 @@
 final class KeyWriter {
     private let lab: ClusterLab
     let agent: Int
-    private let patience: Duration
+    private let timeout: Duration
     private var number = 0
     private var isRunning = true
     private(set) var successes: [Instant] = []
     private(set) var texts: [String: Int] = [:]
 
     /// - Parameter timeout: how long the client waits for a response.
-    init(_ lab: ClusterLab, at agent: Int, patience: Duration = .seconds(9)) {
+    init(_ lab: ClusterLab, at agent: Int, timeout: Duration = .seconds(9)) {
         self.lab = lab
         self.agent = agent
-        self.patience = patience
+        self.timeout = timeout
         write()
     }
 
@@ -50,7 +50,7 @@ final class KeyWriter {
             }
         }
 
-        lab.after(patience) { [self] in
+        lab.after(timeout) { [self] in
             guard attempt == number, !isOver(attempt) else { return }
             lab.world.hangUp(id)
             ended(attempt)

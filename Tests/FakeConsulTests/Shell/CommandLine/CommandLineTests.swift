@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsulTestSupport
 import Foundation
-import TestSupport
 import Testing
 
 /// The built command as its users run it.
@@ -108,12 +108,12 @@ struct CommandLineTests {
         let outcome = try await script(#""$0" kv put 'red ' x"#, "-sim-consul-version=1.22,1.16")
         expectEqual(outcome.status, 1, "\(outcome)")
 
-        for words in [
+        for message in [
             "1.16.4  passed ",
             "1.22.0  failed with status 1 ",
             "PUT /v1/kv/red%20: 200, now 500: ",
         ] {
-            expect(outcome.errors.contains(words), "\(outcome)")
+            expect(outcome.errors.contains(message), "\(outcome)")
         }
     }
 
@@ -230,10 +230,10 @@ struct CommandLineTests {
             ("status -sim-addr 127.0.0.1:1", "CONSUL_SIM_ADDR"),
         ]
 
-        for (arguments, words) in refusals {
+        for (arguments, message) in refusals {
             let outcome = try await script("\"$0\" sim \(arguments)")
             expectEqual(outcome.status, 1, "\(arguments): \(outcome)")
-            expect(outcome.errors.contains(words), "\(arguments): \(outcome)")
+            expect(outcome.errors.contains(message), "\(arguments): \(outcome)")
         }
     }
 }

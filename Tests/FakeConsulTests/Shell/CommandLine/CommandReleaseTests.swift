@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsulTestSupport
 import Foundation
-import TestSupport
 import Testing
 
 @testable import FakeConsul
@@ -18,7 +18,7 @@ struct CommandReleaseTests {
         token: String = ""
     ) async throws -> BuiltCommand.Outcome {
         let environment = [
-            ConsulRelease.variable: release,
+            ConsulRelease.environmentVariable: release,
             "CONSUL_HTTP_ADDR": consul?.address ?? "",
             "CONSUL_HTTP_TOKEN": token,
         ]
@@ -45,7 +45,7 @@ struct CommandReleaseTests {
         let unknown = try await run("version", release: "1.15")
         expectEqual(
             unknown.errors,
-            "CONSUL_SIM_CONSUL_VERSION: must be \(ConsulRelease.form), not \"1.15\"\n"
+            "CONSUL_SIM_CONSUL_VERSION: must be \(ConsulRelease.expectedFormat), not \"1.15\"\n"
         )
     }
 
@@ -57,7 +57,7 @@ struct CommandReleaseTests {
         )
 
         func token(_ verb: String, _ flags: String...) async throws -> String {
-            let environment = [ConsulRelease.variable: "2.0", "CONSUL_HTTP_ADDR": consul.address]
+            let environment = [ConsulRelease.environmentVariable: "2.0", "CONSUL_HTTP_ADDR": consul.address]
             let arguments = ["acl", "token", verb, "-token=\(secret)"] + flags
             return try await BuiltCommand.run(
                 arguments,

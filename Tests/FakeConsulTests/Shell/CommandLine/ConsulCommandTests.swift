@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsulTestSupport
 import Foundation
-import TestSupport
 import Testing
 
 @testable import FakeConsul
@@ -71,8 +71,8 @@ struct ConsulCommandTests {
             ("https://" + consul.address, "http: server gave HTTP response to HTTPS client\n"),
         ]
 
-        for (address, words) in mistakes {
-            try await expect(run(["kv", "get", "-http-addr=" + address, "a"]).errors, hasSuffix: words)
+        for (address, message) in mistakes {
+            try await expect(run(["kv", "get", "-http-addr=" + address, "a"]).errors, hasSuffix: message)
         }
 
         await consul.stop()
@@ -136,10 +136,10 @@ struct ConsulCommandTests {
             ("unix:///none", #"Get "http://localhost/v1/kv/a": dial unix /none: connect: no such file or directory"#),
         ]
 
-        for (address, words) in cases {
+        for (address, message) in cases {
             let outcome = try await run(["kv", "get", "-http-addr", address, "a"])
             expectEqual(outcome.status, 1)
-            expectEqual(outcome.errors, "Error querying Consul agent: \(words)\n")
+            expectEqual(outcome.errors, "Error querying Consul agent: \(message)\n")
         }
 
         let outcome = try await run(["members"], environment: ["CONSUL_HTTP_ADDR": "ftp://localhost"])
@@ -216,8 +216,8 @@ struct ConsulCommandTests {
                 environment: environment
             )
 
-            let refusal = "Error! Failed writing data: Unexpected response code: 403 (ACL not found)\n"
-            expectEqual(outcome.errors, isGood ? "" : refusal, "\(flags) \(environment)")
+            let errorMessage = "Error! Failed writing data: Unexpected response code: 403 (ACL not found)\n"
+            expectEqual(outcome.errors, isGood ? "" : errorMessage, "\(flags) \(environment)")
         }
 
         await consul.stop()
@@ -289,10 +289,10 @@ struct ConsulCommandTests {
             #"invalid value "x" for flag -upstream: Upstream value should be name:addr in "x""#
         ),
     ])
-    func brokenFlags_areRejectedWithGosMessage(_ arguments: [String], _ words: String) async throws {
+    func brokenFlags_areRejectedWithGosMessage(_ arguments: [String], _ message: String) async throws {
         let outcome = try await run(arguments)
         expectEqual(outcome.status, 1, "\(outcome)")
-        expect(outcome.errors, hasPrefix: words + "\nUsage:\n", "\(outcome)")
+        expect(outcome.errors, hasPrefix: message + "\nUsage:\n", "\(outcome)")
     }
 
     @Test(arguments: [
@@ -312,12 +312,12 @@ struct ConsulCommandTests {
     func someCommands_repeatWhyTheyRejectFlags(
         _ arguments: [String],
         _ prefix: String,
-        _ words: String
+        _ message: String
     ) async throws {
         let outcome = try await run(arguments)
         expectEqual(outcome.status, 1, "\(outcome)")
-        expect(outcome.errors, hasPrefix: words + "\nUsage:\n", "\(outcome)")
-        expect(outcome.errors, hasSuffix: "\n\(prefix)\(words)\n", "\(outcome)")
+        expect(outcome.errors, hasPrefix: message + "\nUsage:\n", "\(outcome)")
+        expect(outcome.errors, hasSuffix: "\n\(prefix)\(message)\n", "\(outcome)")
     }
 
     // MARK: Files
@@ -398,7 +398,7 @@ struct ConsulCommandTests {
         let read = ["acl", "token", "read", "-format=json", "-accessor-id=" + id]
         try await expectEqual(run(read, at: consul, environment: environment).output, created)
         expectEqual(token["Description"], .string("Ours"))
-        await expect(consul.first.bearing(secret).kv.put("a", "b"))
+        await expect(consul.first.withToken(secret).kv.put("a", "b"))
 
         await consul.stop()
     }
@@ -407,7 +407,7 @@ struct ConsulCommandTests {
     @Test(arguments: ["1.16", "1.22"])
     func expandedToken_hasTheRulesOfItsIdentities(_ release: String) async throws {
         let consul = try await startWithACLs()
-        let environment = ["CONSUL_HTTP_TOKEN": Self.secret, ConsulRelease.variable: release]
+        let environment = ["CONSUL_HTTP_TOKEN": Self.secret, ConsulRelease.environmentVariable: release]
         let identities = ["-service-identity=web", "-node-identity=n1:dc1"]
         let created = try await run(
             ["acl", "token", "create", "-format=json"] + identities,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
-import TestSupport
+import FakeConsulLibC
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -12,10 +12,10 @@ struct AgentClientTests {
     @Test func response_isComplete_evenWithAPathPrefix() throws {
         let server = try TestHTTPServer()
         let client = try AgentClient(address: "http://127.0.0.1:\(server.port)/proxy")
-        let answer = try client.send("PUT", "/a?b", Array("12345".utf8))
-        expectEqual(answer.status, 200)
-        expectEqual(answer.text, "PUT /proxy/a 5")
-        expectEqual(answer.header("content-length"), "14")
+        let response = try client.send("PUT", "/a?b", Array("12345".utf8))
+        expectEqual(response.status, 200)
+        expectEqual(response.text, "PUT /proxy/a 5")
+        expectEqual(response.header("content-length"), "14")
         expectEqual(client.url(of: "/a"), "http://127.0.0.1:\(server.port)/proxy/a")
         try expectEqual(client.redirected.send("GET", "/a").text, "GET /a 0")
 
@@ -67,11 +67,11 @@ struct AgentClientTests {
         let client = try AgentClient(address: "127.0.0.1:\(server.port)")
         try expectEqual(client.send("GET", "/big").body.count, 8 << 20)
 
-        let answer = try client.send("GET", "/big") { piece in
+        let response = try client.send("GET", "/big") { piece in
             count += piece.count
             return count < 1 << 20
         }
-        expect(answer.body.isEmpty)
+        expect(response.body.isEmpty)
         expect(count, isIn: 1 << 20..<8 << 20)
 
         server.stop()
@@ -112,7 +112,7 @@ struct AgentClientTests {
             Sockets.endOutput(accepted)
             // A client that continues regardless is eventually stopped.
             while hasNews(accepted),
-                let bytes = try? Sockets.receive(accepted, most: 4096),
+                let bytes = try? Sockets.receive(accepted, maxBytes: 4096),
                 !bytes.isEmpty
             {}
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -8,18 +8,18 @@ import Testing
 struct ConnectionLimiterTests {
     @Test func client_isRejected_whenItHasTooMany() {
         let limiter = ConnectionLimiter(maxPerClient: 2)
-        expect(limiter.admit("a"))
-        expect(limiter.admit("a"))
-        expect(!limiter.admit("a"))
-        expect(limiter.admit("b"))
+        expect(limiter.acquire("a"))
+        expect(limiter.acquire("a"))
+        expect(!limiter.acquire("a"))
+        expect(limiter.acquire("b"))
 
         limiter.release("a")
-        expect(limiter.admit("a"))
-        expect(!limiter.admit("a"))
+        expect(limiter.acquire("a"))
+        expect(!limiter.acquire("a"))
     }
 
     @Test func clients_areAdmitted_withoutALimit() {
         let limiter = ConnectionLimiter(maxPerClient: 0)
-        expect((0..<1000).allSatisfy { _ in limiter.admit("a") })
+        expect((0..<1000).allSatisfy { _ in limiter.acquire("a") })
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -86,7 +86,7 @@ struct EventLoopTests {
         expectAtLeast(loop.clock.now - start, .microseconds(1200))
     }
 
-    private final class Diary: EventLoop.Core, ReadinessHandler {
+    private final class CallRecorder: EventLoop.Core, ReadinessHandler {
         var entries: [String] = []
         let loop: EventLoop
 
@@ -108,12 +108,12 @@ struct EventLoopTests {
     @Test func core_isAdvanced_beforeASocketIsRead() {
         let loop = EventLoop()
         let wakeUp = WakeUp()
-        let diary = Diary(loop: loop)
-        loop.core = diary
-        expect(loop.watch(wakeUp.descriptor, diary))
+        let recorder = CallRecorder(loop: loop)
+        loop.core = recorder
+        expect(loop.watch(wakeUp.descriptor, recorder))
 
         wakeUp.signal()
         loop.run()
-        expect(diary.entries.starts(with: ["core", "socket"]))
+        expect(recorder.entries.starts(with: ["core", "socket"]))
     }
 }

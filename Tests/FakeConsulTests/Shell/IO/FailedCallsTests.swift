@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
-import TestSupport
+import FakeConsulLibC
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -9,7 +9,7 @@ import Testing
 struct HTTPServerTests {
     private let get = "GET /a HTTP/1.1\r\nHost: x\r\n\r\n"
 
-    private func answer(_ body: String, close: Bool = false) -> String {
+    private func response(_ body: String, close: Bool = false) -> String {
         "HTTP/1.1 200 OK\r\nDate: Mon, 02 Jan 2006 15:04:05 GMT\r\n" + (close ? "Connection: close\r\n" : "")
             + "Content-Length: \(body.utf8.count)\r\n\r\n\(body)"
     }
@@ -19,11 +19,11 @@ struct HTTPServerTests {
         let client = try TestClient(port: server.port)
         for _ in 0..<3 {
             try client.send(get)
-            expectEqual(client.read(until: "GET /a 0"), answer("GET /a 0"))
+            expectEqual(client.read(until: "GET /a 0"), response("GET /a 0"))
         }
 
         try client.send("PUT /b HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Length: 2\r\n\r\nhi")
-        expectEqual(client.readToEnd(), answer("PUT /b 2", close: true))
+        expectEqual(client.readToEnd(), response("PUT /b 2", close: true))
 
         server.stop()
     }
@@ -45,7 +45,7 @@ struct HTTPServerTests {
             try client.send(sent)
         }
 
-        expectEqual(client.readToEnd(), sent == get ? answer("GET /a 0") : "")
+        expectEqual(client.readToEnd(), sent == get ? response("GET /a 0") : "")
         expect(server.eventually { $1.connectionCount == 0 })
 
         server.stop()
@@ -57,8 +57,10 @@ struct HTTPServerTests {
         try client.send("GET /park HTTP/1.1\r\nHost: x\r\n\r\n")
         expect(server.eventually { owner, _ in owner.parkedCount == 1 })
 
-        _ = server.onLoop { owner, _ in _ = owner.loop.schedule(after: Self.short * 5) { owner.answerParked("woken") } }
-        expectEqual(client.readToEnd(), answer("woken"))
+        _ = server.onLoop { owner, _ in
+            _ = owner.loop.schedule(after: Self.short * 5) { owner.respondToParked("woken") }
+        }
+        expectEqual(client.readToEnd(), response("woken"))
 
         server.stop()
     }
@@ -68,12 +70,12 @@ struct HTTPServerTests {
         let client = try TestClient(port: server.port)
         let park = "GET /park HTTP/1.1\r\nHost: x\r\n\r\n"
         try client.send(get + park + get + "GET /z HTTP/1.0\r\n\r\n")
-        expectEqual(client.read(until: "GET /a 0"), answer("GET /a 0"))
+        expectEqual(client.read(until: "GET /a 0"), response("GET /a 0"))
         expect(server.eventually { owner, _ in owner.parkedCount == 1 })
 
-        _ = server.onLoop { owner, _ in owner.answerParked("woken") }
+        _ = server.onLoop { owner, _ in owner.respondToParked("woken") }
         let rest = client.readToEnd()
-        expect(rest, hasPrefix: answer("woken") + answer("GET /a 0") + "HTTP/1.0 200 OK\r\n")
+        expect(rest, hasPrefix: response("woken") + response("GET /a 0") + "HTTP/1.0 200 OK\r\n")
         expect(rest, hasSuffix: "GET /z 0")
 
         server.stop()
@@ -97,7 +99,7 @@ struct HTTPServerTests {
         let client = try TestClient(port: server.port)
         try client.send(String(repeating: get, count: 1000) + "GET /last HTTP/1.0\r\n\r\n")
         let text = client.readToEnd()
-        expect(text, hasPrefix: String(repeating: answer("GET /a 0"), count: 1000))
+        expect(text, hasPrefix: String(repeating: response("GET /a 0"), count: 1000))
         expect(text, hasSuffix: "GET /last 0")
 
         server.stop()
@@ -135,7 +137,7 @@ struct HTTPServerTests {
             let client = try TestClient(port: server.port)
             try client.send("GET \(path) HTTP/1.1\r\nHost: x\r\n\r\n")
             client.endOutput()
-            expectEqual(client.readToEnd(), answer(path == "/a" ? "GET /a 0" : "delayed"))
+            expectEqual(client.readToEnd(), response(path == "/a" ? "GET /a 0" : "delayed"))
         }
 
         server.stop()
@@ -163,12 +165,12 @@ struct HTTPServerTests {
         expectEqual(client.read(until: "\r\n\r\n"), "HTTP/1.1 100 Continue\r\n\r\n")
 
         try client.send(body)
-        expectEqual(client.read(until: "1048576"), answer("PUT /b 1048576"))
+        expectEqual(client.read(until: "1048576"), response("PUT /b 1048576"))
 
         try client.send("PUT /c HTTP/1.1\r\nHost: x\r\nContent-Length: 104857600\r\n\r\n" + body)
         expectEqual(
             client.readToEnd(),
-            answer("PUT /c 0 fault: http: request body too large of 104857600", close: true)
+            response("PUT /c 0 fault: http: request body too large of 104857600", close: true)
         )
 
         server.stop()
@@ -192,7 +194,7 @@ struct HTTPServerTests {
         let client = try TestClient(port: server.port)
         try client.send("GET /stream HTTP/1.1\r\nHost: x\r\n\r\n" + get)
         let text = client.read(until: "GET /a 0")
-        expect(text, hasSuffix: "\r\n\r\n3\r\none\r\n3\r\ntwo\r\n0\r\n\r\n" + answer("GET /a 0"))
+        expect(text, hasSuffix: "\r\n\r\n3\r\none\r\n3\r\ntwo\r\n0\r\n\r\n" + response("GET /a 0"))
         server.stop()
     }
 
@@ -224,7 +226,7 @@ struct HTTPServerTests {
 
         let next = try TestClient(port: server.port)
         try next.send(get)
-        expectEqual(next.read(until: "GET /a 0"), answer("GET /a 0"))
+        expectEqual(next.read(until: "GET /a 0"), response("GET /a 0"))
 
         server.stop()
     }

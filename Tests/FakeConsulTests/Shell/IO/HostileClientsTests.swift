@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -19,8 +19,8 @@ struct HostileClientsTests {
         return client.readToEnd()
     }
 
-    private func status(_ answer: String) -> Int {
-        answer.utf8.count < 12 ? 0 : Int(answer.dropFirst(9).prefix(3)) ?? 0
+    private func status(_ response: String) -> Int {
+        response.utf8.count < 12 ? 0 : Int(response.dropFirst(9).prefix(3)) ?? 0
     }
 
     /// Polls until the condition is true, for up to 30 seconds.
@@ -85,9 +85,9 @@ struct HostileClientsTests {
         let client = try client(of: consul)
         try client.send(put("short", "abc", length: 10))
         client.endOutput()
-        let answer = client.readToEnd()
-        expectEqual(status(answer), 500, "\(answer)")
-        expect(answer, hasSuffix: "unexpected EOF", "\(answer)")
+        let response = client.readToEnd()
+        expectEqual(status(response), 500, "\(response)")
+        expect(response, hasSuffix: "unexpected EOF", "\(response)")
 
         do {
             let gone = try self.client(of: consul)
@@ -103,10 +103,10 @@ struct HostileClientsTests {
 
     @Test func longBody_isTheBeginningOfTheNextRequest() async throws {
         let consul = try await FakeConsul.start(seed: 1)
-        let answer = try exchange(put("long", "abcdef junk\r\n\r\n", length: 3), with: consul)
-        expectEqual(status(answer), 200)
-        expect(answer, contains: "\r\n\r\ntrue")
-        expect(answer, hasSuffix: "Connection: close\r\n\r\n400 Bad Request", "\(answer)")
+        let response = try exchange(put("long", "abcdef junk\r\n\r\n", length: 3), with: consul)
+        expectEqual(status(response), 200)
+        expect(response, contains: "\r\n\r\ntrue")
+        expect(response, hasSuffix: "Connection: close\r\n\r\n400 Bad Request", "\(response)")
         await expectEqual(consul.kv.get("long")?.text, "abc")
 
         await consul.stop()
@@ -119,8 +119,8 @@ struct HostileClientsTests {
         let client = try client(of: consul)
         try client.send(head + size + "\r\nabc\r\n0\r\n\r\n")
         client.endOutput()
-        let answer = client.readToEnd()
-        expectEqual(status(answer), 500, "\(answer)")
+        let response = client.readToEnd()
+        expectEqual(status(response), 500, "\(response)")
         await expectNil(consul.kv.get("chunks"))
         await expect(consul.kv.put("after", "v"))
 
@@ -133,12 +133,12 @@ struct HostileClientsTests {
         let consul = try await FakeConsul.start(seed: 1)
         let client = try client(of: consul)
         try client.send("PUT /v1/kv/x HTTP/1.1\r\nHost: x\r\nContent-Length: 104857600\r\n\r\n")
-        let answer = client.read(until: "kv_max_value_size.")
-        expectEqual(status(answer), 413, "\(answer)")
+        let response = client.read(until: "kv_max_value_size.")
+        expectEqual(status(response), 413, "\(response)")
         expect(
-            answer,
+            response,
             contains: "Request body(104857600 bytes) too large, max size: 524288 bytes. See ",
-            "\(answer)"
+            "\(response)"
         )
         await expectNil(consul.kv.get("x"))
 
@@ -153,9 +153,9 @@ struct HostileClientsTests {
         let chunk = "10000\r\n" + String(repeating: "x", count: 0x10000) + "\r\n"
         let last = "1\r\nx\r\n"
         try client.send(String(repeating: chunk, count: RequestSettings.minBodyLimit / 0x10000) + last)
-        let answer = client.readToEnd()
-        expectEqual(status(answer), 413, "\(answer)")
-        expect(answer, hasSuffix: "Max allowed is 524288 bytes.", "\(answer)")
+        let response = client.readToEnd()
+        expectEqual(status(response), 413, "\(response)")
+        expect(response, hasSuffix: "Max allowed is 524288 bytes.", "\(response)")
         await expect(eventually { (try? client.send(last)) == nil }, "the connection is still open")
         await expectNil(consul.kv.get("x"))
         await expect(consul.kv.put("after", "v"))
@@ -179,11 +179,11 @@ struct HostileClientsTests {
         }
 
         for number in 0..<20 {
-            let answer = try exchange(
+            let response = try exchange(
                 "PUT /v1/kv/quick\(number) HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Length: 1\r\n\r\nv",
                 with: consul
             )
-            expectEqual(status(answer), 200, "\(answer)")
+            expectEqual(status(response), 200, "\(response)")
         }
 
         for client in slow.prefix(50) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
-import TestSupport
+import FakeConsulLibC
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -10,8 +10,8 @@ struct ListenAddressTests {
     @Test func takenPort_isRejected_withGosMessage() throws {
         let server = try TestHTTPServer()
         let port = server.port
-        let words = "listen tcp 127.0.0.1:\(port): bind: address already in use"
-        #expect(throws: IOError(words)) { try ListenAddress.tcp(ip: "127.0.0.1", port: port).open() }
+        let message = "listen tcp 127.0.0.1:\(port): bind: address already in use"
+        #expect(throws: IOError(message)) { try ListenAddress.tcp(ip: "127.0.0.1", port: port).open() }
         server.stop()
     }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -13,7 +13,7 @@ struct MemoryTests {
             "/sys/fs/cgroup/pods/memory.max": "5000\n",
             "/sys/fs/cgroup/memory.max": "9000\n",
         ]
-        expectEqual(Memory.groupLimit { files[$0] }, 5_000)
+        expectEqual(Memory.cgroupLimit { files[$0] }, 5_000)
     }
 
     /// A container sees its own group at the root.
@@ -22,10 +22,10 @@ struct MemoryTests {
             "/proc/self/cgroup": "5:cpu:/\n4:memory:/docker/a\n",
             "/sys/fs/cgroup/memory/memory.limit_in_bytes": "700\n",
         ]
-        expectEqual(Memory.groupLimit { files[$0] }, 700)
+        expectEqual(Memory.cgroupLimit { files[$0] }, 700)
     }
 
     @Test func groupLimit_isEndless_withoutGroups() {
-        expectEqual(Memory.groupLimit { _ in nil }, .max)
+        expectEqual(Memory.cgroupLimit { _ in nil }, .max)
     }
 }

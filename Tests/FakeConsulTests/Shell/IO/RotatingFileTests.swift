@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -84,7 +84,7 @@ struct RotatingFileTests {
 
     @Test func plainName_isAppendedTo_whereNothingRotates() throws {
         var limits = RotatingFile.Limits()
-        limits.stampsName = false
+        limits.hasTimestampInName = false
 
         for _ in 0..<2 {
             let file = try RotatingFile(folder.path + "/deep/audit", limits) { Instant(nanoseconds: 0) }

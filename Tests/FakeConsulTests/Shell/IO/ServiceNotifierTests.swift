@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -10,7 +10,7 @@ struct ServiceNotifierTests {
     private let folder = TemporaryDirectory()
 
     /// Returns the messages that systemd would receive on the named socket.
-    private func heard(at name: String, _ body: (ServiceNotifier) throws -> Void) throws -> [String] {
+    private func receivedMessages(at name: String, _ body: (ServiceNotifier) throws -> Void) throws -> [String] {
         let address = try require(SocketAddress(unixName: name))
         let descriptor = try Sockets.open(address.family, .datagram)
         defer { closeDescriptor(descriptor) }
@@ -18,7 +18,7 @@ struct ServiceNotifierTests {
         try body(try require(ServiceNotifier(socket: name)))
         var messages: [String] = []
 
-        while let message = try? Sockets.receive(descriptor, most: 256), !message.isEmpty {
+        while let message = try? Sockets.receive(descriptor, maxBytes: 256), !message.isEmpty {
             messages.append(String(decoding: message, as: UTF8.self))
         }
 
@@ -26,9 +26,9 @@ struct ServiceNotifierTests {
     }
 
     @Test func states_areSentAsDatagrams() throws {
-        let messages = try heard(at: folder.path + "/s") { notifier in
+        let messages = try receivedMessages(at: folder.path + "/s") { notifier in
             for state in [.ready, .reloading, .stopping] as [ServiceNotifier.State] {
-                notifier.tell(state)
+                notifier.notify(state)
             }
         }
         expectEqual(messages.count, 3)
@@ -41,21 +41,21 @@ struct ServiceNotifierTests {
     @Test(.enabled(if: Platform.hasAbstractSockets))
     func nameWithAnAt_isAnAbstractSocket() throws {
         let name = "@fake-consul-\(UInt64.random(in: 0...UInt64.max))"
-        try expectEqual(heard(at: name) { $0.tell(.ready) }, ["READY=1"])
+        try expectEqual(receivedMessages(at: name) { $0.notify(.ready) }, ["READY=1"])
     }
 
     @Test func missingSocket_isIgnored() {
         expectNil(ServiceNotifier(socket: nil))
-        ServiceNotifier(socket: folder.path + "/none")?.tell(.ready)
+        ServiceNotifier(socket: folder.path + "/none")?.notify(.ready)
     }
 
     @Test func agent_isReadyOnceItLeads() throws {
-        let messages = try heard(at: folder.path + "/s") { notifier in
+        let messages = try receivedMessages(at: folder.path + "/s") { notifier in
             let configuration = try load(["-dev", "-http-port=0", "-dns-port=0"]).configuration
             let process = try AgentProcess(configuration) { configuration }
             process.notifier = notifier
-            process.announce()
-            process.end(with: 0)
+            process.announceReady()
+            process.stop(with: 0)
             process.host.close()
         }
         expectEqual(messages, ["READY=1", "STOPPING=1"])

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -17,9 +17,9 @@ struct SyslogTests {
         try Sockets.bind(receiver, to: address)
         let syslog = try Syslog(facility: "local3", paths: ["/absent", path])
         syslog.write("hello", at: Instant(nanoseconds: 1_136_214_245_000_000_000))
-        var room = [UInt8](repeating: 0, count: 1000)
-        let count = try room.withUnsafeMutableBytes { try Sockets.receive(receiver, into: $0) }
-        let text = String(decoding: room.prefix(count), as: UTF8.self)
+        var buffer = [UInt8](repeating: 0, count: 1000)
+        let count = try buffer.withUnsafeMutableBytes { try Sockets.receive(receiver, into: $0) }
+        let text = String(decoding: buffer.prefix(count), as: UTF8.self)
         expect(text, hasPrefix: "<157>Jan  2 15:04:05 consul[")
         expect(text, hasSuffix: "]: hello")
     }

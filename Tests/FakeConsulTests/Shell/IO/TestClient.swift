@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
-import TestSupport
+import FakeConsulLibC
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -92,11 +92,11 @@ final class TestClient {
 
     /// Returns nil at EOF, after an error, or on timeout. Without an explicit timeout, a timeout fails the test.
     func readSome(waiting time: Int32? = nil) -> [UInt8]? {
-        var room = [UInt8](repeating: 0, count: 65536)
+        var buffer = [UInt8](repeating: 0, count: 65536)
         while true {
-            let count = recv(descriptor, &room, room.count, 0)
+            let count = recv(descriptor, &buffer, buffer.count, 0)
             if count > 0 {
-                return Array(room.prefix(count))
+                return Array(buffer.prefix(count))
             }
 
             guard count < 0, errno == EAGAIN else { return nil }
@@ -114,7 +114,7 @@ final class TestClient {
     func isReset() -> Bool {
         while wait(POLLIN) {
             do throws(SystemError) {
-                if try Sockets.receive(descriptor, most: 65536).isEmpty {
+                if try Sockets.receive(descriptor, maxBytes: 65536).isEmpty {
                     return false
                 }
             } catch {

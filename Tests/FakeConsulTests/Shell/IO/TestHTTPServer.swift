@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 @testable import FakeConsul
 
@@ -70,7 +70,7 @@ final class TestHTTPServer: HTTPService, EventLoop.Core, @unchecked Sendable {
     var parkedCount: Int { parked.count }
     var hungUpCount: Int { hungUp.count }
 
-    func answerParked(_ text: String) {
+    func respondToParked(_ text: String) {
         let answered = parked
         parked = []
         for id in answered {
@@ -110,15 +110,15 @@ final class TestHTTPServer: HTTPService, EventLoop.Core, @unchecked Sendable {
     }
 
     private func echo(_ request: Request) -> Response {
-        let fault = request.bodyFault.map { " fault: \($0.goText) of \(request.contentLength)" } ?? ""
+        let fault = request.bodyError.map { " fault: \($0.goMessage) of \(request.contentLength)" } ?? ""
         return Response(body: Array("\(request.method.name) \(request.rawPath) \(request.body.count)\(fault)".utf8))
     }
 
     private func stream(_ id: RequestID) {
         server?[id]?.beginStream(Response())
-        server?[id]?.sendPiece(Array("one".utf8))
+        server?[id]?.sendChunk(Array("one".utf8))
         loop.schedule(after: .milliseconds(1)) { [self] in
-            server?[id]?.sendPiece(Array("two".utf8))
+            server?[id]?.sendChunk(Array("two".utf8))
             server?[id]?.endStream()
         }
     }

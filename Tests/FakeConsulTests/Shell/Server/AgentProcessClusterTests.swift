@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -38,13 +38,13 @@ struct AgentProcessClusterTests {
             return nil
         }
 
-        host.send(request, to: agent) { answer in
-            text = answer.map { String(decoding: $0.body.filter { $0 != 0x0a }, as: UTF8.self) }
+        host.send(request, to: agent) { response in
+            text = response.map { String(decoding: $0.body.filter { $0 != 0x0a }, as: UTF8.self) }
         }
 
         // Time for the calls between agents.
         if text == nil {
-            host.jump(.by(.seconds(1))) { _ in }
+            host.advanceClock(.by(.seconds(1))) { _ in }
         }
 
         return text
@@ -80,7 +80,7 @@ struct AgentProcessClusterTests {
         expect(!second.host.hasLeaders)
 
         second.host.pause()
-        second.host.jump(.by(.seconds(20))) { _ in }
+        second.host.advanceClock(.by(.seconds(20))) { _ in }
         expect(second.host.hasLeaders)
         expectEqual(send("GET", "/v1/kv/k?raw", to: 2, second.host), "v")
 
@@ -97,14 +97,14 @@ struct AgentProcessClusterTests {
     @Test func wrongDefinition_endsTheAgent() throws {
         let service = #"service { name = "a" check { args = ["true"] interval = "1s" } }"#
         let process = try start(["-server", "-bootstrap", "-hcl", service])
-        expectEqual(process.begin()?.hasPrefix(#"Failed to register service "a": "#), true)
+        expectEqual(process.startBackgroundWork()?.hasPrefix(#"Failed to register service "a": "#), true)
         process.host.close()
     }
 
     /// `server_rejoin_age_max`
     @Test func serverThatWasOfflineTooLong_isRejected() throws {
         let first = try start(["-server", "-bootstrap"])
-        try first.attendFiles()
+        try first.startFileHandling()
         first.host.close()
         try start(["-server", "-bootstrap"]).host.close()
         let path = folder.path + "/data/server_metadata.json"
@@ -139,14 +139,14 @@ struct AgentProcessClusterTests {
 
     @Test func readyFile_thatCannotBeWritten_isRejectedImmediately() throws {
         let path = "\(folder.path)/none/ready"
-        var refusal = ""
+        var errorMessage = ""
         do {
             _ = try start(["-sim-ready-file=\(path)"])
         } catch let error as FakeConsul.StartError {
-            refusal = error.description
+            errorMessage = error.description
         }
 
-        expectEqual(refusal, "Cannot write the ready file: open \(path).tmp: no such file or directory")
+        expectEqual(errorMessage, "Cannot write the ready file: open \(path).tmp: no such file or directory")
         // Nothing was started.
         try expect(Files.names(in: folder.path).isEmpty)
     }
@@ -162,8 +162,8 @@ struct AgentProcessClusterTests {
     @Test func definitions_areRegistered_andDoNotAgeInThePast() throws {
         let service = #"service { name = "web" check { ttl = "10s" status = "passing" } }"#
         let process = try start(["-sim-clients=1", "-hcl", service])
-        let answer = send("GET", "/v1/health/service/web?passing", to: 0, process.host)
-        expectEqual(answer?.contains(#""Service":"web""#), true, "\(answer ?? "none")")
+        let response = send("GET", "/v1/health/service/web?passing", to: 0, process.host)
+        expectEqual(response?.contains(#""Service":"web""#), true, "\(response ?? "none")")
         process.host.close()
     }
 }

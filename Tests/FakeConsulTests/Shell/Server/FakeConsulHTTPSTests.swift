@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
 
 @Suite(.live, .enabled(if: TLSFixtures.hasLibrary))
 struct FakeConsulHTTPSTests {
-    private func ask(_ address: String, _ path: String, as name: String? = nil) throws -> String {
+    private func sendRequest(_ address: String, _ path: String, as name: String? = nil) throws -> String {
         let port = try TestClient.port(of: address)
         let client = try TLSTestClient(port: port, as: name)
         try client.send("GET \(path) HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n")
@@ -24,7 +24,7 @@ struct FakeConsulHTTPSTests {
         for agent in consul.agents {
             let address = try require(agent.httpsAddress)
             expectEqual(agent.httpsURL, "https://" + address)
-            try expect(ask(address, "/v1/agent/self"), contains: #""NodeName": "\#(agent.node)""#)
+            try expect(sendRequest(address, "/v1/agent/self"), contains: #""NodeName": "\#(agent.node)""#)
         }
 
         await consul.stop()
@@ -41,8 +41,8 @@ struct FakeConsulHTTPSTests {
 
         let consul = try await FakeConsul.start(configuration: configuration)
         let address = try require(consul.agents[0].httpsAddress)
-        try expect(ask(address, "/v1/status/leader", as: "client"), contains: "\"127.0.0.1:8300\"")
-        expectEqual((try? ask(address, "/v1/status/leader")) ?? "", "")
+        try expect(sendRequest(address, "/v1/status/leader", as: "client"), contains: "\"127.0.0.1:8300\"")
+        expectEqual((try? sendRequest(address, "/v1/status/leader")) ?? "", "")
 
         await consul.stop()
     }

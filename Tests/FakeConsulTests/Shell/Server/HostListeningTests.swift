@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -9,7 +9,7 @@ import Testing
 @Suite(.live)
 struct HostListeningTests {
     /// A host whose loop runs on its own thread. Calls to it block until they complete.
-    private final class Served: @unchecked Sendable {
+    private final class RunningHost: @unchecked Sendable {
         let host: Host
         var ports: [UInt16] = []
 
@@ -43,7 +43,7 @@ struct HostListeningTests {
     }
 
     @Test func everyAgent_respondsAtItsOwnPort() throws {
-        let served = try Served(["-sim-servers=2", "-sim-clients=1"])
+        let served = try RunningHost(["-sim-servers=2", "-sim-clients=1"])
         expectEqual(Set(served.ports).count, 3)
 
         for (port, name) in zip(served.ports, ["s1", "s2", "c1"]) {
@@ -57,7 +57,7 @@ struct HostListeningTests {
     }
 
     @Test func deadProcess_refusesAndResets_untilItListensAgain() throws {
-        let served = try Served(["-sim-servers=3"])
+        let served = try RunningHost(["-sim-servers=3"])
         let port = served.ports[1]
         let client = try TestClient(port: port)
         try client.send("GET /v1/agent/self HTTP/1.1\r\nHost: x\r\n\r\n")
@@ -68,10 +68,10 @@ struct HostListeningTests {
 
         // A listener that was closed for two reasons reopens when both are gone.
         _ = served.onLoop { $0.refuseConnections(to: 1, because: .wire) }
-        _ = served.onLoop { $0.acceptConnections(to: 1, despite: .process) }
+        _ = served.onLoop { $0.acceptConnections(to: 1, clearing: .process) }
         expect(isRefused(port))
 
-        _ = served.onLoop { $0.acceptConnections(to: 1, despite: .wire) }
+        _ = served.onLoop { $0.acceptConnections(to: 1, clearing: .wire) }
         try expect(TestClient.exchange("GET /v1/agent/self", at: port), contains: #""NodeName": "s2""#)
 
         served.stop()
@@ -79,19 +79,19 @@ struct HostListeningTests {
 
     /// On a busy machine, the response to a leave and the exit of the process fall into the same loop iteration.
     @Test func responseToALeave_isSentBeforeTheProcessExits() throws {
-        let served = try Served([])
+        let served = try RunningHost([])
         _ = served.onLoop { $0.pause() }
         let client = try TestClient(port: served.ports[0])
         try client.send("PUT /v1/agent/leave HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\n\r\n")
         while served.onLoop({ $0.world.cluster.requests.open.isEmpty }) == true {}
-        _ = served.onLoop { $0.jump(.by(.seconds(60))) { _ in } }
+        _ = served.onLoop { $0.advanceClock(.by(.seconds(60))) { _ in } }
         expect(client.readToEnd(), hasPrefix: "HTTP/1.1 200 OK")
 
         served.stop()
     }
 
     @Test func deadProcess_failsInProcessRequestsToo() throws {
-        let served = try Served(["-sim-servers=1", "-sim-clients=1"])
+        let served = try RunningHost(["-sim-servers=1", "-sim-clients=1"])
         let answers = served.onLoop { host in
             var answers: [String] = []
             let request = Request(
@@ -114,10 +114,10 @@ struct HostListeningTests {
     }
 
     @Test func takenPort_isTriedAgain_untilItIsFree() throws {
-        let served = try Served(["-sim-servers=2"])
+        let served = try RunningHost(["-sim-servers=2"])
         _ = served.onLoop { $0.refuseConnections(to: 1, because: .process) }
         let thief = try TestHTTPServer(address: .tcp(ip: "127.0.0.1", port: served.ports[1]))
-        _ = served.onLoop { $0.acceptConnections(to: 1, despite: .process) }
+        _ = served.onLoop { $0.acceptConnections(to: 1, clearing: .process) }
         let log = served.onLoop { $0.world.cluster.agents[1].log.entries(from: 0).map(\.text).joined() }
         expectEqual(log?.contains("cannot listen again"), true)
 
@@ -133,7 +133,7 @@ struct HostListeningTests {
     }
 
     @Test func killedAgent_isGoneFromItsPort_untilItIsRestarted() throws {
-        let served = try Served(["-sim-servers=3"])
+        let served = try RunningHost(["-sim-servers=3"])
         let port = served.ports[2]
         _ = served.onLoop { host in
             host.world.cluster.crash(host.world.cluster.agents[2])
@@ -151,7 +151,7 @@ struct HostListeningTests {
     }
 
     @Test func reset_opensWhatWasClosed() throws {
-        let served = try Served(["-sim-servers=2"])
+        let served = try RunningHost(["-sim-servers=2"])
         _ = served.onLoop { $0.refuseConnections(to: 1, because: .process) }
         _ = served.onLoop { $0.reset() }
         try expect(
@@ -165,7 +165,7 @@ struct HostListeningTests {
     // MARK: The control API's address
 
     @Test func control_outlivesFaultsAndResets() throws {
-        let served = try Served(["-http-port=0"])
+        let served = try RunningHost(["-http-port=0"])
         let address = try require(served.onLoop { $0.simAddress })
         let client = try TestClient(port: UInt16(address.split(separator: ":")[1]) ?? 0)
         for (method, path) in [
@@ -175,19 +175,19 @@ struct HostListeningTests {
         ] {
             _ = served.onLoop { try? $0.inject(Injection(.crash(.all), lifetime: nil)) }
             try client.send("\(method) \(path) HTTP/1.1\r\nHost: \(address)\r\n\r\n")
-            let answer = client.readSome().map { String(decoding: $0, as: UTF8.self) }
-            expectEqual(answer?.hasPrefix("HTTP/1.1 200"), true)
+            let response = client.readSome().map { String(decoding: $0, as: UTF8.self) }
+            expectEqual(response?.hasPrefix("HTTP/1.1 200"), true)
         }
 
         served.stop()
     }
 
     @Test func control_usesTheConfiguredAddress_orReportsAnError() throws {
-        let first = try Served(["-http-port=0", "-sim-addr=[::1]:0"])
+        let first = try RunningHost(["-http-port=0", "-sim-addr=[::1]:0"])
         let address = try require(first.onLoop { $0.simAddress })
         expect(address, hasPrefix: "[::1]:")
         expectNotEqual(address, "[::1]:0")
-        #expect { try Served(["-http-port=0", "-sim-addr=\(address)"]) } throws: {
+        #expect { try RunningHost(["-http-port=0", "-sim-addr=\(address)"]) } throws: {
             ($0 as? IOError)?.message == "listen tcp \(address): bind: address already in use"
         }
 
@@ -195,14 +195,14 @@ struct HostListeningTests {
     }
 
     @Test func control_takesAFreePort_ifTheStandardOneIsTaken() throws {
-        let served = try (0..<2).map { _ in try Served([]) }
+        let served = try (0..<2).map { _ in try RunningHost([]) }
         let addresses = served.compactMap { $0.onLoop { $0.simAddress } }
         expectEqual(Set(addresses).count, 2)
         expect(!addresses.contains(""))
 
         // Another test can have the port while the first one starts, and free it for the second.
         let other = try require(addresses.firstIndex { !$0.hasSuffix(":8400") })
-        let banner = try require(served[other].onLoop { $0.bannerEnd })
+        let banner = try require(served[other].onLoop { $0.bannerFooter })
         expect(banner, contains: "Port 8400 is taken")
         expect(banner, contains: "CONSUL_SIM_ADDR=\(addresses[other])")
 
@@ -212,8 +212,8 @@ struct HostListeningTests {
     }
 
     @Test func runningSimulations_areDistinguishedFromOtherPrograms() throws {
-        let open = try Served(["-http-port=0", "-sim-servers=2"])
-        let guarded = try Served(["-http-port=0", "-sim-addr=0.0.0.0:0", "-sim-token=secret"])
+        let open = try RunningHost(["-http-port=0", "-sim-servers=2"])
+        let guarded = try RunningHost(["-http-port=0", "-sim-addr=0.0.0.0:0", "-sim-token=secret"])
         let simulations = [open, guarded].compactMap { $0.onLoop { $0.simAddress } }
         let stranger = try TestHTTPServer()
 
@@ -239,7 +239,7 @@ struct HostListeningTests {
     }
 
     @Test func largeCluster_listensOnDemand() throws {
-        let served = try Served(["-http-port=0", "-sim-clients=60"])
+        let served = try RunningHost(["-http-port=0", "-sim-clients=60"])
         expectEqual(served.ports.count, 51)
 
         let control = try TestClient.port(of: try require(served.onLoop { $0.simAddress }))
@@ -259,8 +259,8 @@ struct HostListeningTests {
         // A dead agent's port refuses connections.
         _ = served.onLoop { _ = try? $0.inject(Injection(.crash("c59"))) }
         let names = #"{"agents":["c1","c59","c60"]}"#
-        let answer = try TestClient.exchange("POST /sim/v1/listeners", names, at: control)
-        let agents = JSONValue.reading(Array((answer.components(separatedBy: "\r\n\r\n").last ?? "").utf8))
+        let response = try TestClient.exchange("POST /sim/v1/listeners", names, at: control)
+        let agents = JSONValue.reading(Array((response.components(separatedBy: "\r\n\r\n").last ?? "").utf8))
         let ports = try (agents?.elements ?? []).map { try TestClient.port(of: $0.list("http")[0].text) }
         expectEqual(ports.count, 3)
         expectEqual(ports[0], served.ports[1])
@@ -275,7 +275,7 @@ struct HostListeningTests {
     }
 
     @Test func readyFile_listsEveryAgent() throws {
-        let served = try Served(["-http-port=0", "-sim-datacenters=dc1=1+1,dc2=1"])
+        let served = try RunningHost(["-http-port=0", "-sim-datacenters=dc1=1+1,dc2=1"])
         let text = served.onLoop { String(decoding: $0.readyFile, as: UTF8.self) }
         let banner = try require(served.onLoop { $0.banner(seed: 7) })
         let ports = served.ports

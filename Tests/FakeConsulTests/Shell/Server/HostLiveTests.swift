@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -37,19 +37,19 @@ struct HostLiveTests {
                 at: port
             )
 
-            var news = ""
-            while !news.contains(#""what":"crash""#) {
-                news = client.read(until: "\n\n\r\n")
+            var events = ""
+            while !events.contains(#""what":"crash""#) {
+                events = client.read(until: "\n\n\r\n")
             }
 
-            expect(!news.contains(#""start":"#))
+            expect(!events.contains(#""start":"#))
             _ = try TestClient.exchange("POST /sim/v1/reset", at: port)
 
-            while !news.contains(#""start":"#) {
-                news = client.read(until: "\n\n\r\n")
+            while !events.contains(#""start":"#) {
+                events = client.read(until: "\n\n\r\n")
             }
 
-            expect(!news.contains(#""what":"crash""#))
+            expect(!events.contains(#""what":"crash""#))
         }
     }
 

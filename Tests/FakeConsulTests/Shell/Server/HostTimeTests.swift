@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -36,8 +36,8 @@ struct HostTimeTests {
         var answers = [testbed.now]
 
         func write() {
-            testbed.send("PUT", "/v1/kv/key", to: 3, within: .seconds(5)) { answer in
-                expectEqual(answer.status, 200)
+            testbed.send("PUT", "/v1/kv/key", to: 3, within: .seconds(5)) { response in
+                expectEqual(response.status, 200)
                 answers.append(testbed.now)
                 testbed.after(.seconds(1), write)
             }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
-import TestSupport
+import FakeConsulLibC
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -61,7 +61,8 @@ struct HostTunnelsTests {
 
         try await consul.wait(until: "the call is in the journal") {
             await consul.journal.entries().contains {
-                $0.status == 502 && $0.why.contains("no program answers at 127.0.0.1:1: start it, or change forward")
+                $0.status == 502
+                    && $0.explanation.contains("no program answers at 127.0.0.1:1: start it, or change forward")
             }
         }
 

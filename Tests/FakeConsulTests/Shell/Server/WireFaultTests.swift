@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -28,7 +28,7 @@ struct WireFaultTests {
         "GET \(target) HTTP/1.1\r\nHost: x\r\n\r\n"
     }
 
-    private func answer(_ actions: WireAction...) async throws -> String {
+    private func response(_ actions: WireAction...) async throws -> String {
         let consul = try await FakeConsul.start(seed: 1)
         await consul.kv.put("a", "a value")
         var rule = WireRule("fault")
@@ -42,12 +42,12 @@ struct WireFaultTests {
     }
 
     @Test func reset_andEmptyReply_sendNothing() async throws {
-        try await expectEqual(answer(.reset()), "")
-        try await expectEqual(answer(.emptyReply), "")
+        try await expectEqual(response(.reset()), "")
+        try await expectEqual(response(.emptyReply), "")
     }
 
     @Test func resetWithin_comesAfterItsBytes() async throws {
-        let text = try await answer(.reset(afterBytes: 3))
+        let text = try await response(.reset(afterBytes: 3))
         expect(text, hasPrefix: "HTTP/1.1 200 OK\r\n")
         expect(text, hasSuffix: "Content-Length: 7\r\n\r\na v")
     }
@@ -65,8 +65,8 @@ struct WireFaultTests {
     }
 
     @Test func wrongLength_isPromised_andTheConnectionEnds() async throws {
-        try await expect(answer(.wrongLength(by: 5)), contains: "Content-Length: 12\r\n")
-        let short = try await answer(.wrongLength(by: -5))
+        try await expect(response(.wrongLength(by: 5)), contains: "Content-Length: 12\r\n")
+        let short = try await response(.wrongLength(by: -5))
         expect(short, contains: "Content-Length: 2\r\n")
         expect(short, hasSuffix: "\r\n\r\na value")
     }

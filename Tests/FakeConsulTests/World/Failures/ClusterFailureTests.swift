@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -11,9 +11,9 @@ struct ClusterFailureTests {
         let world = try TestWorld(servers: 3)
         let setup = try world.world.produce(.noLeader)
         world.advance(by: .seconds(15))
-        let answer = try require(world.send("GET", "/v1/kv/a", at: world.follower.name))
-        expectEqual(answer.status, 500)
-        expectEqual(answer.text, "No cluster leader")
+        let response = try require(world.send("GET", "/v1/kv/a", at: world.follower.name))
+        expectEqual(response.status, 500)
+        expectEqual(response.text, "No cluster leader")
 
         world.world.end(setup)
         expect(world.wait { world.leader != nil })
@@ -27,9 +27,9 @@ struct ClusterFailureTests {
     @Test func wrappedError_isALeaderThatEndsItsCalls() throws {
         let world = try TestWorld(servers: 3, clients: 1)
         let setup = try world.world.produce(.wrappedError)
-        let answer = try require(world.send("PUT", "/v1/kv/a", at: world.follower.name))
-        expectEqual(answer.status, 500)
-        expectEqual(answer.text, "rpc error making call: EOF")
+        let response = try require(world.send("PUT", "/v1/kv/a", at: world.follower.name))
+        expectEqual(response.status, 500)
+        expectEqual(response.text, "rpc error making call: EOF")
 
         world.world.end(setup)
         expect(world.put("a", "one", at: world.follower.name))
@@ -39,9 +39,9 @@ struct ClusterFailureTests {
         let world = try TestWorld(servers: 3)
         let leader = try require(world.leader?.name)
         let setup = try world.world.produce(.leadershipLost)
-        let answer = try require(world.send("PUT", "/v1/kv/a", at: leader))
-        expectEqual(answer.status, 500)
-        expectEqual(answer.text, "raft apply failed: leadership lost while committing log")
+        let response = try require(world.send("PUT", "/v1/kv/a", at: leader))
+        expectEqual(response.status, 500)
+        expectEqual(response.text, "raft apply failed: leadership lost while committing log")
 
         world.world.end(setup)
         expect(world.wait { world.leader != nil })
@@ -51,18 +51,18 @@ struct ClusterFailureTests {
         let world = try TestWorld(servers: 3)
         _ = try world.world.produce(.noLeaderInStatus)
         world.advance(by: .seconds(15))
-        let answer = try require(world.send("GET", "/v1/status/leader", at: world.follower.name))
-        expectEqual(answer.status, 200)
-        expect(answer.text, hasPrefix: "\"\"")
+        let response = try require(world.send("GET", "/v1/status/leader", at: world.follower.name))
+        expectEqual(response.status, 200)
+        expect(response.text, hasPrefix: "\"\"")
     }
 
     @Test func noServers_isAClientAgentAlone() throws {
         let world = try TestWorld(servers: 3, clients: 1)
         let setup = try world.world.produce(.noServers)
         world.advance(by: .seconds(60))
-        let answer = try require(world.send("GET", "/v1/kv/a", at: "c1"))
-        expectEqual(answer.status, 500)
-        expectEqual(answer.text, "No known Consul servers")
+        let response = try require(world.send("GET", "/v1/kv/a", at: "c1"))
+        expectEqual(response.status, 500)
+        expectEqual(response.text, "No known Consul servers")
 
         world.world.end(setup)
         expect(world.cluster.faults.active.isEmpty)
@@ -135,19 +135,19 @@ struct ClusterFailureTests {
     @Test func agentsThatForget_areThoseOfTheClients() throws {
         let acl = #"{"acl":{"enabled":true,"default_policy":"deny","tokens":{"initial_management":"root"}}}"#
         let world = try TestWorld(servers: 3, clients: 1, json: acl)
-        func ask(_ method: String, _ target: String, _ body: String = "") -> String {
+        func request(_ method: String, _ target: String, _ body: String = "") -> String {
             let id = world.submit(method, target + "?token=root", body, at: "c1")
-            let answer = world.answer(to: id, within: .seconds(10))
-            return String(decoding: answer?.response.body ?? [], as: UTF8.self)
+            let response = world.takeResponse(to: id, within: .seconds(10))
+            return String(decoding: response?.response.body ?? [], as: UTF8.self)
         }
 
-        _ = ask(
+        _ = request(
             "PUT",
             "/v1/agent/service/register",
             #"{"Name":"web","Check":{"TTL":"1h","Status":"passing"}}"#
         )
 
-        let session = ask("PUT", "/v1/session/create")
+        let session = request("PUT", "/v1/session/create")
         expect(session, contains: "ID", "\(session)")
 
         for (failure, target, text) in [
@@ -158,7 +158,7 @@ struct ClusterFailureTests {
         ] {
             try world.world.fail(failure)
             world.advance(by: .seconds(1))
-            expect(ask("GET", target).contains(text), "\(failure.name)")
+            expect(request("GET", target).contains(text), "\(failure.name)")
         }
     }
 
@@ -168,14 +168,14 @@ struct ClusterFailureTests {
 
         _ = try world.world.produce(.datacenterCut)
         world.advance(by: .seconds(120))
-        let answer = try require(world.send("GET", "/v1/catalog/nodes?dc=dc2", at: "s1"))
-        expectEqual(answer.status, 500)
+        let response = try require(world.send("GET", "/v1/catalog/nodes?dc=dc2", at: "s1"))
+        expectEqual(response.status, 500)
         expect(
             [
                 "Remote DC has no server currently reachable",
                 "No path to datacenter",
-            ].contains(answer.text),
-            "\(answer.text)"
+            ].contains(response.text),
+            "\(response.text)"
         )
     }
 

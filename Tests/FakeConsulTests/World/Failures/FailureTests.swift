@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -127,13 +127,13 @@ struct FailureTests {
             failure: .longLength,
             target: "/v1/kv/a?raw",
             headers: ["Content-Length": "67"],
-            hangUp: .answerAndClose
+            hangUp: .respondAndClose
         ),
         Row(
             failure: .shortLength,
             target: "/v1/kv/a?raw",
             headers: ["Content-Length": "2"],
-            hangUp: .answerAndClose
+            hangUp: .respondAndClose
         ),
         Row(
             failure: .datacenterCut,
@@ -186,15 +186,15 @@ struct FailureTests {
         let world = try world()
         let setup = try world.produce(row.failure)
         let id = world.submit(row.method, row.target, headers: [("Accept-Encoding", row.accepts)])
-        let answer = world.answer(to: id, within: .seconds(30))?.0
-        expectEqual(answer?.status.code ?? 0, row.status)
+        let response = world.takeResponse(to: id, within: .seconds(30))?.0
+        expectEqual(response?.status.code ?? 0, row.status)
 
         if let wanted = row.body {
-            expectEqual(answer.map(body), wanted)
+            expectEqual(response.map(body), wanted)
         }
 
         for (name, value) in row.headers {
-            expectEqual(answer?.headers[HTTPHeader(name)], value)
+            expectEqual(response?.headers[HTTPHeader(name)], value)
         }
 
         expectEqual(world.hangUps[id], row.hangUp)
@@ -207,7 +207,7 @@ struct FailureTests {
         let world = try world()
         try world.produce(.noLeader)
         let start = world.now
-        let (_, at) = try require(world.answer(to: world.submit("PUT", "/v1/kv/b"), within: .seconds(30)))
+        let (_, at) = try require(world.takeResponse(to: world.submit("PUT", "/v1/kv/b"), within: .seconds(30)))
         expect(at - start, isIn: Duration.milliseconds(7050)..<(.milliseconds(18_140)))
         expectEqual(world.send("GET", "/v1/kv/a?stale").status, .ok)
     }
@@ -235,13 +235,13 @@ struct FailureTests {
         try world.produce(.indexGoesBack)
 
         if !path.contains("health") {
-            expectEqual(world.answer(to: waiting, within: .zero)?.0.headers[.consulIndex], String(index))
+            expectEqual(world.takeResponse(to: waiting, within: .zero)?.0.headers[.consulIndex], String(index))
         }
 
         let start = world.now
         let next = world.submit("GET", "\(target)index=\(index)&wait=16s")
-        let (answer, at) = try require(world.answer(to: next, within: .seconds(20)))
-        let lower = try require(answer.headers[.consulIndex].flatMap { UInt64($0) })
+        let (response, at) = try require(world.takeResponse(to: next, within: .seconds(20)))
+        let lower = try require(response.headers[.consulIndex].flatMap { UInt64($0) })
         expectLessThan(lower, index)
         expectAtLeast(at - start, .seconds(16))
         expectEqual(world.index(path), lower)
@@ -252,18 +252,18 @@ struct FailureTests {
 
         _ = world.text("PUT", "/v1/kv/a", "two")
         _ = world.text("PUT", "/v1/agent/service/register", #"{"Name":"web","Port":81}"#)
-        let news = try require(world.answer(to: last, within: .seconds(1))?.0)
-        try expectGreaterThan(require(news.headers[.consulIndex].flatMap { UInt64($0) }), index)
+        let updates = try require(world.takeResponse(to: last, within: .seconds(1))?.0)
+        try expectGreaterThan(require(updates.headers[.consulIndex].flatMap { UInt64($0) }), index)
         expect(!before.isEmpty)
-        expectNotEqual(before, body(news))
+        expectNotEqual(before, body(updates))
     }
 
     @Test func earlyResponse_hasTheSameIndexAndValue() throws {
         let world = try world()
         let index = try require(world.index("/v1/kv/a"))
-        try world.produce(.earlyAnswer)
+        try world.produce(.earlyResponse)
         let id = world.submit("GET", "/v1/kv/a?index=\(index)&raw")
-        let (early, _) = try require(world.answer(to: id, within: .milliseconds(1)))
+        let (early, _) = try require(world.takeResponse(to: id, within: .milliseconds(1)))
         expectEqual(early.headers[.consulIndex], String(index))
         expectEqual(body(early), "one")
     }
@@ -276,10 +276,10 @@ struct FailureTests {
         try world.produce(failure)
 
         for id in ids {
-            expectEqual(world.answer(to: id, within: .zero)?.0.headers[.consulIndex], String(index))
+            expectEqual(world.takeResponse(to: id, within: .zero)?.0.headers[.consulIndex], String(index))
         }
 
-        let wakes = world.world.journalReader.entries(.all).suffix(5).map(\.wake)
+        let wakes = world.world.journalReader.entries(.all).suffix(5).map(\.wakeReason)
         expectEqual(wakes, [.abandoned, .abandoned, .abandoned, .abandoned, .abandoned])
     }
 
@@ -292,9 +292,9 @@ struct FailureTests {
         try world.produce(.tokenDies)
 
         for id in [waiting, world.submit("GET", path + "?index=\(index)")] {
-            let (answer, at) = try require(world.answer(to: id, within: .seconds(5)))
-            expectEqual(answer.status.code, status)
-            expectEqual(body(answer), text)
+            let (response, at) = try require(world.takeResponse(to: id, within: .seconds(5)))
+            expectEqual(response.status.code, status)
+            expectEqual(body(response), text)
             expectEqual(at, start + .seconds(1))
         }
     }
@@ -316,7 +316,7 @@ struct FailureTests {
         let index = try require(world.index("/v1/kv/a"))
         let start = world.now
         let id = world.submit("GET", "/v1/kv/a?index=\(index)&wait=16s")
-        let (_, at) = try require(world.answer(to: id, within: .seconds(20)))
+        let (_, at) = try require(world.takeResponse(to: id, within: .seconds(20)))
         expect(at - start, isIn: Duration.seconds(16)...(.seconds(17)))
 
         let hash = try require(world.send("GET", "/v1/agent/service/web").headers[.consulContentHash])
@@ -412,12 +412,12 @@ struct FailureTests {
         expect(world.world.cluster.faults.active.isEmpty)
     }
 
-    @Test(arguments: [Failure.slowAnswers, .slowBody])
+    @Test(arguments: [Failure.slowResponses, .slowBody])
     func responses_areSlow(_ failure: Failure) throws {
         let world = try world()
         try world.produce(failure)
         let start = world.now
-        let (_, at) = try require(world.answer(to: world.submit("GET", "/v1/kv/a"), within: .seconds(60)))
+        let (_, at) = try require(world.takeResponse(to: world.submit("GET", "/v1/kv/a"), within: .seconds(60)))
         expectGreaterThan(at, start)
     }
 
@@ -446,18 +446,18 @@ struct FailureTests {
     // MARK: The catalogue
 
     @Test func everyFailureOfTheCatalogue_hasAName() {
-        let rows = Set(Failure.all.map(\.row))
+        let rows = Set(Failure.all.map(\.catalogID))
         for number in 1...48 {
             expect(rows, contains: "C\(number)", "C\(number) has no name")
         }
 
         expectEqual(Set(Failure.all.map(\.name)).count, Failure.all.count)
-        expectEqual(Failure.named("index-goes-back")?.row, "C8")
+        expectEqual(Failure.named("index-goes-back")?.catalogID, "C8")
         expectEqual(Failure.named("C38")?.name, "html-page")
         expectNil(Failure.named("nonsense"))
     }
 
-    @Test(arguments: Failure.all.filter { $0.alone != nil }.map(\.name))
+    @Test(arguments: Failure.all.filter { $0.singleAgent != nil }.map(\.name))
     func failure_canBeProducedAndEnded_againAndAgain(_ name: String) throws {
         let world = try world()
         let failure = try require(Failure.named(name))
@@ -471,7 +471,7 @@ struct FailureTests {
         expect(world.world.wire.isIdle)
         expect(world.world.cluster.faults.active.isEmpty)
 
-        let response = world.answer(to: world.submit("GET", "/v1/kv/a"), within: .seconds(20))?.response
+        let response = world.takeResponse(to: world.submit("GET", "/v1/kv/a"), within: .seconds(20))?.response
         expectEqual(response?.status, name == "starts-empty" ? .notFound : .ok)
     }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -13,8 +13,8 @@ struct HistoryTests {
     }
 
     private func history() throws -> JSONValue {
-        let answer = world.answer(to: world.submit("GET", "/sim/v1/history", at: "s1"))
-        return try require(JSONValue.reading(answer?.body ?? []))
+        let response = world.takeResponse(to: world.submit("GET", "/sim/v1/history", at: "s1"))
+        return try require(JSONValue.reading(response?.body ?? []))
     }
 
     /// The states of an agent in the history, without the terms.
@@ -52,7 +52,7 @@ struct HistoryTests {
     }
 
     @Test func clientAgent_switchesServers_whenItsOwnFails() throws {
-        func askedServer() throws -> String {
+        func preferredServer() throws -> String {
             let history = try history()
             let agents = history["agents"]?.elements ?? []
             let last = history["states"]?.elements.last { $0.elements.count == 5 }
@@ -61,10 +61,10 @@ struct HistoryTests {
         }
 
         _ = world.send("PUT", "/v1/kv/a", "1", at: "c1")
-        let first = try askedServer()
+        let first = try preferredServer()
         try world.inject(.crash(Selector(first)))
         _ = world.send("PUT", "/v1/kv/a", "2", at: "c1")
-        try expectNotEqual(askedServer(), first)
+        try expectNotEqual(preferredServer(), first)
         try expectEqual(states(of: first).last, "down")
     }
 
@@ -90,8 +90,8 @@ struct HistoryTests {
     }
 
     @Test func locks_haveTheNamesOfTheirHolders() throws {
-        let answer = try require(world.send("PUT", "/v1/session/create", #"{"Name":"worker"}"#, at: "s1"))
-        let session = try require(JSONValue.reading(Array(answer.text.utf8))).text("ID")
+        let response = try require(world.send("PUT", "/v1/session/create", #"{"Name":"worker"}"#, at: "s1"))
+        let session = try require(JSONValue.reading(Array(response.text.utf8))).text("ID")
         expectEqual(world.send("PUT", "/v1/kv/jobs?acquire=\(session)", "", at: "s1")?.text, "true")
 
         let held = try require(history()["locks"]?.elements.first)
@@ -107,24 +107,24 @@ struct HistoryTests {
 
     @Test func reader_sendsEachRequestOnce_andItsErrorLater() throws {
         var reader = HistoryReader(from: world.world.readyAt)
-        func news() throws -> [JSONValue] {
+        func updates() throws -> [JSONValue] {
             var json = JSONWriter()
             reader.write(world.world.history, of: world.cluster, to: &json)
             return try require(JSONValue.reading(json.bytes)?["loads"]?.elements)
         }
 
-        try expect(news().isEmpty)
+        try expect(updates().isEmpty)
         try world.inject(.crash("servers"))
         let write = world.submit("PUT", "/v1/kv/a", "1", at: "c1")
         try expectEqual(
-            news().first?["slots"]?.elements.first?.elements.dropFirst().map(\.plain),
+            updates().first?["slots"]?.elements.first?.elements.dropFirst().map(\.plain),
             ["1", "0", "0", "0"]
         )
 
         world.embedded.advance(by: .seconds(20))
-        expectEqual(world.answer(to: write)?.status, .internalServerError)
+        expectEqual(world.takeResponse(to: write)?.status, .internalServerError)
 
-        let load = try require(news().first)
+        let load = try require(updates().first)
         expectEqual(
             load["slots"]?.elements.first?.elements.dropFirst().prefix(2).map(\.plain),
             ["0", "1"]
@@ -133,7 +133,7 @@ struct HistoryTests {
             load["failures"]?.elements.first?.elements[1...2].map(\.plain),
             ["PUT /v1/kv/a", "500"]
         )
-        try expect(news().isEmpty)
+        try expect(updates().isEmpty)
     }
 
     @Test func staleReads_fromALaggingServer_areOutdated() throws {
@@ -143,12 +143,12 @@ struct HistoryTests {
         try world.inject(.lag(Selector(follower), by: .time(.seconds(30))))
         _ = world.send("PUT", "/v1/kv/a", "new", at: "s1")
         world.embedded.advance(by: .seconds(5))
-        let answer = try require(world.send("GET", "/v1/kv/a?stale&raw", at: follower))
-        expectEqual(answer.text, "old")
+        let response = try require(world.send("GET", "/v1/kv/a?stale&raw", at: follower))
+        expectEqual(response.text, "old")
 
         let entry = try require(world.world.journalReader.entries(.all).last)
         expect(entry.outdatedFor, isIn: Duration.seconds(5)...(.seconds(6)))
-        expect(entry.why, contains: "old")
+        expect(entry.explanation, contains: "old")
 
         _ = world.send("GET", "/v1/kv/a", at: follower)
         expectEqual(world.world.journalReader.entries(.all).last?.outdatedFor, .zero)

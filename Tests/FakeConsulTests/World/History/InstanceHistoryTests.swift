@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -13,7 +13,7 @@ struct InstanceHistoryTests {
         world = try InstanceTests.world(clients: 1)
     }
 
-    private func news(for reader: inout HistoryReader) throws -> JSONValue {
+    private func updates(for reader: inout HistoryReader) throws -> JSONValue {
         var json = JSONWriter()
         reader.write(world.world.history, of: world.cluster, to: &json)
         return try require(JSONValue.reading(json.bytes))
@@ -22,9 +22,9 @@ struct InstanceHistoryTests {
     /// The states of an instance, each with 1 if Consul no longer lists it.
     private func states(of name: String) throws -> [String] {
         var reader = HistoryReader(from: world.world.readyAt)
-        let news = try news(for: &reader)
-        let number = news["instances"]?.elements.first { $0.text("name") == name }?["number"]?.plain
-        let states = news["states"]?.elements.map { $0.elements.map(\.plain) } ?? []
+        let updates = try updates(for: &reader)
+        let number = updates["instances"]?.elements.first { $0.text("name") == name }?["number"]?.plain
+        let states = updates["states"]?.elements.map { $0.elements.map(\.plain) } ?? []
         return states.filter { $0[0] == number }.map { "\($0[2]) \($0[3])" }
     }
 
@@ -50,21 +50,21 @@ struct InstanceHistoryTests {
 
     @Test func calls_areReportedOnce_byInstance() throws {
         var reader = HistoryReader(from: world.world.readyAt)
-        let first = try news(for: &reader)
+        let first = try updates(for: &reader)
         expectEqual(first["instances"]?.elements.map { $0.text("at") }, ["c1", "c1", "c1"])
 
-        let place = try require(world.place("web-1"))
+        let place = try require(world.address("web-1"))
         expectEqual(world.call("web-1")?.status, .ok)
 
         try world.inject(.crash("web-1"))
-        world.world.missed(place, by: "127.0.0.1:5000")
-        let load = try require(news(for: &reader)["loads"]?.elements.first { $0["instance"] != nil })
+        world.world.recordMissedCall(place, by: "127.0.0.1:5000")
+        let load = try require(updates(for: &reader)["loads"]?.elements.first { $0["instance"] != nil })
         expectEqual(load["instance"], first["instances"]?.elements.first?["number"])
 
         let counts = load["slots"]?.elements.map { $0.elements[1...2].compactMap { Int($0.plain) } } ?? []
         expectEqual(counts.reduce(0) { $0 + $1[0] }, 2)
         expectEqual(counts.reduce(0) { $0 + $1[1] }, 1)
         expectEqual(load["failures"]?.elements.first?.elements[3].text, "nobody answers at \(place)")
-        try expectEqual(news(for: &reader)["loads"]?.elements.contains { $0["instance"] != nil }, false)
+        try expectEqual(updates(for: &reader)["loads"]?.elements.contains { $0["instance"] != nil }, false)
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -19,17 +19,17 @@ struct DeploymentTests {
 
         try world.inject(.scale("web", to: 3))
         expect(world.wait { world.healthy("web").count == 3 })
-        expectNotEqual(world.place("web-3"), "127.64.0.3:8080")
+        expectNotEqual(world.address("web-3"), "127.64.0.3:8080")
     }
 
     @Test func scale_makesNewServices_butNoMisspeltOnes() throws {
         let world = try InstanceTests.world()
         expectEqual(
-            world.refusal(.scale("wbe", to: 2)),
+            world.errorMessage(.scale("wbe", to: 2)),
             #"service: there is no "wbe"; did you mean web?"#
         )
         expectEqual(
-            world.refusal(.scale("s1", to: 2)),
+            world.errorMessage(.scale("s1", to: 2)),
             #"service: "s1" cannot be the name of a service here"#
         )
 
@@ -72,8 +72,10 @@ struct DeploymentTests {
 
     @Test func scale_isRejected_ifOtherProcessesHaveJoined() throws {
         let world = try TestWorld(servers: 1, clients: 1)
-        world.cluster.requests.meetsProcesses = true
-        expect(world.refusal(.scale("web", to: 2))?.contains("instances cannot live in several processes") ?? false)
+        world.cluster.requests.isMultiProcess = true
+        expect(
+            world.errorMessage(.scale("web", to: 2))?.contains("instances cannot live in several processes") ?? false
+        )
     }
 
     @Test func naiveDeployment_leavesDeadInstancesInTheList() throws {
@@ -91,8 +93,8 @@ struct DeploymentTests {
         expect(world.wait { world.healthy("web").count == 3 })
 
         world.advance(by: .seconds(60))
-        expectEqual(world.place("web-1"), "127.64.0.4:8080")
-        expectEqual(world.place("web-2"), "127.64.0.2:8080")
+        expectEqual(world.address("web-1"), "127.64.0.4:8080")
+        expectEqual(world.address("web-2"), "127.64.0.2:8080")
     }
 
     @Test func instance_thatIsScaledAway_isNotDeployed() throws {
@@ -117,7 +119,7 @@ struct DeploymentTests {
 
     @Test func instances_withOneAddress_getFurtherPorts_ifTheirOwnAreTaken() throws {
         let world = try InstanceTests.world(#""instances":{"a":{"count":2},"web":{"address":"127.0.0.1","port":9000}}"#)
-        expectEqual(world.place("web-1"), "127.0.0.1:9000")
+        expectEqual(world.address("web-1"), "127.0.0.1:9000")
         try world.inject(.scale("web", to: 150))
         expectEqual(Set(world.cluster.instances.all.map(\.location)).count, 152)
     }
@@ -133,7 +135,7 @@ struct DeploymentTests {
     }
 
     @Test func deployment_ofAgents_isRejected() throws {
-        let refusal = try InstanceTests.world().refusal(.deploy("s1"))
-        expectEqual(refusal, "deploy: only works on instances of services, and s1 is an agent")
+        let errorMessage = try InstanceTests.world().errorMessage(.deploy("s1"))
+        expectEqual(errorMessage, "deploy: only works on instances of services, and s1 is an agent")
     }
 }

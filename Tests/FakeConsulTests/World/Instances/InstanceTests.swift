@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -19,7 +19,7 @@ struct InstanceTests {
         let found = try world.json("GET", "/v1/health/service/web?passing", at: "c1").elements
         expectEqual(found.map { $0["Service"]?.text("ID") ?? "" }.sorted(), ["web-1", "web-2", "web-3"])
         expectEqual(found.map { $0["Node"]?.text("Node") ?? "" }.sorted(), ["c1", "c1", "c2"])
-        expectEqual(world.place("web-2"), "127.64.0.2:8080")
+        expectEqual(world.address("web-2"), "127.64.0.2:8080")
     }
 
     @Test func services_canHaveABlockEach() throws {
@@ -41,10 +41,10 @@ struct InstanceTests {
 
     @Test func instance_saysWhoItIs() throws {
         let world = try Self.world()
-        let answer = try require(world.call("web-2"))
-        expectEqual(answer.status, .ok)
+        let response = try require(world.call("web-2"))
+        expectEqual(response.status, .ok)
         expectEqual(
-            answer.text,
+            response.text,
             #"{"instance":"web-2","service":"web","address":"127.64.0.2:8080"}"# + "\n"
         )
     }
@@ -56,11 +56,11 @@ struct InstanceTests {
         let before = world.now
         expectNil(world.call("web-1", within: .seconds(1)))
 
-        let answer = try require(world.call("web-1"))
-        expectEqual(answer.status, .serviceUnavailable)
-        expectEqual(answer.text, "busy")
+        let response = try require(world.call("web-1"))
+        expectEqual(response.status, .serviceUnavailable)
+        expectEqual(response.text, "busy")
         expectAtLeast(world.now - before, .seconds(2))
-        expectEqual(world.place("web-1"), "127.64.0.1:90")
+        expectEqual(world.address("web-1"), "127.64.0.1:90")
         expect(world.wait { world.healthy("web").isEmpty })
     }
 
@@ -96,7 +96,7 @@ struct InstanceTests {
         let world = try Self.world()
         try world.inject(.crash("web-2"))
         try world.inject(.pause("web"))
-        expectEqual(world.refusal(.leave("web")), "web-1 cannot leave: it is paused")
+        expectEqual(world.errorMessage(.leave("web")), "web-1 cannot leave: it is paused")
     }
 
     @Test func frozenInstance_respondsLater_andFailsItsCheckByTimeout() throws {
@@ -133,16 +133,16 @@ struct InstanceTests {
     }
 
     @Test func slowLink_betweenInstances_isRejected() throws {
-        let refusal = try Self.world().refusal(.slow("web", to: "web", latency: .seconds(1)))
-        expectEqual(refusal, "slow: there is no link from web-1, web-2, web-3 to another agent")
+        let errorMessage = try Self.world().errorMessage(.slow("web", to: "web", latency: .seconds(1)))
+        expectEqual(errorMessage, "slow: there is no link from web-1, web-2, web-3 to another agent")
     }
 
     @Test func grayInstance_failsCalls_butPassesItsCheck() throws {
         let world = try Self.world()
         try world.inject(.gray("web-1", .error("no database")))
-        let answer = try require(world.call("web-1"))
-        expectEqual(answer.status, .internalServerError)
-        expectEqual(answer.text, "no database")
+        let response = try require(world.call("web-1"))
+        expectEqual(response.status, .internalServerError)
+        expectEqual(response.text, "no database")
 
         world.advance(by: .seconds(30))
         expectEqual(world.healthy("web").count, 3)
@@ -166,11 +166,11 @@ struct InstanceTests {
 
     @Test func wireRules_hitInstancesThatTheyName() throws {
         let world = try Self.world()
-        let all = try world.add(WireRule("", .all, .answer(status: 404)))
+        let all = try world.add(WireRule("", .all, .respond(status: 404)))
         expectEqual(world.call("web-1")?.status, .ok)
 
         world.remove(rule: all)
-        try world.add(WireRule("", RequestMatch(agent: "web"), .answer(status: 404)))
+        try world.add(WireRule("", RequestMatch(agent: "web"), .respond(status: 404)))
         expectEqual(world.call("web-1")?.status, .notFound)
         expectEqual(world.send("GET", "/v1/status/leader", at: "c1")?.status, 200)
     }
@@ -180,18 +180,18 @@ struct InstanceTests {
         _ = world.call("web-1")
         try world.inject(.crash("web-2"))
         world.advance(by: .seconds(3))
-        world.change { $0.missed("127.64.0.2:8080", by: "10.0.0.9:1234") }
+        world.change { $0.recordMissedCall("127.64.0.2:8080", by: "10.0.0.9:1234") }
         let entries = world.world.journalReader.entries(JournalMatch(RequestMatch(agent: "web")))
         expectEqual(entries.map(\.agent), ["web-1", "web-2"])
         expectEqual(entries.map(\.method), ["GET", "TCP"])
-        expectEqual(entries[1].why, "nobody answers at 127.64.0.2:8080")
+        expectEqual(entries[1].explanation, "nobody answers at 127.64.0.2:8080")
         expectEqual(entries.map(\.isError), [false, true])
-        expectEqual(world.cluster.instanceStates[1].note, "1 call after its death, for 3s")
+        expectEqual(world.cluster.instanceStates[1].diagnostic, "1 call after its death, for 3s")
     }
 
     @Test func instance_thatOthersAreCalledInsteadOf_isFlagged_unlessAllCallersHadEndedBefore() throws {
         let world = try Self.world()
-        let notes = { world.cluster.instanceStates.map(\.note) }
+        let notes = { world.cluster.instanceStates.map(\.diagnostic) }
         world.advance(by: .seconds(12))
         _ = world.call("web-1")
         try world.inject(.restart("web-2"))
@@ -204,7 +204,7 @@ struct InstanceTests {
         let world = try Self.world()
         let state = { world.cluster.instanceStates[0] }
         let crash = try world.inject(.crash("web-1"))
-        world.change { $0.missed("127.64.0.1:8080", by: "10.0.0.9:1234") }
+        world.change { $0.recordMissedCall("127.64.0.1:8080", by: "10.0.0.9:1234") }
         expectEqual(state().process, .dead)
 
         world.undo(crash)
@@ -224,10 +224,10 @@ struct InstanceTests {
         ("clock", .skewClock("web")),
     ])
     func fault_withoutMeaningForInstances_isRejected(_ name: String, _ fault: Fault) throws {
-        let refusal = try require(Self.world().refusal(fault), "\(name)")
+        let errorMessage = try require(Self.world().errorMessage(fault), "\(name)")
         expect(
-            refusal.contains("service instances cannot have this fault") || refusal.contains("needs"),
-            refusal
+            errorMessage.contains("service instances cannot have this fault") || errorMessage.contains("needs"),
+            errorMessage
         )
     }
 
@@ -244,18 +244,18 @@ struct InstanceTests {
         (#""instances":{"web":{"status":20}}"#, "status must be from 200 to 599"),
         (#""instances":{"web":{"prot":1}}"#, "invalid config key simulation.instances[web].prot"),
     ])
-    func setting_isRejected(_ settings: String, _ words: String) {
+    func setting_isRejected(_ settings: String, _ message: String) {
         do {
             _ = try Self.world(settings)
             expect(false, "\(settings) is accepted")
         } catch {
-            expect("\(error)".contains(words), "\(error)")
+            expect("\(error)".contains(message), "\(error)")
         }
     }
 }
 
 extension TestWorld {
-    func place(_ name: String) -> String? {
+    func address(_ name: String) -> String? {
         cluster.instances.named(name)?.location
     }
 
@@ -263,7 +263,7 @@ extension TestWorld {
     func call(_ name: String, within limit: Duration = .seconds(10)) -> Response? {
         guard let instance = cluster.instances.named(name) else { return nil }
         let id = send(Self.request("GET", "/"), to: instance.number)
-        return answer(to: id, within: limit)?.0
+        return takeResponse(to: id, within: limit)?.0
     }
 
     /// The IDs of a service's healthy instances, in order.

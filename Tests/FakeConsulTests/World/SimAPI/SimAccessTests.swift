@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -9,7 +9,7 @@ struct SimAccessTests {
     private static let loopback = SimAccess()
     private static let open = SimAccess(token: "secret", isBeyondLoopback: true)
 
-    private func refusal(
+    private func errorMessage(
         _ access: SimAccess,
         _ headers: [(name: String, value: String)]
     ) throws -> String? {
@@ -17,7 +17,7 @@ struct SimAccessTests {
         for (name, value) in headers {
             request.headers[HTTPHeader(name)] = value
         }
-        return access.refusal(of: request)
+        return access.rejectionReason(of: request)
     }
 
     @Test(arguments: [
@@ -30,8 +30,8 @@ struct SimAccessTests {
         "",
     ])
     func loopback_takesProgramsOfThisMachine(_ host: String) throws {
-        try expectNil(refusal(Self.loopback, [("Host", host)]))
-        try expectNil(refusal(SimAccess(token: "secret"), [("Host", host)]))
+        try expectNil(errorMessage(Self.loopback, [("Host", host)]))
+        try expectNil(errorMessage(SimAccess(token: "secret"), [("Host", host)]))
     }
 
     @Test(arguments: [
@@ -42,16 +42,16 @@ struct SimAccessTests {
         "[::]:8400",
     ])
     func loopback_rejectsOtherNames_againstDNSRebinding(_ host: String) throws {
-        try expectEqual(refusal(Self.loopback, [("Host", host)])?.contains("-sim-token"), true)
+        try expectEqual(errorMessage(Self.loopback, [("Host", host)])?.contains("-sim-token"), true)
         let token = (name: "X-Sim-Token", value: "secret")
-        try expectNil(refusal(SimAccess(token: "secret"), [("Host", host), token]))
+        try expectNil(errorMessage(SimAccess(token: "secret"), [("Host", host), token]))
     }
 
     @Test func webPages_areRejected_unlessTheyAreOurs() throws {
         let host = (name: "Host", value: "localhost:8400")
-        try expectNil(refusal(Self.loopback, [host, ("Origin", "http://localhost:8400")]))
+        try expectNil(errorMessage(Self.loopback, [host, ("Origin", "http://localhost:8400")]))
         for origin in ["http://evil.example", "null", "http://localhost:8401", "https://localhost:8400"] {
-            try expectEqual(refusal(Self.loopback, [host, ("Origin", origin)])?.contains(origin), true)
+            try expectEqual(errorMessage(Self.loopback, [host, ("Origin", origin)])?.contains(origin), true)
         }
     }
 
@@ -59,22 +59,22 @@ struct SimAccessTests {
         let host = (name: "Host", value: "127.0.0.1:8400")
         for wrong in ["", "secre", "secret2", "SECRET"] {
             try expectEqual(
-                refusal(Self.open, [host, ("X-Sim-Token", wrong)])?.contains("CONSUL_SIM_TOKEN"),
+                errorMessage(Self.open, [host, ("X-Sim-Token", wrong)])?.contains("CONSUL_SIM_TOKEN"),
                 true
             )
         }
 
-        try expect(refusal(Self.open, [host, ("Authorization", "Bearer")]) != nil)
-        try expectNil(refusal(Self.open, [host, ("Authorization", "Bearer secret")]))
-        try expectNil(refusal(Self.open, [("Host", "consul:8400"), ("X-Sim-Token", "secret")]))
+        try expect(errorMessage(Self.open, [host, ("Authorization", "Bearer")]) != nil)
+        try expectNil(errorMessage(Self.open, [host, ("Authorization", "Bearer secret")]))
+        try expectNil(errorMessage(Self.open, [("Host", "consul:8400"), ("X-Sim-Token", "secret")]))
     }
 
     @Test func beyondLoopback_isClosed_ifThereIsNoToken() throws {
         let access = SimAccess(isBeyondLoopback: true)
         for given in ["", "secret"] {
-            let words = try refusal(access, [("Host", "127.0.0.1:8400"), ("X-Sim-Token", given)])
-            expectEqual(words?.contains("-sim-token"), true)
-            expectEqual(words?.contains("CONSUL_SIM_TOKEN"), true)
+            let message = try errorMessage(access, [("Host", "127.0.0.1:8400"), ("X-Sim-Token", given)])
+            expectEqual(message?.contains("-sim-token"), true)
+            expectEqual(message?.contains("CONSUL_SIM_TOKEN"), true)
         }
     }
 }

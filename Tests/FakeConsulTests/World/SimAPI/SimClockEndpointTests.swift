@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -51,7 +51,7 @@ struct SimClockEndpointTests {
 
     @Test func advance_stops_whenTooMuchHappens() {
         _ = clock("PUT", "/sim/v1/clock", #"{"mode":"paused"}"#)
-        world.embedded.maxEventsPerMove = 3
+        world.embedded.maxEventsPerAdvance = 3
         let before = world.now
         let (status, text) = world.text("POST", "/sim/v1/clock/advance", #"{"by":"87600h"}"#)
         expectEqual(status, 400)
@@ -60,7 +60,7 @@ struct SimClockEndpointTests {
         expectGreaterThan(world.now, before)
         expectLessThan(world.now - before, .seconds(3600))
 
-        world.embedded.maxEventsPerMove = 1_000_000
+        world.embedded.maxEventsPerAdvance = 1_000_000
         let stopped = world.now
         _ = clock("POST", "/sim/v1/clock/advance", #"{"by":"1s"}"#)
         expectEqual(world.now - stopped, .seconds(1))
@@ -100,12 +100,12 @@ struct SimClockEndpointTests {
         _ method: String,
         _ tail: String,
         _ body: String,
-        _ words: String
+        _ message: String
     ) {
         let before = world.text("GET", "/sim/v1/clock").text
         let (status, text) = world.text(method, "/sim/v1/clock" + tail, body)
         expectEqual(status, 400)
-        expectEqual(text, words)
+        expectEqual(text, message)
         expectEqual(world.text("GET", "/sim/v1/clock").text, before)
     }
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsulTestSupport
 import Foundation
-import TestSupport
 import Testing
 
 @testable import FakeConsul
@@ -51,7 +51,7 @@ struct SimDocumentEndpointTests {
             )
         }
 
-        let path = SourceFile.root + "/Sources/FakeConsul/Shell/Page/openapi.json"
+        let path = SourceFile.root + "/Sources/FakeConsul/Shell/WebUI/openapi.json"
         try (JSONValue.object(document).pretty(indentation: "  ") + "\n").write(
             toFile: path,
             atomically: true,
@@ -143,13 +143,13 @@ struct SimDocumentEndpointTests {
             for left in required.indices {
                 var fewer = required
                 fewer.remove(at: left)
-                #expect(throws: FaultRefusal.self) { try Injection(body: Array(Self.body(fewer).utf8)) }
+                #expect(throws: FaultError.self) { try Injection(body: Array(Self.body(fewer).utf8)) }
             }
 
             let others = names.subtracting(members.map(\.name)).sorted()
             for other in others {
                 let more = members + [Schema.Member(other, other == "to" ? .selector : .any)]
-                #expect(throws: FaultRefusal.self) { try Injection(body: Array(Self.body(more).utf8)) }
+                #expect(throws: FaultError.self) { try Injection(body: Array(Self.body(more).utf8)) }
             }
         }
     }
@@ -167,9 +167,9 @@ struct SimDocumentEndpointTests {
             let names = fields.members.map(\.name)
             let path = operation.path + (operation.path.hasSuffix("/") ? "x" : "")
             for name in names {
-                let answer = world.send(operation.method.name, path, "{\"\(name)\":[]}", at: "s1")
-                expectEqual(answer?.status, 400)
-                expectEqual(answer?.text.contains("unknown field"), false)
+                let response = world.send(operation.method.name, path, "{\"\(name)\":[]}", at: "s1")
+                expectEqual(response?.status, 400)
+                expectEqual(response?.text.contains("unknown field"), false)
             }
 
             let unknown = world.send(operation.method.name, path, #"{"no_such":1}"#, at: "s1")?.text ?? ""
@@ -193,9 +193,9 @@ struct SimDocumentEndpointTests {
             let schema = try require(SimDocument.schemas[name])
             for member in schema.memberNames + ["no_such"] {
                 let valid = member == "no_such" && name == "JournalCheck" ? #""at_most":1,"# : ""
-                let answer = world.send("POST", path, "{\(valid)\"\(member)\":[[]]}", at: "s1")
-                expectEqual(answer?.status, 400)
-                expectEqual(answer?.text.contains("unknown field"), member == "no_such", "\(member)")
+                let response = world.send("POST", path, "{\(valid)\"\(member)\":[[]]}", at: "s1")
+                expectEqual(response?.status, 400)
+                expectEqual(response?.text.contains("unknown field"), member == "no_such", "\(member)")
             }
         }
     }
@@ -254,10 +254,10 @@ struct SimDocumentEndpointTests {
 
         for (method, path, body) in wire + others + orders.filter({ !$0.2.contains("leave") }) + others {
             let answered = world.send(method, path, body, at: "c1", within: .seconds(2))
-            guard let answer = answered, answer.status == 200, path.hasPrefix("/sim/") else { continue }
-            let answers = try require(Self.described(HTTPMethod(method), path)?["responses"]?["200"]?["content"])
-            let schema = try require(answers["application/json"]?["schema"])
-            let value = try require(JSONValue.reading(Array(answer.text.utf8)))
+            guard let response = answered, response.status == 200, path.hasPrefix("/sim/") else { continue }
+            let responses = try require(Self.described(HTTPMethod(method), path)?["responses"]?["200"]?["content"])
+            let schema = try require(responses["application/json"]?["schema"])
+            let value = try require(JSONValue.reading(Array(response.text.utf8)))
             checker.check(value, against: schema, at: path)
         }
 
@@ -279,8 +279,8 @@ struct SimDocumentEndpointTests {
 /// The schemas of faults, which follow from their forms.
 private enum FaultSchemas {
     static let any = Schema.oneOf(
-        Fault.forms.map { form in
-            let end = Fault.momentaryKinds.contains(form.name) ? [] : [lifetime]
+        Fault.codecs.map { form in
+            let end = Fault.instantaneousKinds.contains(form.name) ? [] : [lifetime]
             return .object([.init("kind", .text([form.name]), form.summary)] + form.members + end)
         }
     )
@@ -316,7 +316,7 @@ private enum FaultSchemas {
     )
 
     private static var fields: [Schema.Member] {
-        (Fault.forms.flatMap(\.members) + [lifetime]).distinct.map {
+        (Fault.codecs.flatMap(\.members) + [lifetime]).distinct.map {
             Schema.Member($0.name, $0.schema, optional: true, $0.summary)
         }
     }

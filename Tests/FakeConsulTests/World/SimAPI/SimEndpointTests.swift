@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -13,9 +13,9 @@ struct SimEndpointTests {
 
     @Test func methods_areThoseOfTheOperations() throws {
         let world = try TestWorld()
-        let answer = world.send("POST", "/sim/v1/clock")
-        expectEqual(answer.status.code, 405)
-        expectEqual(answer.headers[.allow], "GET,PUT")
+        let response = world.send("POST", "/sim/v1/clock")
+        expectEqual(response.status.code, 405)
+        expectEqual(response.headers[.allow], "GET,PUT")
 
         let (status, text) = world.text("GET", "/sim/v1/nothing")
         expectEqual(status, 404)
@@ -25,12 +25,12 @@ struct SimEndpointTests {
 
     @Test func agents_respondAsConsulDoes() throws {
         let world = try TestWorld(servers: 3, clients: 1)
-        let answer = world.ask(agent: "s1", "GET", "/sim/v1/clock")
-        expectEqual(answer?.status, .notFound)
+        let response = world.sendImmediately(agent: "s1", "GET", "/sim/v1/clock")
+        expectEqual(response?.status, .notFound)
     }
 
     @Test func responses_haveNoHeadersOfConsul() throws {
-        let answer = try TestWorld().send("GET", "/sim/v1/clock")
-        expectEqual(answer.headers.fields.map(\.name.name), ["Content-Type"])
+        let response = try TestWorld().send("GET", "/sim/v1/clock")
+        expectEqual(response.headers.fields.map(\.name.name), ["Content-Type"])
     }
 }

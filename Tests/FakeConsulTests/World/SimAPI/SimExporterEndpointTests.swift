@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -66,8 +66,8 @@ struct SimExporterEndpointTests {
     }
 
     @Test func unknownAgent_isRejected() throws {
-        let answer = try TestWorld(servers: 3, clients: 1).send("GET", "/sim/v1/exporter/metrics?agent=s11", at: "s1")
-        expectEqual(answer?.status, 400)
-        expectEqual(answer?.text, "agent: there is no agent \"s11\"; did you mean s1?")
+        let response = try TestWorld(servers: 3, clients: 1).send("GET", "/sim/v1/exporter/metrics?agent=s11", at: "s1")
+        expectEqual(response?.status, 400)
+        expectEqual(response?.text, "agent: there is no agent \"s11\"; did you mean s1?")
     }
 }

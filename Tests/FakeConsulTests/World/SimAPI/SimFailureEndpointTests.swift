@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -53,11 +53,11 @@ struct SimFailureEndpointTests {
         (#"{"name":"gossip-flap"}"#, 400, "several servers"),
         (#"{"name":"C1","x":1}"#, 400, "x"),
     ])
-    func invalidRequest_isRejected(_ body: String, _ status: Int, _ words: String) throws {
+    func invalidRequest_isRejected(_ body: String, _ status: Int, _ message: String) throws {
         let world = try TestWorld()
-        let answer = world.text("POST", "/sim/v1/failures", body)
-        expectEqual(answer.status, status, "\(answer)")
-        expect(answer.text.contains(words), "\(answer)")
+        let response = world.text("POST", "/sim/v1/failures", body)
+        expectEqual(response.status, status, "\(response)")
+        expect(response.text.contains(message), "\(response)")
         expect(world.world.activeFailures.isEmpty)
     }
 }

@@ -116,7 +116,7 @@ extension DERReader {
     }
 
     /// Reads an integer from 0 to 2³¹ − 1.
-    mutating func readSmall() throws(CryptoError) -> Int {
+    mutating func readSmallInteger() throws(CryptoError) -> Int {
         let digits = try readUnsigned()
         guard BigEndian.bitCount(digits) < 32 else {
             throw CryptoError("asn1: structure error: integer too large")

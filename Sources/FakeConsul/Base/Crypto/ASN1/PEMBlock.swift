@@ -27,9 +27,9 @@ struct PEMBlock: Sendable {
         var open: (type: String, digits: [UInt8])?
         for line in text.utf8.split(separator: 0x0a, omittingEmptySubsequences: false) {
             let line = trimmed(line)
-            if let type = name(in: line, behind: "-----BEGIN ") {
+            if let type = name(in: line, after: "-----BEGIN ") {
                 open = (type, [])
-            } else if let type = name(in: line, behind: "-----END ") {
+            } else if let type = name(in: line, after: "-----END ") {
                 if let open, open.type == type, let bytes = try? Base64.standard.decode(open.digits) {
                     blocks.append(PEMBlock(type: type, bytes: bytes))
                 }
@@ -46,7 +46,7 @@ struct PEMBlock: Sendable {
         return blocks
     }
 
-    private static func name(in line: [UInt8], behind prefix: StaticString) -> String? {
+    private static func name(in line: [UInt8], after prefix: StaticString) -> String? {
         let count = prefix.utf8CodeUnitCount
         guard line.count >= count + 5,
             line.suffix(5).allSatisfy({ $0 == UInt8(ascii: "-") }),

@@ -137,8 +137,8 @@ struct NISTCurve<Field: PrimeField>: Sendable {
         for column in (0..<size).reversed() {
             var index = 0
             for tooth in (0..<8).reversed() {
-                let place = column + tooth * size
-                index = index << 1 | Int(bytes[size - 1 - place / 8] >> UInt8(place % 8) & 1)
+                let bitIndex = column + tooth * size
+                index = index << 1 | Int(bytes[size - 1 - bitIndex / 8] >> UInt8(bitIndex % 8) & 1)
             }
 
             sum = double(sum)
@@ -248,8 +248,8 @@ extension NISTCurve: CurveGroup {
             key = [UInt8](repeating: 0, count: algorithm.size)
 
             for separator: UInt8 in [0, 1] {
-                key = algorithm.authenticate(value + [separator] + secret + message, key: key)
-                value = algorithm.authenticate(value, key: key)
+                key = algorithm.hmac(value + [separator] + secret + message, key: key)
+                value = algorithm.hmac(value, key: key)
             }
         }
 
@@ -257,14 +257,14 @@ extension NISTCurve: CurveGroup {
             while true {
                 var bytes: [UInt8] = []
                 while bytes.count < order.size {
-                    value = algorithm.authenticate(value, key: key)
+                    value = algorithm.hmac(value, key: key)
                     bytes += value
                 }
 
                 let excess = UInt8(order.size * 8 - BigEndian.bitCount(order.modulus))
                 let candidate = order.element(BigEndian.shiftRight(Array(bytes.prefix(order.size)), excess))
-                key = algorithm.authenticate(value + [0], key: key)
-                value = algorithm.authenticate(value, key: key)
+                key = algorithm.hmac(value + [0], key: key)
+                value = algorithm.hmac(value, key: key)
 
                 if let candidate, candidate != order.zero {
                     return candidate

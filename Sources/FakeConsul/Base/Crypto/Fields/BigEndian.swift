@@ -24,8 +24,8 @@ enum BigEndian {
     static func subtract(_ a: [UInt8], _ b: [UInt8]) -> [UInt8] {
         var result = a
         var borrow = 0
-        for (place, index) in a.indices.reversed().enumerated() {
-            let value = Int(a[index]) - (place < b.count ? Int(b[b.count - 1 - place]) : 0) - borrow
+        for (position, index) in a.indices.reversed().enumerated() {
+            let value = Int(a[index]) - (position < b.count ? Int(b[b.count - 1 - position]) : 0) - borrow
             result[index] = UInt8(truncatingIfNeeded: value)
             borrow = value < 0 ? 1 : 0
         }
@@ -95,17 +95,17 @@ enum BigEndian {
     /// Converts the number to 64-bit limbs, the least significant first. Returns at least `count` limbs.
     static func limbs(_ bytes: [UInt8], count: Int) -> [UInt64] {
         var limbs = [UInt64](repeating: 0, count: max(count, (bytes.count + 7) / 8))
-        for (place, byte) in bytes.reversed().enumerated() {
-            limbs[place / 8] |= UInt64(byte) << UInt64(place % 8 * 8)
+        for (position, byte) in bytes.reversed().enumerated() {
+            limbs[position / 8] |= UInt64(byte) << UInt64(position % 8 * 8)
         }
         return limbs
     }
 
     /// Converts limbs to `size` bytes. Any higher bytes must be zero.
     static func bytes(_ limbs: [UInt64], size: Int) -> [UInt8] {
-        (0..<size).reversed().map { (place: Int) -> UInt8 in
-            let limb: UInt64 = limbs[place / 8]
-            return UInt8(truncatingIfNeeded: limb >> UInt64(place % 8 * 8))
+        (0..<size).reversed().map { (position: Int) -> UInt8 in
+            let limb: UInt64 = limbs[position / 8]
+            return UInt8(truncatingIfNeeded: limb >> UInt64(position % 8 * 8))
         }
     }
 }

@@ -21,7 +21,7 @@ enum PrivateKey: Sendable, Equatable {
     private static func sec1(_ bytes: [UInt8], curve named: Curve?) throws(CryptoError) -> PrivateKey {
         do throws(CryptoError) {
             var fields = try DERReader.sequence(bytes)
-            guard try fields.readSmall() == 1 else {
+            guard try fields.readSmallInteger() == 1 else {
                 throw CryptoError("x509: unknown EC private key version")
             }
 
@@ -48,7 +48,7 @@ enum PrivateKey: Sendable, Equatable {
     /// Reads a `PrivateKeyInfo` (RFC 5208).
     private static func pkcs8(_ bytes: [UInt8]) throws(CryptoError) -> PrivateKey {
         var fields = try DERReader.sequence(bytes)
-        _ = try fields.readSmall()
+        _ = try fields.readSmallInteger()
         var algorithm = try fields.read(.sequence)
         let id = try algorithm.readObjectID()
         let key = try fields.read(.octetString).rest

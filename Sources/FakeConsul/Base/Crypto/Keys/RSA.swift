@@ -7,13 +7,13 @@ struct RSAPublicKey: Sendable, Equatable {
     let exponent: [UInt8]
 
     /// The maximum key size in bits. Larger keys would let a client tie up a server's CPU.
-    static let largest = 8192
+    static let maxBitCount = 8192
 
     init(modulus: [UInt8], exponent: [UInt8]) throws(CryptoError) {
         self.modulus = BigEndian.trimmed(modulus)
         self.exponent = BigEndian.trimmed(exponent)
         let bits = BigEndian.bitCount(self.modulus)
-        guard let last = self.modulus.last, last & 1 == 1, bits > 1, bits <= Self.largest else {
+        guard let last = self.modulus.last, last & 1 == 1, bits > 1, bits <= Self.maxBitCount else {
             throw CryptoError("crypto/rsa: unsupported modulus")
         }
         guard BigEndian.bitCount(self.exponent) <= 31,
@@ -29,7 +29,7 @@ struct RSAPublicKey: Sendable, Equatable {
 
     /// Returns true for a valid signature of the hash with PKCS #1 v1.5 padding (8.2.2).
     func verifyPKCS1(_ hash: [UInt8], signature: [UInt8], _ algorithm: HashAlgorithm) -> Bool {
-        guard let message = open(signature),
+        guard let message = recoverMessage(signature),
             let expected = Self.padded(hash, algorithm, size: modulus.count)
         else {
             return false
@@ -54,7 +54,7 @@ struct RSAPublicKey: Sendable, Equatable {
 
     /// Returns true for a valid signature of the hash with PSS padding (8.1.2, 9.1.2) and a salt of any length.
     func verifyPSS(_ hash: [UInt8], signature: [UInt8], _ algorithm: HashAlgorithm) -> Bool {
-        guard var message = open(signature) else { return false }
+        guard var message = recoverMessage(signature) else { return false }
 
         let bits = bitCount - 1
         let size = (bits + 7) / 8
@@ -78,7 +78,7 @@ struct RSAPublicKey: Sendable, Equatable {
     }
 
     /// Recovers the padded hash from a signature. Returns nil if the signature has the wrong length or is out of range.
-    private func open(_ signature: [UInt8]) -> [UInt8]? {
+    private func recoverMessage(_ signature: [UInt8]) -> [UInt8]? {
         guard signature.count == modulus.count else { return nil }
         let field = WideField(modulus: modulus)
         guard let number = field.element(signature) else { return nil }
@@ -97,7 +97,7 @@ extension RSAPrivateKey {
     /// Reads an `RSAPrivateKey` (RFC 8017, A.1.2).
     init(pkcs1: [UInt8]) throws(CryptoError) {
         var fields = try DERReader.sequence(pkcs1)
-        guard try fields.readSmall() == 0 else {
+        guard try fields.readSmallInteger() == 0 else {
             throw CryptoError("x509: unsupported private key version")
         }
 

@@ -82,7 +82,7 @@ enum HashAlgorithm: Sendable {
     }
 
     /// Returns the HMAC (RFC 2104) of the bytes.
-    func authenticate(_ bytes: [UInt8], key: [UInt8]) -> [UInt8] {
+    func hmac(_ bytes: [UInt8], key: [UInt8]) -> [UInt8] {
         var key = key.count > blockSize ? hash(key) : key
         key += [UInt8](repeating: 0, count: blockSize - key.count)
         return hash(key.map { $0 ^ 0x5c } + hash(key.map { $0 ^ 0x36 } + bytes))

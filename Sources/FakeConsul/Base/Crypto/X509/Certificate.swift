@@ -16,7 +16,7 @@ struct Certificate: Sendable {
     let publicKey: PublicKey
     let extensions: [CertificateExtension]
     let alternativeNames: AlternativeNames
-    let isAuthority: Bool
+    let isCA: Bool
     /// The maximum number of intermediate CAs between this certificate and a leaf. Nil means unlimited.
     let pathLength: Int?
     let keyUsage: KeyUsage
@@ -52,7 +52,7 @@ struct Certificate: Sendable {
         signature = try outer.readByteString()
 
         var fields = try DERReader.sequence(signedPart)
-        if var version = try fields.readIfPresent(.explicit(0)), try version.readSmall() > 2 {
+        if var version = try fields.readIfPresent(.explicit(0)), try version.readSmallInteger() > 2 {
             throw CryptoError("x509: invalid version")
         }
 
@@ -69,7 +69,7 @@ struct Certificate: Sendable {
         let extensions = try fields.readIfPresent(.explicit(3)).map(CertificateExtension.list) ?? []
         self.extensions = extensions
         alternativeNames = try extensions.alternativeNames
-        (isAuthority, pathLength) = try extensions.basicConstraints
+        (isCA, pathLength) = try extensions.basicConstraints
         keyUsage = try extensions[.keyUsage].map(KeyUsage.init(der:)) ?? []
         subjectKeyID = try extensions[.subjectKeyID].map(Self.octets) ?? []
         authorityKeyID = try extensions[.authorityKeyID].map(Self.authorityKey) ?? []
@@ -102,7 +102,7 @@ struct CertificateTemplate: Sendable {
     var publicKey: PublicKey
     var keyUsage: KeyUsage
     var extendedKeyUsages: [ObjectID] = []
-    var isAuthority = false
+    var isCA = false
     var pathLength: Int?
     var subjectKeyID: [UInt8] = []
     var authorityKeyID: [UInt8] = []
@@ -173,7 +173,7 @@ struct CertificateTemplate: Sendable {
 
     private var basicConstraints: [UInt8] {
         DERWriter.sequence { der in
-            if isAuthority {
+            if isCA {
                 der.boolean(true)
             }
             if let pathLength {

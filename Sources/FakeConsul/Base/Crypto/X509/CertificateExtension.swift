@@ -52,7 +52,7 @@ extension [CertificateExtension] {
             guard let value = self[.basicConstraints] else { return (false, nil) }
             var fields = try DERReader.sequence(value)
             let isCA = fields.tag == .boolean ? try fields.readBoolean() : false
-            return (isCA, fields.tag == .integer ? try fields.readSmall() : nil)
+            return (isCA, fields.tag == .integer ? try fields.readSmallInteger() : nil)
         }
     }
 }
@@ -128,7 +128,7 @@ struct KeyUsage: OptionSet, Sendable {
     static let dataEncipherment = KeyUsage(rawValue: 0x1000)
     static let keyAgreement = KeyUsage(rawValue: 0x0800)
     static let certificateSigning = KeyUsage(rawValue: 0x0400)
-    static let listSigning = KeyUsage(rawValue: 0x0200)
+    static let crlSigning = KeyUsage(rawValue: 0x0200)
 
     init(rawValue: UInt16) {
         self.rawValue = rawValue

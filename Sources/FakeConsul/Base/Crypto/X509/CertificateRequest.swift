@@ -31,7 +31,7 @@ struct CertificateRequest: Sendable {
         signature = try outer.readByteString()
 
         var fields = try DERReader.sequence(signedPart)
-        _ = try fields.readSmall()
+        _ = try fields.readSmallInteger()
         subject = DistinguishedName(der: try fields.next().whole)
         publicKey = try PublicKey(info: fields.next().whole)
         extensions = try fields.readIfPresent(.explicit(0)).map(Self.requested) ?? []

@@ -23,15 +23,15 @@ struct CompiledFilter: Sendable {
     }
 
     func matches(_ value: some Filterable) -> Bool {
-        Self.holds(root, for: value)
+        Self.evaluate(root, for: value)
     }
 
-    private static func holds(_ node: FilterNode<FilterMatch>, for value: some Filterable) -> Bool {
+    private static func evaluate(_ node: FilterNode<FilterMatch>, for value: some Filterable) -> Bool {
         switch node {
-        case .not(let inner): return !holds(inner, for: value)
-        case .all(let parts): return parts.allSatisfy { holds($0, for: value) }
-        case .any(let parts): return parts.contains { holds($0, for: value) }
-        case .match(let match): return match.holds(for: .record(value), from: 0)
+        case .not(let inner): return !evaluate(inner, for: value)
+        case .all(let parts): return parts.allSatisfy { evaluate($0, for: value) }
+        case .any(let parts): return parts.contains { evaluate($0, for: value) }
+        case .match(let match): return match.evaluate(for: .record(value), from: 0)
         }
     }
 }
@@ -124,17 +124,17 @@ struct FilterMatch: Sendable {
     }
 
     /// Returns true if a value satisfies the comparison. The selector's components before `depth` are already resolved.
-    func holds(for value: FilterValue?, from depth: Int) -> Bool {
+    func evaluate(for value: FilterValue?, from depth: Int) -> Bool {
         guard let value else { return matchesMissingValue }
         guard depth < match.selector.count else { return match.isNegated != compare(value) }
 
         switch value {
         case .record(let record):
-            return holds(for: record.filterValue(match.selector[depth]), from: depth + 1)
+            return evaluate(for: record.filterValue(match.selector[depth]), from: depth + 1)
         case .list(let elements):
-            return elements.contains { holds(for: $0, from: depth) }
+            return elements.contains { evaluate(for: $0, from: depth) }
         case .lookup(_, let lookUp):
-            return holds(for: lookUp(match.selector[depth]), from: depth + 1)
+            return evaluate(for: lookUp(match.selector[depth]), from: depth + 1)
         case .string, .bool, .int, .uint, .float:
             return false
         }

@@ -30,7 +30,7 @@ extension FilterParser {
 
         depth += 1
         defer { depth -= 1 }
-        let node = depth > Self.maximumDepth ? refuse("Expression is nested too deeply") : alternatives()
+        let node = depth > Self.maximumDepth ? reject("Expression is nested too deeply") : alternatives()
         groups[start] = (node, cursor)
         return node
     }
@@ -106,7 +106,7 @@ extension FilterParser {
             guard parser.orExpression() != nil else { return nil }
             parser.skip()
             guard parser.isNotAhead({ $0.literal(")") }) else { return nil }
-            return parser.refuse("Unmatched parentheses")
+            return parser.reject("Unmatched parentheses")
         }
     }
 }
@@ -126,12 +126,13 @@ extension FilterParser {
             guard let selector = parser.selector() else { return nil }
 
             let operation =
-                parser.equality() ?? parser.words("MatchContains", ["contains"], (.contains, false)) ?? parser.words(
+                parser.equality() ?? parser.keywords("MatchContains", ["contains"], (.contains, false))
+                ?? parser.keywords(
                     "MatchNotContains",
                     ["not", "contains"],
                     (.contains, true)
-                ) ?? parser.words("MatchMatches", ["matches"], (.matches, false))
-                ?? parser.words("MatchNotMatches", ["not", "matches"], (.matches, true))
+                ) ?? parser.keywords("MatchMatches", ["matches"], (.matches, false))
+                ?? parser.keywords("MatchNotMatches", ["not", "matches"], (.matches, true))
 
             guard let operation, let value = parser.value() else { return nil }
             return parser.match(selector, operation, value)
@@ -143,8 +144,8 @@ extension FilterParser {
             guard let selector = parser.selector() else { return nil }
 
             let operation =
-                parser.words("MatchIsEmpty", ["is", "empty"], (.isEmpty, false), endsInSpace: false)
-                ?? parser.words(
+                parser.keywords("MatchIsEmpty", ["is", "empty"], (.isEmpty, false), endsInSpace: false)
+                ?? parser.keywords(
                     "MatchIsNotEmpty",
                     ["is", "not", "empty"],
                     (.isEmpty, true),
@@ -164,7 +165,7 @@ extension FilterParser {
             }
                 ?? parser.attempt { parser in
                     guard parser.value() != nil, parser.membership() != nil else { return nil }
-                    return parser.isNotAhead { $0.selector() != nil } ? parser.refuse("Invalid selector") : nil
+                    return parser.isNotAhead { $0.selector() != nil } ? parser.reject("Invalid selector") : nil
                 }
         }
     }
@@ -174,7 +175,7 @@ extension FilterParser {
     }
 
     private mutating func membership() -> Operator? {
-        words("MatchIn", ["in"], (.contains, false)) ?? words("MatchNotIn", ["not", "in"], (.contains, true))
+        keywords("MatchIn", ["in"], (.contains, false)) ?? keywords("MatchNotIn", ["not", "in"], (.contains, true))
     }
 
     private func match(_ selector: [String], _ operation: Operator, _ value: String?) -> Node {
@@ -197,14 +198,14 @@ extension FilterParser {
         }
     }
 
-    private mutating func words(
+    private mutating func keywords(
         _ name: StaticString,
-        _ words: [String],
+        _ keywords: [String],
         _ meaning: Operator,
         endsInSpace: Bool = true
     ) -> Operator? {
         rule(name) { parser in
-            for word in words {
+            for word in keywords {
                 guard parser.space(), parser.literal(word) else { return nil }
             }
             return !endsInSpace || parser.space() ? meaning : nil

@@ -34,11 +34,11 @@ extension FilterParser {
                 guard let name = parser.string() else { return nil }
                 parser.skip()
                 return parser.literal("]") ? name : nil
-            } ?? parser.inBracket { $0.isNotAhead { $0.string() != nil } ? $0.refuse("Invalid index") : nil }
+            } ?? parser.inBracket { $0.isNotAhead { $0.string() != nil } ? $0.reject("Invalid index") : nil }
                 ?? parser.inBracket { parser in
                     guard parser.string() != nil else { return nil }
                     parser.skip()
-                    return parser.isNotAhead { $0.literal("]") } ? parser.refuse("Unclosed index expression") : nil
+                    return parser.isNotAhead { $0.literal("]") } ? parser.reject("Unclosed index expression") : nil
                 }
         }
     }
@@ -68,7 +68,7 @@ extension FilterParser {
                     else {
                         return nil
                     }
-                    return parser.refuse("Invalid number literal")
+                    return parser.reject("Invalid number literal")
                 }
         }
     }
@@ -112,14 +112,14 @@ extension FilterParser {
             if parser.quoted(isClosed: true) {
                 let literal = parser.text[start.offset..<parser.cursor.position.offset]
                 guard let bytes = GoQuote.unquote(literal) else {
-                    parser.noteError("invalid syntax", at: start)
+                    parser.recordError("invalid syntax", at: start)
                     return ""
                 }
                 return GoText.string(bytes)
             }
 
             return parser.quoted(isClosed: false) && parser.isAtEnd()
-                ? parser.refuse("Unterminated string literal")
+                ? parser.reject("Unterminated string literal")
                 : nil
         }
     }

@@ -38,7 +38,7 @@ struct FilterParser {
     mutating func parse() throws(FormatError) -> Node {
         let node = input()
         if node == nil && errors.isEmpty {
-            noteError("no match found, expected: \(expectations)", at: furthest)
+            recordError("no match found, expected: \(expectations)", at: furthest)
         }
         guard let node, errors.isEmpty else { throw FormatError(errors.joined(separator: "\n")) }
         return node
@@ -90,13 +90,13 @@ struct FilterParser {
         for scalar in word.unicodeScalars {
             guard cursor.scalar.value == scalar.value else {
                 cursor = start
-                note(false, at: start.position, GoQuote.quote(word))
+                recordExpectation(false, at: start.position, GoQuote.quote(word))
                 return false
             }
             read()
         }
 
-        note(true, at: start.position, GoQuote.quote(word))
+        recordExpectation(true, at: start.position, GoQuote.quote(word))
         return true
     }
 
@@ -107,7 +107,7 @@ struct FilterParser {
             read()
         }
 
-        note(isFound, at: start, name)
+        recordExpectation(isFound, at: start, name)
         return isFound
     }
 
@@ -118,25 +118,25 @@ struct FilterParser {
             read()
         }
 
-        note(isFound, at: start, ".")
+        recordExpectation(isFound, at: start, ".")
         return isFound
     }
 
     /// Reports an error that is not part of the grammar, and fails to match.
-    mutating func refuse<T>(_ reason: String, at position: TextPosition? = nil) -> T? {
-        noteError(reason, at: position ?? cursor.position)
+    mutating func reject<T>(_ reason: String, at position: TextPosition? = nil) -> T? {
+        recordError(reason, at: position ?? cursor.position)
         return nil
     }
 
-    mutating func noteError(_ reason: String, at position: TextPosition) {
-        let place = "\(position.line):\(position.column) (\(position.offset))"
-        let message = place + (rule.map { ": rule \($0)" } ?? "") + ": " + reason
+    mutating func recordError(_ reason: String, at position: TextPosition) {
+        let location = "\(position.line):\(position.column) (\(position.offset))"
+        let message = location + (rule.map { ": rule \($0)" } ?? "") + ": " + reason
         if errors.count < Self.maximumErrors && !errors.contains(message) {
             errors.append(message)
         }
     }
 
-    private mutating func note(
+    private mutating func recordExpectation(
         _ success: Bool,
         at position: TextPosition,
         _ want: @autoclosure () -> String
@@ -165,7 +165,7 @@ struct FilterParser {
         }
 
         if cursor.scalar.isInvalid {
-            noteError("invalid encoding", at: cursor.position)
+            recordError("invalid encoding", at: cursor.position)
         }
     }
 }

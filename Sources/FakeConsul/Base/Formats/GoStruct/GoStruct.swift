@@ -105,7 +105,7 @@ protocol GoValue: BinaryCodable, JSONWritable {
 
     /// Recursively zeroes the fields that a release doesn't have. Returns true if any of them was set.
     @discardableResult
-    mutating func cut(to release: ConsulRelease) -> Bool
+    mutating func stripFields(to release: ConsulRelease) -> Bool
 
     /// Reads a field. Returns nil if it is absent or null.
     static func read(

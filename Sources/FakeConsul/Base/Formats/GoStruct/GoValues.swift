@@ -9,14 +9,14 @@ extension GoValue {
     }
 
     @discardableResult
-    mutating func cut(to release: ConsulRelease) -> Bool {
+    mutating func stripFields(to release: ConsulRelease) -> Bool {
         false
     }
 
     /// Returns the value without the fields that the release doesn't have.
     func known(to release: ConsulRelease) -> Self {
         var value = self
-        value.cut(to: release)
+        value.stripFields(to: release)
         return value
     }
 
@@ -55,7 +55,7 @@ extension String: GoElement {
         switch value {
         case .string(let text): return text
         case .null: break
-        default: object.refuse(.mismatch(value, typeName), field: name, at: position)
+        default: object.reject(.mismatch(value, typeName), field: name, at: position)
         }
         return ""
     }
@@ -137,9 +137,9 @@ extension Double: GoElement {
             if let value = Double(text), value.isFinite {
                 return value
             }
-            object.refuse(.mismatch(found: "number \(text)", type: typeName), field: name, at: position)
+            object.reject(.mismatch(found: "number \(text)", type: typeName), field: name, at: position)
         default:
-            object.refuse(.mismatch(value, typeName), field: name, at: position)
+            object.reject(.mismatch(value, typeName), field: name, at: position)
         }
 
         return 0
@@ -233,8 +233,8 @@ extension Optional: GoValue where Wrapped: GoValue {
     var filterValue: FilterValue? { self?.filterValue }
 
     @discardableResult
-    mutating func cut(to release: ConsulRelease) -> Bool {
-        self?.cut(to: release) ?? false
+    mutating func stripFields(to release: ConsulRelease) -> Bool {
+        self?.stripFields(to: release) ?? false
     }
 
     static func read(
@@ -259,8 +259,8 @@ extension Array: GoValue where Element: GoElement {
     }
 
     @discardableResult
-    mutating func cut(to release: ConsulRelease) -> Bool {
-        indices.count { self[$0].cut(to: release) } > 0
+    mutating func stripFields(to release: ConsulRelease) -> Bool {
+        indices.count { self[$0].stripFields(to: release) } > 0
     }
 
     static func read(
@@ -293,7 +293,7 @@ extension Array: GoElement where Element: GoElement {
         case .null:
             break
         default:
-            object.refuse(.mismatch(value, typeName), field: name, at: position)
+            object.reject(.mismatch(value, typeName), field: name, at: position)
         }
 
         return []

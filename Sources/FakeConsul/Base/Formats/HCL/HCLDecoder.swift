@@ -21,7 +21,7 @@ struct HCLDecoder {
         self.budget = budget
     }
 
-    private mutating func spend() throws(FormatError) {
+    private mutating func consumeBudget() throws(FormatError) {
         budget -= 1
         if budget < 0 {
             throw FormatError("root: too many values")
@@ -35,7 +35,7 @@ struct HCLDecoder {
         over old: HCLValue?,
         inList: Bool
     ) throws(FormatError) -> HCLValue {
-        try spend()
+        try consumeBudget()
         switch old {
         case .bool: return try source.bool(name)
         case .int: return try source.int(name)
@@ -43,11 +43,11 @@ struct HCLDecoder {
         case .string: return .string(try source.string(name))
         case .list: return .list(try elements(name, source))
         case .maps: return .maps(try maps(name, source))
-        case .map, nil: return try fresh(name, source, inList: inList)
+        case .map, nil: return try newValue(name, source, inList: inList)
         }
     }
 
-    private mutating func fresh(
+    private mutating func newValue(
         _ name: String,
         _ source: HCLNode,
         inList: Bool
@@ -80,7 +80,7 @@ struct HCLDecoder {
     private mutating func maps(_ name: String, _ source: HCLNode) throws(FormatError) -> [HCLValue] {
         var maps: [HCLValue] = []
         for (index, part) in try source.parts().enumerated() {
-            try spend()
+            try consumeBudget()
             maps.append(.map(try map("\(name)[\(index)]", part)))
         }
         return maps
@@ -94,7 +94,7 @@ struct HCLDecoder {
 
         for item in items {
             guard let key = item.keys.first else {
-                throw source.refused("\(name): map must have string keys")
+                throw source.decodingError("\(name): map must have string keys")
             }
 
             let bytes = Array(key.name.utf8)
@@ -116,14 +116,14 @@ struct HCLDecoder {
     private static func blocks(in items: [HCLItem]) -> [[UInt8]: [Int]] {
         guard items.contains(where: { $0.keys.count > 1 }) else { return [:] }
 
-        var places: [[UInt8]: [Int]] = [:]
+        var indexByKey: [[UInt8]: [Int]] = [:]
         for (index, item) in items.enumerated() {
             if let key = item.keys.first {
-                places[key.folded, default: []].append(index)
+                indexByKey[key.folded, default: []].append(index)
             }
         }
 
-        return places
+        return indexByKey
     }
 }
 
@@ -132,7 +132,7 @@ extension HCLItem {
 }
 
 extension HCLNode {
-    func refused(_ reason: String) -> FormatError {
+    func decodingError(_ reason: String) -> FormatError {
         FormatError(at: position, reason)
     }
 
@@ -140,7 +140,7 @@ extension HCLNode {
         switch self {
         case .items(let items), .object(let items, _): return items
         case .item(let item): return [item]
-        default: throw refused("\(name): not an object type for map (\(typeName))")
+        default: throw decodingError("\(name): not an object type for map (\(typeName))")
         }
     }
 
@@ -150,7 +150,7 @@ extension HCLNode {
         case .items(let items): return items.map { .item($0) }
         case .object: return [self]
         case .list(let elements, _): return elements
-        case .literal, .item: throw refused("unknown slice type: \(typeName)")
+        case .literal, .item: throw decodingError("unknown slice type: \(typeName)")
         }
     }
 
@@ -160,7 +160,7 @@ extension HCLNode {
         wanted: String = "type"
     ) throws(FormatError) -> HCLToken {
         guard case .literal(let token) = self, kinds.contains(token.kind) else {
-            throw refused("\(name): unknown \(wanted) \(typeName)")
+            throw decodingError("\(name): unknown \(wanted) \(typeName)")
         }
         return token
     }
@@ -205,22 +205,22 @@ struct HCLMap: Sendable {
     }
 
     private var entries: [Entry] = []
-    private var places: [[UInt8]: Int] = [:]
+    private var indexByKey: [[UInt8]: Int] = [:]
 
     /// The value of a key, without what was added to it later.
-    subscript(key: [UInt8]) -> HCLValue? { places[key].map { entries[$0].value } }
+    subscript(key: [UInt8]) -> HCLValue? { indexByKey[key].map { entries[$0].value } }
 
     /// Sets the value of a key. If the key has a list, the elements are added to it.
     mutating func set(_ value: HCLValue, for key: [UInt8]) {
-        guard let place = places[key] else {
-            places[key] = entries.count
+        guard let index = indexByKey[key] else {
+            indexByKey[key] = entries.count
             entries.append(Entry(key: key, value: value))
             return
         }
 
-        switch (entries[place].value, value) {
-        case (.list, .list(let elements)), (.maps, .maps(let elements)): entries[place].added += elements
-        default: entries[place].value = value
+        switch (entries[index].value, value) {
+        case (.list, .list(let elements)), (.maps, .maps(let elements)): entries[index].added += elements
+        default: entries[index].value = value
         }
     }
 

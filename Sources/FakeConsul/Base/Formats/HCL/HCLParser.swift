@@ -66,7 +66,7 @@ struct HCLParser {
         return token
     }
 
-    private func refused(_ reason: String) -> FormatError {
+    private func syntaxError(_ reason: String) -> FormatError {
         FormatError(at: token.position, reason)
     }
 
@@ -115,7 +115,7 @@ struct HCLParser {
             value = try object()
         default:
             let names = keys.map(\.spelling).joined(separator: " ")
-            throw refused("key '\(names)' expected start of object ('{') or assignment ('=')")
+            throw syntaxError("key '\(names)' expected start of object ('{') or assignment ('=')")
         }
 
         scan()
@@ -147,18 +147,18 @@ struct HCLParser {
                 return (keys, .endOfText)
             case .assign:
                 if keys.count > 1 {
-                    throw refused("nested object expected: LBRACE got: ASSIGN")
+                    throw syntaxError("nested object expected: LBRACE got: ASSIGN")
                 }
                 if keys.isEmpty {
-                    throw refused("no object keys found!")
+                    throw syntaxError("no object keys found!")
                 }
                 return (keys, nil)
             case .leftBrace:
-                return (keys, keys.isEmpty ? refused("expected: IDENT | STRING got: LBRACE") : nil)
+                return (keys, keys.isEmpty ? syntaxError("expected: IDENT | STRING got: LBRACE") : nil)
             case .illegal:
-                return (keys, refused("illegal character"))
+                return (keys, syntaxError("illegal character"))
             default:
-                return (keys, refused("expected: IDENT | STRING | ASSIGN | LBRACE got: \(token.kind.rawValue)"))
+                return (keys, syntaxError("expected: IDENT | STRING | ASSIGN | LBRACE got: \(token.kind.rawValue)"))
             }
         }
     }
@@ -169,14 +169,14 @@ struct HCLParser {
         case .leftBrace: return try object()
         case .leftBracket: return try list()
         case .end: throw .endOfText
-        default: throw refused("Unknown token: \(token.description)")
+        default: throw syntaxError("Unknown token: \(token.description)")
         }
     }
 
     private mutating func enter() throws(FormatError) {
         depth += 1
         if depth > Self.maximumDepth {
-            throw refused("nested too deeply")
+            throw syntaxError("nested too deeply")
         }
     }
 
@@ -190,7 +190,7 @@ struct HCLParser {
             throw error
         }
         if scan().kind != .rightBrace {
-            throw refused("object expected closing RBRACE got: \(token.kind.rawValue)")
+            throw syntaxError("object expected closing RBRACE got: \(token.kind.rawValue)")
         }
 
         return .object(items, at: start)
@@ -206,7 +206,7 @@ struct HCLParser {
         while true {
             let kind = scan().kind
             if needsComma, kind != .comma, kind != .rightBracket {
-                throw refused("error parsing list, expected comma or list end, got: \(kind.rawValue)")
+                throw syntaxError("error parsing list, expected comma or list end, got: \(kind.rawValue)")
             }
 
             switch kind {
@@ -229,7 +229,7 @@ struct HCLParser {
             case .rightBracket:
                 return .list(elements, at: start)
             default:
-                throw refused("unexpected token while parsing list: \(kind.rawValue)")
+                throw syntaxError("unexpected token while parsing list: \(kind.rawValue)")
             }
         }
     }

@@ -27,14 +27,14 @@ struct HCLRecord {
         switch (node, item) {
         case (.literal, let item?): items = [item]
         case (.object(let items, _), _), (.items(let items), _): self.items = items
-        default: throw node.refused("\(name): not an object type for struct (\(node.typeName))")
+        default: throw node.decodingError("\(name): not an object type for struct (\(node.typeName))")
         }
     }
 
     /// Returns the label of the record's block (the tag `hcl:",key"`).
     func key(for field: String) throws(FormatError) -> String {
         guard let key = item?.keys.first else {
-            throw HCLNode.items(items).refused("\(name): \(field) asked for 'key', impossible")
+            throw HCLNode.items(items).decodingError("\(name): \(field) asked for 'key', impossible")
         }
         return key.name
     }

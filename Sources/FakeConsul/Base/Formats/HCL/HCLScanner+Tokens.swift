@@ -43,7 +43,7 @@ extension HCLScanner {
             return .subtract
         case let other:
             let shown = other.map { String(Character($0)) } ?? "\u{fffd}"
-            note(isJSON && other != "-" ? "illegal char: \(shown)" : "illegal char")
+            recordError(isJSON && other != "-" ? "illegal char: \(shown)" : "illegal char")
             return .illegal
         }
     }
@@ -57,7 +57,7 @@ extension HCLScanner {
         case _ where !isJSON:
             return .identifier
         default:
-            note("illegal char")
+            recordError("illegal char")
             return .illegal
         }
     }
@@ -85,7 +85,7 @@ extension HCLScanner {
         }
 
         if first == 0x2f, !character(is: "/") {
-            note("expected '/' for comment")
+            recordError("expected '/' for comment")
             return .comment
         }
 
@@ -111,7 +111,7 @@ extension HCLScanner {
             }
         }
 
-        note("comment not terminated")
+        recordError("comment not terminated")
     }
 
     mutating func scanPeriod() -> HCLToken.Kind {
@@ -126,7 +126,7 @@ extension HCLScanner {
             _ = scanMantissa(first)
             let kind = scanRest(next())
             if first == 0x30, kind == .number, position.offset != start {
-                note("numbers cannot start with 0")
+                recordError("numbers cannot start with 0")
             }
 
             return kind
@@ -157,7 +157,7 @@ extension HCLScanner {
         }
 
         if isMissing {
-            note("illegal hexadecimal number")
+            recordError("illegal hexadecimal number")
         }
         if character != Self.end {
             unread()
@@ -181,7 +181,7 @@ extension HCLScanner {
         }
 
         if isIllegalOctal {
-            note("illegal octal number")
+            recordError("illegal octal number")
         }
         if character != Self.end {
             unread()

@@ -40,11 +40,11 @@ struct HCLScanner {
             lastLineLength = position.column
             position.column = 0
         case 0xfffd where scalar.isInvalid:
-            note("illegal UTF-8 encoding")
+            recordError("illegal UTF-8 encoding")
         case 0 where !isJSON:
-            note("unexpected null character (0x00)")
+            recordError("unexpected null character (0x00)")
         case 0xe123 where !isJSON:
-            note("unicode code point U+E123 reserved for internal use")
+            recordError("unicode code point U+E123 reserved for internal use")
             return 0xfffd
         default:
             break
@@ -66,9 +66,9 @@ struct HCLScanner {
         peek() == ascii.value
     }
 
-    mutating func note(_ reason: String) {
-        let place = lastPosition
-        error = isJSON ? FormatError("\(place): \(reason)") : FormatError(at: place, reason)
+    mutating func recordError(_ reason: String) {
+        let location = lastPosition
+        error = isJSON ? FormatError("\(location): \(reason)") : FormatError(at: location, reason)
     }
 
     private var lastPosition: TextPosition {
@@ -143,7 +143,7 @@ extension HCLScanner {
             let character = next()
             let isOpen = braces > 0 && !isJSON
             if character == Self.end || (character == 0x0a && !isOpen) {
-                note("literal not terminated")
+                recordError("literal not terminated")
                 return .string
             }
 
@@ -175,7 +175,7 @@ extension HCLScanner {
         case "x": scanDigits(next(), base: 16, count: 2)
         case "u": scanDigits(next(), base: 16, count: 4)
         case "U": scanDigits(next(), base: 16, count: 8)
-        default: note("illegal char escape")
+        default: recordError("illegal char escape")
         }
     }
 
@@ -191,7 +191,7 @@ extension HCLScanner {
         }
 
         if missing > 0 {
-            note("illegal char escape")
+            recordError("illegal char escape")
         }
         if isJSON || missing != count, character != Self.end {
             unread()
@@ -200,7 +200,7 @@ extension HCLScanner {
 
     mutating func scanHeredoc() -> HCLToken.Kind {
         guard next() == 0x3c else {
-            note("heredoc expected second '<', didn't see it")
+            recordError("heredoc expected second '<', didn't see it")
             return .heredoc
         }
         guard let anchor = scanAnchor() else { return .heredoc }
@@ -217,7 +217,7 @@ extension HCLScanner {
                 }
                 lineStart = position.offset
             } else if character == Self.end {
-                note("heredoc not terminated")
+                recordError("heredoc not terminated")
                 return .heredoc
             }
         }
@@ -236,7 +236,7 @@ extension HCLScanner {
         }
 
         if character == Self.end {
-            note("heredoc not terminated")
+            recordError("heredoc not terminated")
             return nil
         }
 
@@ -245,13 +245,13 @@ extension HCLScanner {
         }
 
         guard character == 0x0a else {
-            note("invalid characters in heredoc anchor")
+            recordError("invalid characters in heredoc anchor")
             return nil
         }
 
         let anchor = Array(text[start..<position.offset - lastWidth])
         guard !anchor.isEmpty, anchor != [UInt8(ascii: "-")] else {
-            note("zero-length heredoc anchor")
+            recordError("zero-length heredoc anchor")
             return nil
         }
 

@@ -6,11 +6,11 @@
 package struct LocatedDocument: Sendable {
     package let value: JSONValue
     /// The positions of values by their paths: `step[2].at`.
-    private let places: [String: TextPosition]
+    private let positions: [String: TextPosition]
 
-    init(value: JSONValue, places: [String: TextPosition]) {
+    init(value: JSONValue, positions: [String: TextPosition]) {
         self.value = value
-        self.places = places
+        self.positions = positions
     }
 
     /// An error with its source position.
@@ -24,7 +24,7 @@ package struct LocatedDocument: Sendable {
     /// - Parameter lists: the blocks that may be repeated; each is a list, even if there is only one.
     package init(parsing text: [UInt8], lists: Set<String>) throws(Failure) {
         var parser = Parser(text, lists: lists)
-        self.init(value: try parser.document(), places: parser.places)
+        self.init(value: try parser.document(), positions: parser.positions)
     }
 
     /// Parses a YAML document that is embedded in one of this document's strings, as in a Kubernetes ConfigMap.
@@ -47,11 +47,11 @@ package struct LocatedDocument: Sendable {
 
         do throws(Failure) {
             let inner = try LocatedDocument(parsingYAML: Array(text.utf8))
-            let places = inner.places.mapValues { outerPosition($0.line, $0.column) }
-            return LocatedDocument(value: inner.value, places: places)
+            let positions = inner.positions.mapValues { outerPosition($0.line, $0.column) }
+            return LocatedDocument(value: inner.value, positions: positions)
         } catch {
-            let place = outerPosition(error.line, error.column)
-            throw Failure(line: place.line, column: place.column, reason: error.reason)
+            let position = outerPosition(error.line, error.column)
+            throw Failure(line: position.line, column: position.column, reason: error.reason)
         }
     }
 
@@ -69,22 +69,22 @@ package struct LocatedDocument: Sendable {
     /// Adds the source position of the invalid field to an error.
     package func locate(_ error: SettingError) -> Failure {
         var path = error.field[...]
-        while places[String(path)] == nil, let end = path.lastIndex(where: { $0 == "." || $0 == "[" }) {
+        while positions[String(path)] == nil, let end = path.lastIndex(where: { $0 == "." || $0 == "[" }) {
             path = path[..<end]
         }
 
-        let place = places[String(path)] ?? TextPosition(line: 1, column: 1)
+        let position = positions[String(path)] ?? TextPosition(line: 1, column: 1)
         let name = error.field.split(separator: ".").last.map { String($0.prefix { $0 != "[" }) } ?? ""
         return Failure(
-            line: place.line,
-            column: place.column,
+            line: position.line,
+            column: position.column,
             reason: name.isEmpty ? error.reason : "\(name): \(error.reason)"
         )
     }
 }
 
 private struct Parser {
-    private(set) var places: [String: TextPosition] = [:]
+    private(set) var positions: [String: TextPosition] = [:]
     private let lists: Set<String>
     private var scanner: HCLScanner
     private var token: HCLToken
@@ -116,11 +116,11 @@ private struct Parser {
         }
     }
 
-    private func failure(_ reason: String, at place: TextPosition? = nil) -> LocatedDocument.Failure {
-        let place = place ?? token.position
+    private func failure(_ reason: String, at position: TextPosition? = nil) -> LocatedDocument.Failure {
+        let position = position ?? token.position
         return LocatedDocument.Failure(
-            line: max(1, place.line),
-            column: max(1, place.column),
+            line: max(1, position.line),
+            column: max(1, position.column),
             reason: reason
         )
     }
@@ -130,8 +130,8 @@ private struct Parser {
     }
 
     private mutating func value(at path: String) throws(LocatedDocument.Failure) -> JSONValue {
-        if places[path] == nil {
-            places[path] = token.position
+        if positions[path] == nil {
+            positions[path] = token.position
         }
 
         let value: JSONValue
@@ -216,13 +216,13 @@ private struct Parser {
 
             let start = token.position
             let name = try key()
-            let place = path.isEmpty ? name : path + "." + name
+            let memberPath = path.isEmpty ? name : path + "." + name
             let isBlock = token.kind != .assign && token.kind != .colon
 
             if isBlock, self.lists.contains(name) {
                 let count = lists[name]?.count ?? 0
-                places["\(place)[\(count)]"] = start
-                lists[name, default: []].append(try block(at: "\(place)[\(count)]"))
+                positions["\(memberPath)[\(count)]"] = start
+                lists[name, default: []].append(try block(at: "\(memberPath)[\(count)]"))
                 if count == 0 {
                     members.append((name, .null))
                 }
@@ -231,12 +231,12 @@ private struct Parser {
                     throw failure("\(name) is given twice", at: start)
                 }
 
-                places[place] = start
+                positions[memberPath] = start
                 if isBlock {
-                    members.append((name, try block(at: place)))
+                    members.append((name, try block(at: memberPath)))
                 } else {
                     try next()
-                    members.append((name, try value(at: place)))
+                    members.append((name, try value(at: memberPath)))
                 }
             }
 
@@ -271,7 +271,7 @@ private struct Parser {
     private mutating func block(at path: String) throws(LocatedDocument.Failure) -> JSONValue {
         var label: [(name: String, value: JSONValue)] = []
         if token.kind == .string {
-            places[path + ".name"] = token.position
+            positions[path + ".name"] = token.position
             label = [("name", .string(try key()))]
         }
 
@@ -279,7 +279,7 @@ private struct Parser {
         guard case .object(let members) = try object(at: path) else { return .null }
 
         if !label.isEmpty, members.contains(where: { $0.name == "name" }) {
-            throw failure("name is given twice", at: places[path + ".name"])
+            throw failure("name is given twice", at: positions[path + ".name"])
         }
 
         return .object(label + members)

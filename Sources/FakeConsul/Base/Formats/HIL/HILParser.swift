@@ -72,7 +72,7 @@ struct HILScope {
 ///
 /// Unlike HIL, it rejects templates that nest deeper than ``maxDepth`` or have more than ``maxOperators`` operators.
 struct HILParser {
-    static let deepest = 100
+    static let maxDepth = 100
     static let maxOperators = 400
 
     private typealias Part = HILTemplate.Part
@@ -105,16 +105,16 @@ struct HILParser {
     }
 
     /// Consumes the next token if it is this punctuation. Returns true if it was.
-    private mutating func take(_ mark: String) -> Bool {
-        guard peeked.isMark(mark) else { return false }
+    private mutating func take(_ punctuation: String) -> Bool {
+        guard peeked.isPunctuation(punctuation) else { return false }
         next += 1
         return true
     }
 
-    private mutating func require(_ mark: String) throws(FormatError) {
+    private mutating func require(_ punctuation: String) throws(FormatError) {
         let token = peeked
-        if !take(mark) {
-            throw Self.expected("\"\(mark)\"", token)
+        if !take(punctuation) {
+            throw Self.expected("\"\(punctuation)\"", token)
         }
     }
 
@@ -125,7 +125,7 @@ struct HILParser {
     private var tooLarge: FormatError { .parse("expression is too large", at: peeked.position) }
 
     private mutating func enter() throws(FormatError) {
-        guard depth < Self.deepest else { throw tooLarge }
+        guard depth < Self.maxDepth else { throw tooLarge }
         depth += 1
     }
 
@@ -173,8 +173,8 @@ struct HILParser {
                 guard let escape = following.flatMap({ escapes[$0] }) else {
                     var position = token.position
                     position.column += String(decoding: raw[..<index], as: UTF8.self).unicodeScalars.count
-                    let fault = following == nil ? "unfinished" : "invalid"
-                    throw .parse("\(fault) backslash escape sequence", at: position)
+                    let problem = following == nil ? "unfinished" : "invalid"
+                    throw .parse("\(problem) backslash escape sequence", at: position)
                 }
 
                 byte = escape
@@ -201,8 +201,8 @@ struct HILParser {
 
         let then = try expression()
         let colon = read()
-        guard colon.isMark(":") else { throw Self.expected(":", colon) }
-        return choice(condition, then, try expression(), at: start)
+        guard colon.isPunctuation(":") else { throw Self.expected(":", colon) }
+        return conditional(condition, then, try expression(), at: start)
     }
 
     /// Reads operators of one precedence level, from left to right.
@@ -211,7 +211,7 @@ struct HILParser {
 
         let start = peeked.position
         var left = try operations(level: level + 1)
-        while peeked.kind == .mark,
+        while peeked.kind == .punctuation,
             let symbol = HILOperator(rawValue: peeked.text),
             HILOperator.levels[level].contains(symbol)
         {
@@ -227,7 +227,7 @@ struct HILParser {
     private mutating func term() throws(FormatError) -> Part {
         let token = peeked
         switch token.kind {
-        case .mark where take("("):
+        case .punctuation where take("("):
             let inner = try expression()
             try require(")")
             return inner
@@ -239,7 +239,7 @@ struct HILParser {
             return Part(try number(read()))
         case .bool:
             return Part(.bool(read().text == "true"))
-        case .mark where take("-") || take("!"):
+        case .punctuation where take("-") || take("!"):
             try enter()
             defer { depth -= 1 }
             let (symbol, left) = token.text == "-" ? (HILOperator.subtract, HILValue.int(0)) : (.equal, .bool(false))
@@ -273,7 +273,7 @@ struct HILParser {
         let name = read()
         if take("(") {
             var arguments: [Part] = []
-            while !peeked.isMark(")") {
+            while !peeked.isPunctuation(")") {
                 arguments.append(try expression())
                 guard take(",") else { break }
             }
@@ -287,7 +287,7 @@ struct HILParser {
         if take("[") {
             _ = try expression()
             try require("]")
-            note("invalid index operation into non-indexable type: TypeString", at: bracket)
+            recordTypeError("invalid index operation into non-indexable type: TypeString", at: bracket)
         }
 
         return Part(.string) { .string($0.variables[name.text] ?? "") }
@@ -296,7 +296,7 @@ struct HILParser {
     // MARK: Types
 
     /// Records the first type error. Evaluating the template then throws it.
-    private mutating func note(_ message: String, at position: TextPosition) {
+    private mutating func recordTypeError(_ message: String, at position: TextPosition) {
         let error = FormatError("at column \(position.column), line \(position.line): \(message)")
         mismatch = mismatch ?? error
     }
@@ -306,7 +306,7 @@ struct HILParser {
         guard let argument = arguments.first else { return Part(.string("")) }
 
         if !argument.type.converts(to: .int) {
-            note(
+            recordTypeError(
                 "\(name.text): argument 1 should be type int, got \(argument.type.printable)",
                 at: name.position
             )
@@ -336,15 +336,15 @@ struct HILParser {
         }
 
         for (number, type) in types.enumerated() where !type.converts(to: common) {
-            let words =
+            let message =
                 symbol.isLogical
                 ? "logical operators require boolean operands, not \(type.rawValue)"
                 : "operand \(number + 1) should be \(common.rawValue), got \(type.rawValue)"
-            note(words, at: position)
+            recordTypeError(message, at: position)
         }
 
         if common == .float, symbol == .modulo {
-            note("modulo cannot be used with floats", at: position)
+            recordTypeError("modulo cannot be used with floats", at: position)
         }
 
         return Part(symbol.isComparison ? .bool : common) { [common] scope throws(FormatError) in
@@ -353,21 +353,21 @@ struct HILParser {
         }
     }
 
-    private mutating func choice(
+    private mutating func conditional(
         _ condition: Part,
         _ then: Part,
         _ otherwise: Part,
         at position: TextPosition
     ) -> Part {
         if !condition.type.converts(to: .bool) {
-            note("condition must be type bool, not \(condition.type.printable)", at: position)
+            recordTypeError("condition must be type bool, not \(condition.type.printable)", at: position)
         }
 
         // If one branch is a string, the other one determines the type.
         let type = then.type == .string ? otherwise.type : then.type
         if !then.type.converts(to: type) || !otherwise.type.converts(to: type) {
             let types = "\(then.type.printable) and \(otherwise.type.printable)"
-            note("true and false expression types must match; have \(types)", at: position)
+            recordTypeError("true and false expression types must match; have \(types)", at: position)
         }
 
         return Part(type) { scope throws(FormatError) in

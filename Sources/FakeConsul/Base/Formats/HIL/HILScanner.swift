@@ -125,11 +125,11 @@ struct HILScanner {
         case UInt8(ascii: "\""):
             return take(.openQuote, 1)
         case UInt8(ascii: "="), UInt8(ascii: "&"), UInt8(ascii: "|"):
-            return ["==", "&&", "||"].contains(pair) ? take(.mark, 2) : take(.invalid, 1)
+            return ["==", "&&", "||"].contains(pair) ? take(.punctuation, 2) : take(.invalid, 1)
         case UInt8(ascii: "!"), UInt8(ascii: "<"), UInt8(ascii: ">"):
-            return take(.mark, ["!=", "<=", ">="].contains(pair) ? 2 : 1)
-        case _ where Self.marks.contains(byte):
-            return take(.mark, 1)
+            return take(.punctuation, ["!=", "<=", ">="].contains(pair) ? 2 : 1)
+        case _ where Self.punctuationBytes.contains(byte):
+            return take(.punctuation, 1)
         case 0x30...0x39:
             return scanNumber()
         default:
@@ -137,7 +137,7 @@ struct HILScanner {
         }
     }
 
-    private static let marks = Set("()[],.+-*/%?:".utf8)
+    private static let punctuationBytes = Set("()[],.+-*/%?:".utf8)
 
     @discardableResult
     private mutating func take(_ kind: HILToken.Kind, _ length: Int) -> HILToken.Kind {
@@ -243,7 +243,7 @@ struct HILToken: Sendable {
         case begin, end
         case openQuote, closeQuote
         /// A punctuation mark or an operator.
-        case mark
+        case punctuation
         case endOfText
         case invalid
     }
@@ -252,8 +252,8 @@ struct HILToken: Sendable {
     let text: String
     let position: TextPosition
 
-    func isMark(_ mark: String) -> Bool {
-        kind == .mark && text == mark
+    func isPunctuation(_ punctuation: String) -> Bool {
+        kind == .punctuation && text == punctuation
     }
 
     var description: String {
@@ -266,8 +266,8 @@ struct HILToken: Sendable {
         case .literal: "literal \(GoQuote.quote(text))"
         case .openQuote: "opening quote"
         case .closeQuote: "closing quote"
-        case .mark where text.utf8.count == 2: text
-        case .mark, .bool, .identifier, .begin, .end: GoQuote.quote(text)
+        case .punctuation where text.utf8.count == 2: text
+        case .punctuation, .bool, .identifier, .begin, .end: GoQuote.quote(text)
         }
     }
 }

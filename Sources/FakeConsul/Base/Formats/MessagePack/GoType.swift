@@ -115,7 +115,7 @@ extension GoType {
             guard let json, json != .null else { return .null }
             return type.messagePack(from: json)
         case .any:
-            return Self.anything(json ?? .null)
+            return Self.untyped(json ?? .null)
         case .notInJSON(let type):
             return type.messagePack(from: nil)
         }
@@ -138,7 +138,7 @@ extension GoType {
     }
 
     /// Converts a value of any type. All numbers are floats, as in Go's JSON decoder.
-    private static func anything(_ json: JSONValue) -> MessagePack {
+    private static func untyped(_ json: JSONValue) -> MessagePack {
         switch json {
         case .null:
             .null
@@ -149,9 +149,9 @@ extension GoType {
         case .string(let text):
             .text(text)
         case .array(let elements):
-            .array(elements.map(anything))
+            .array(elements.map(untyped))
         case .object(let members):
-            .map(members.map { MessagePack.MapEntry(name: $0.name, value: anything($0.value)) })
+            .map(members.map { MessagePack.MapEntry(name: $0.name, value: untyped($0.value)) })
         }
     }
 
@@ -206,7 +206,7 @@ extension GoType {
         case (.pointer(let type), _):
             return try type.json(from: value)
         case (.any, _):
-            return try Self.anything(value)
+            return try Self.untyped(value)
         default:
             throw FormatError("msgpack decode error: Unhandled single-byte value for this type")
         }
@@ -239,7 +239,7 @@ extension GoType {
         }
     }
 
-    private static func anything(_ value: MessagePack) throws(FormatError) -> JSONValue {
+    private static func untyped(_ value: MessagePack) throws(FormatError) -> JSONValue {
         switch value {
         case .null:
             return .null
@@ -254,11 +254,11 @@ extension GoType {
         case .bytes(let bytes):
             return .string(String(decoding: bytes, as: UTF8.self))
         case .array(let elements):
-            return .array(try elements.map { (element) throws(FormatError) in try anything(element) })
+            return .array(try elements.map { (element) throws(FormatError) in try untyped(element) })
         case .map(let members):
             return .object(
                 try members.map { (member) throws(FormatError) in
-                    (member.name, try anything(member.value))
+                    (member.name, try untyped(member.value))
                 }
             )
         case .keyed:

@@ -96,7 +96,7 @@ package struct MessagePackReader {
     package private(set) var position = 0
 
     /// The maximum nesting: enough for the deepest JSON document that the parser keeps, inside a snapshot record.
-    static let maxDepth = JSONParser.keptDepth + 16
+    static let maxDepth = JSONParser.maxRetainedDepth + 16
 
     package init(_ input: [UInt8]) {
         self.input = input
@@ -104,8 +104,8 @@ package struct MessagePackReader {
 
     package var isAtEnd: Bool { position == input.count }
 
-    private func broken(_ what: String) -> FormatError {
-        FormatError("msgpack decode error [pos \(position)]: \(what)")
+    private func decodingError(_ reason: String) -> FormatError {
+        FormatError("msgpack decode error [pos \(position)]: \(reason)")
     }
 
     package mutating func byte() throws(FormatError) -> UInt8 {
@@ -145,7 +145,7 @@ package struct MessagePackReader {
         case 0xde: return try map(Int(try number(UInt16.self)), depth)
         case 0xdf: return try map(Int(try number(UInt32.self)), depth)
         case 0xe0...: return .int(Int64(Int8(bitPattern: tag)))
-        default: throw broken("unknown kind of value, 0x\(Hex.encode([tag]))")
+        default: throw decodingError("unknown kind of value, 0x\(Hex.encode([tag]))")
         }
     }
 
@@ -181,13 +181,13 @@ package struct MessagePackReader {
             return .map(members)
         }
 
-        guard members.isEmpty else { throw broken("a map with texts and other values as keys") }
+        guard members.isEmpty else { throw decodingError("a map with texts and other values as keys") }
         return .keyed(keyed)
     }
 
     /// Checks the depth and the number of elements. Each takes at least `size` bytes, so the input limits their number.
     private func check(_ count: Int, of size: Int, _ depth: Int) throws(FormatError) {
-        guard depth < Self.maxDepth else { throw broken("nested too deeply") }
+        guard depth < Self.maxDepth else { throw decodingError("nested too deeply") }
         guard count <= (input.count - position) / size else { throw FormatError("unexpected EOF") }
     }
 

@@ -250,22 +250,23 @@ extension RegexParser {
     /// Reads `{2}`, `{2,}` or `{2,5}`. Anything else is literal. Returns true if it was a repetition.
     mutating func parseCount() throws(FormatError) -> Bool {
         let start = offset
-        guard let (least, most, end) = count() else {
+        guard let (minCount, maxCount, end) = count() else {
             try pushLiteral(nextScalar())
             return false
         }
 
         offset = end
-        let isInRange = least <= Self.maximumRepeat && (most ?? 0) <= Self.maximumRepeat && least <= most ?? least
+        let isInRange =
+            minCount <= Self.maximumRepeat && (maxCount ?? 0) <= Self.maximumRepeat && minCount <= maxCount ?? minCount
         guard isInRange else { throw FormatError("invalid repeat count", in: text(start, to: offset)) }
 
         let (part, isGreedy) = try takeRepeated(from: start)
-        let copies = max(1, most ?? least) * part.copies
-        if max(least, most ?? 0) >= 2, copies > Self.maximumRepeat {
+        let copies = max(1, maxCount ?? minCount) * part.copies
+        if max(minCount, maxCount ?? 0) >= 2, copies > Self.maximumRepeat {
             throw FormatError("invalid repeat count", in: text(start, to: offset))
         }
 
-        guard let whole = builder.repeated(part, least, most, isGreedy: isGreedy) else { throw tooLarge }
+        guard let whole = builder.repeated(part, minCount, maxCount, isGreedy: isGreedy) else { throw tooLarge }
 
         try push(whole)
         return true
@@ -291,31 +292,31 @@ extension RegexParser {
     }
 
     private func count() -> (least: Int, most: Int?, end: Int)? {
-        var place = offset + 1
-        guard let least = number(at: &place), place < pattern.count else { return nil }
+        var position = offset + 1
+        guard let minCount = number(at: &position), position < pattern.count else { return nil }
 
-        var most: Int? = least
-        if pattern[place] == UInt8(ascii: ",") {
-            place += 1
-            guard place < pattern.count else { return nil }
+        var maxCount: Int? = minCount
+        if pattern[position] == UInt8(ascii: ",") {
+            position += 1
+            guard position < pattern.count else { return nil }
 
-            if pattern[place] == UInt8(ascii: "}") {
-                most = nil
+            if pattern[position] == UInt8(ascii: "}") {
+                maxCount = nil
             } else {
-                guard let number = number(at: &place) else { return nil }
-                most = number
+                guard let number = number(at: &position) else { return nil }
+                maxCount = number
             }
         }
 
-        guard place < pattern.count, pattern[place] == UInt8(ascii: "}") else { return nil }
-        return (least, most, place + 1)
+        guard position < pattern.count, pattern[position] == UInt8(ascii: "}") else { return nil }
+        return (minCount, maxCount, position + 1)
     }
 
     /// Reads a number without leading zeros. Numbers that are too large saturate to `Int.max`.
-    private func number(at place: inout Int) -> Int? {
-        let digits = pattern[place...].prefix { (0x30...0x39).contains($0) }
+    private func number(at position: inout Int) -> Int? {
+        let digits = pattern[position...].prefix { (0x30...0x39).contains($0) }
         guard let first = digits.first, first != 0x30 || digits.count == 1 else { return nil }
-        place += digits.count
+        position += digits.count
         return digits.count > 9 ? .max : Int(String(decoding: digits, as: UTF8.self))
     }
 }

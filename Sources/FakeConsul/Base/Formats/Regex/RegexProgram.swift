@@ -51,7 +51,7 @@ struct RegexProgram: Sendable {
 }
 
 extension RegexProgram.Assertion {
-    func holds(in text: [UInt8], at offset: Int) -> Bool {
+    func isSatisfied(in text: [UInt8], at offset: Int) -> Bool {
         switch self {
         case .textStart: return offset == 0
         case .textEnd: return offset == text.count
@@ -199,15 +199,15 @@ struct RegexBuilder {
     /// Builds `x{least,most}`. Without `most`, there is no upper limit. Returns nil if the program would be too large.
     mutating func repeated(
         _ part: RegexFragment,
-        _ least: Int,
-        _ most: Int?,
+        _ minCount: Int,
+        _ maxCount: Int?,
         isGreedy: Bool
     ) -> RegexFragment? {
         var whole: RegexFragment
         let size = program.instructions.count - Int(part.first)
-        guard size * max(1, most ?? least) <= RegexProgram.maximumSize else { return nil }
+        guard size * max(1, maxCount ?? minCount) <= RegexProgram.maximumSize else { return nil }
 
-        switch (least, most) {
+        switch (minCount, maxCount) {
         case (_, 0):
             whole = emit(.nothing, isNullable: true)
         case (0, nil):
@@ -215,18 +215,18 @@ struct RegexBuilder {
         case (1, nil):
             whole = oneOrMore(part, isGreedy: isGreedy)
         case (_, nil):
-            let parts = copies(of: part, least)
-            whole = concatenate(Array(parts.dropLast()) + [oneOrMore(parts[least - 1], isGreedy: isGreedy)])
-        case (_, let most?):
-            let parts = copies(of: part, most)
+            let parts = copies(of: part, minCount)
+            whole = concatenate(Array(parts.dropLast()) + [oneOrMore(parts[minCount - 1], isGreedy: isGreedy)])
+        case (_, let maxCount?):
+            let parts = copies(of: part, maxCount)
             var rest: RegexFragment?
-            for optionalPart in parts[least...].reversed() {
+            for optionalPart in parts[minCount...].reversed() {
                 rest = optional(
                     concatenate([optionalPart] + (rest.map { [$0] } ?? [])),
                     isGreedy: isGreedy
                 )
             }
-            whole = concatenate(Array(parts[..<least]) + (rest.map { [$0] } ?? []))
+            whole = concatenate(Array(parts[..<minCount]) + (rest.map { [$0] } ?? []))
         }
 
         whole = RegexFragment(
@@ -237,7 +237,7 @@ struct RegexBuilder {
         )
 
         whole.height = part.height + 1
-        whole.copies = most == 0 ? 1 : max(1, most ?? least) * part.copies
+        whole.copies = maxCount == 0 ? 1 : max(1, maxCount ?? minCount) * part.copies
         return whole
     }
 

@@ -145,7 +145,7 @@ private struct RegexSearch {
         case .nothing:
             pending.append(.follow(instruction.next))
         case .check(let assertion):
-            if assertion.holds(in: text, at: offset) {
+            if assertion.isSatisfied(in: text, at: offset) {
                 pending.append(.follow(instruction.next))
             }
         case .save(let slot):

@@ -49,7 +49,7 @@ extension YAMLParser {
             }
 
             text += gap
-            text += try plainLine(mistake: "this line is indented too far")
+            text += try plainLine(colonError: "this line is indented too far")
         }
 
         return String(decoding: text, as: UTF8.self)
@@ -57,19 +57,19 @@ extension YAMLParser {
 
     /// - Parameter colonError: the error to report if the line contains a colon followed by a space.
     private mutating func plainLine(
-        mistake: String = "a text with a colon and a space needs quotes"
+        colonError: String = "a text with a colon and a space needs quotes"
     ) throws(Failure) -> [UInt8] {
         let text = unquoted()
         if cursor.byte == UInt8(ascii: ":") {
-            throw failure(mistake)
+            throw failure(colonError)
         }
         return text
     }
 
     /// Reads a plain scalar up to `: `, a comment, one of the `delimiters` or the end of the line.
-    mutating func unquoted(before marks: String = "", upTo limit: Int = .max) -> [UInt8] {
+    mutating func unquoted(before delimiters: String = "", upTo limit: Int = .max) -> [UInt8] {
         var text: [UInt8] = []
-        while let byte = cursor.byte, byte != .newline, !marks.utf8.contains(byte), text.count <= limit {
+        while let byte = cursor.byte, byte != .newline, !delimiters.utf8.contains(byte), text.count <= limit {
             if byte == UInt8(ascii: ":"), cursor.isSeparator(1) {
                 break
             }
@@ -291,7 +291,7 @@ extension YAMLParser {
     // MARK: Flow collections
 
     private mutating func flow(at path: String) throws(Failure) -> JSONValue {
-        note(path)
+        recordPosition(path)
         try enter()
         defer { leave() }
         let isList = cursor.byte == UInt8(ascii: "[")
@@ -312,15 +312,15 @@ extension YAMLParser {
 
             var name = "\(members.count)"
             if !isList {
-                let place = cursor.position
+                let location = cursor.position
                 name = try flowKey()
                 if !names.insert(name).inserted {
-                    throw failure("\(name) is given twice", at: place)
+                    throw failure("\(name) is given twice", at: location)
                 }
             }
 
-            let place = isList ? "\(path)[\(name)]" : path.isEmpty ? name : path + "." + name
-            members.append((name, try flowValue(at: place)))
+            let location = isList ? "\(path)[\(name)]" : path.isEmpty ? name : path + "." + name
+            members.append((name, try flowValue(at: location)))
             try skipSpace()
 
             if cursor.byte == UInt8(ascii: ",") {
@@ -352,7 +352,7 @@ extension YAMLParser {
 
     private mutating func flowValue(at path: String) throws(Failure) -> JSONValue {
         try skipSpace()
-        note(path)
+        recordPosition(path)
 
         switch cursor.byte {
         case UInt8(ascii: "["), UInt8(ascii: "{"): return try flow(at: path)

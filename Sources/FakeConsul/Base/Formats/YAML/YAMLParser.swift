@@ -6,7 +6,7 @@ extension LocatedDocument {
     package init(parsingYAML text: [UInt8]) throws(Failure) {
         var parser = YAMLParser(text)
         let value = try parser.document()
-        self.init(value: value, places: parser.places)
+        self.init(value: value, positions: parser.positions)
     }
 
     /// Parses a YAML file with any number of documents. Empty documents are omitted.
@@ -16,7 +16,7 @@ extension LocatedDocument {
         repeat {
             let value = try parser.nextDocument()
             if value != .null {
-                documents.append(LocatedDocument(value: value, places: parser.places))
+                documents.append(LocatedDocument(value: value, positions: parser.positions))
             }
         } while !parser.cursor.isAtEnd
 
@@ -28,15 +28,15 @@ extension LocatedDocument {
 struct YAMLParser {
     typealias Failure = LocatedDocument.Failure
 
-    private(set) var places: [String: TextPosition] = [:]
+    private(set) var positions: [String: TextPosition] = [:]
     var cursor: YAMLCursor
     private var depth = 0
 
     private static let maxNesting = 32
     /// The longest key on one line (YAML 1.2 §7.4.2).
-    static let longestKey = 1_024
+    static let maxKeyLength = 1_024
     /// Positions aren't recorded for longer paths, so that a malicious file can't exhaust memory.
-    private static let longestPath = 256
+    private static let maxPathLength = 256
 
     init(_ text: [UInt8]) {
         cursor = YAMLCursor(text)
@@ -51,7 +51,7 @@ struct YAMLParser {
 
     /// Reads up to the next document marker or the end of the file. `positions` then describes this document.
     mutating func nextDocument() throws(Failure) -> JSONValue {
-        places = [:]
+        positions = [:]
         try skipSpace()
 
         if cursor.isAtMarker {
@@ -71,9 +71,9 @@ struct YAMLParser {
         return value
     }
 
-    func failure(_ reason: String, at place: TextPosition? = nil) -> Failure {
-        let place = place ?? cursor.position
-        return Failure(line: place.line, column: place.column, reason: reason)
+    func failure(_ reason: String, at position: TextPosition? = nil) -> Failure {
+        let position = position ?? cursor.position
+        return Failure(line: position.line, column: position.column, reason: reason)
     }
 
     mutating func enter() throws(Failure) {
@@ -87,9 +87,9 @@ struct YAMLParser {
         depth -= 1
     }
 
-    mutating func note(_ path: String, at place: TextPosition? = nil) {
-        if path.utf8.count <= Self.longestPath, places[path] == nil {
-            places[path] = place ?? cursor.position
+    mutating func recordPosition(_ path: String, at position: TextPosition? = nil) {
+        if path.utf8.count <= Self.maxPathLength, positions[path] == nil {
+            positions[path] = position ?? cursor.position
         }
     }
 
@@ -120,7 +120,7 @@ struct YAMLParser {
     private mutating func block(in parent: Int, at path: String) throws(Failure) -> JSONValue {
         guard !cursor.isAtEnd, !cursor.isAtMarker, cursor.column > parent else { return .null }
 
-        note(path)
+        recordPosition(path)
         try enter()
         defer { leave() }
 
@@ -165,9 +165,9 @@ struct YAMLParser {
                 throw failure("\(key) is given twice", at: position)
             }
 
-            let place = path.isEmpty ? key : path + "." + key
-            note(place, at: position)
-            members.append((key, try member(in: start.column, at: place)))
+            let memberPath = path.isEmpty ? key : path + "." + key
+            recordPosition(memberPath, at: position)
+            members.append((key, try member(in: start.column, at: memberPath)))
             try skipSpace()
             try checkIndentation(start.column)
             guard !cursor.isAtEnd, !cursor.isAtMarker, cursor.column == start.column else { break }
@@ -225,7 +225,7 @@ struct YAMLParser {
         case UInt8(ascii: "["), UInt8(ascii: "{"), UInt8(ascii: "|"), UInt8(ascii: ">"):
             return nil
         default:
-            key = String(decoding: unquoted(upTo: Self.longestKey), as: UTF8.self)
+            key = String(decoding: unquoted(upTo: Self.maxKeyLength), as: UTF8.self)
             isAnchor = key.hasPrefix("&") || key.hasPrefix("*") || key == "<<"
         }
 

@@ -16,8 +16,8 @@ extension Cluster {
         guard agents.contains(where: { $0 !== agent && isMember($0) }) else { return .origin }
 
         if links.isUniform {
-            let quality = links.usual
-            return Self.coordinate(NetworkSpace.Place(height: (quality.latency + quality.jitter / 2).seconds))
+            let quality = links.defaultQuality
+            return Self.coordinate(NetworkSpace.Point(height: (quality.latency + quality.jitter / 2).seconds))
         }
 
         let known = gossip.coordinates.pools[pool]
@@ -37,8 +37,8 @@ extension Cluster {
         let distances = samples.map { a in
             samples.map { b in a.agent === b.agent ? 0 : roundTripTime(between: a.agent, and: b.agent) }
         }
-        let places = zip(samples, NetworkSpace.places(distances)).map { ($0.zone, Self.coordinate($1)) }
-        let coordinates = Dictionary(places) { first, _ in first }
+        let points = zip(samples, NetworkSpace.points(distances)).map { ($0.zone, Self.coordinate($1)) }
+        let coordinates = Dictionary(points) { first, _ in first }
         gossip.coordinates.pools[pool] = CoordinateCache.Pool(
             revision: links.revision,
             zones: zones,
@@ -55,11 +55,11 @@ extension Cluster {
         return (there.latency + there.jitter / 2 + back.latency + back.jitter / 2).seconds
     }
 
-    private static func coordinate(_ place: NetworkSpace.Place) -> Coordinate {
+    private static func coordinate(_ point: NetworkSpace.Point) -> Coordinate {
         Coordinate(
-            vector: place.vector,
+            vector: point.vector,
             error: settledError,
-            height: max(place.height, Coordinate.minHeight)
+            height: max(point.height, Coordinate.minHeight)
         )
     }
 
@@ -134,22 +134,22 @@ extension Cluster {
     }
 
     /// Adds a coordinate to the next batch. It replaces an older one of the same node.
-    func gather(_ update: NodeCoordinate, on leader: Agent) {
+    func enqueueCoordinate(_ update: NodeCoordinate, on leader: Agent) {
         guard let server = leader.server else { return }
         server.pendingCoordinates[CatalogKey.of(update.node, update.segment)] = update
         guard server.pendingCoordinates.count == 1 else { return }
         let period = leader.configuration.isDevMode ? Duration.milliseconds(100) : .seconds(5)
-        let due = server.autopilot.nextBeat(of: period, after: now) - now
-        later(due, at: leader) { [unowned self] in logCoordinates(on: leader, server) }
+        let due = server.autopilot.nextTick(of: period, after: now) - now
+        runAfter(due, at: leader) { [unowned self] in logCoordinates(on: leader, server) }
     }
 
     private func logCoordinates(on leader: Agent, _ server: Server) {
         let pending = server.pendingCoordinates.sorted { $0.key < $1.key }.map(\.value)
         server.pendingCoordinates = [:]
-        var rest = pending.prefix(Self.batchSize * Self.maxBatches)
-        while !rest.isEmpty {
-            propose(.coordinates(Array(rest.prefix(Self.batchSize))), on: leader) { _ in }
-            rest = rest.dropFirst(Self.batchSize)
+        var remaining = pending.prefix(Self.batchSize * Self.maxBatches)
+        while !remaining.isEmpty {
+            propose(.coordinates(Array(remaining.prefix(Self.batchSize))), on: leader) { _ in }
+            remaining = remaining.dropFirst(Self.batchSize)
         }
     }
 }
@@ -169,14 +169,14 @@ extension LeaderView {
 
         try authorizer().require(.write, .node(update.node))
         return .perform { cluster, leader, done in
-            cluster.gather(update, on: leader)
+            cluster.enqueueCoordinate(update, on: leader)
             done(.success(.empty))
         }
     }
 }
 
 /// Makes agents send their coordinates again if the catalog does not have them.
-final class CoordinateReview: LeaderDuty {
+final class CoordinateReview: LeaderRoutine {
     private unowned let leader: Leadership
 
     init(of leader: Leadership) {

@@ -17,12 +17,12 @@ extension Cluster {
         }
 
         let timeout = request.timeout > .zero ? request.timeout : .seconds(10)
-        let isThere = instance.location == target.location
-        let condition = isThere ? links[instance.machine] : .dead
+        let isCurrentAddress = instance.location == target.location
+        let condition = isCurrentAddress ? links[instance.machine] : .dead
         var time = machines.travelTime(from: agent.machine, to: instance.machine) * 2
-        let fail = { (words: String, time: Duration) in
-            let front = target.url.map { "Get \(GoQuote.quote($0)): " } ?? ""
-            return (ProbeResult(status: .critical, output: front + words), time)
+        let fail = { (message: String, time: Duration) in
+            let prefix = target.url.map { "Get \(GoQuote.quote($0)): " } ?? ""
+            return (ProbeResult(status: .critical, output: prefix + message), time)
         }
 
         let isCut = !links.passesBothWays(between: agent.machine, and: instance.machine)
@@ -57,14 +57,14 @@ extension Cluster {
             )
         }
 
-        let answer = instance.answer
-        let code = answer.status.code
+        let response = instance.response
+        let code = response.status.code
         let status: HealthStatus = code < 300 ? .passing : code == 429 ? .warning : .critical
-        let words = "HTTP GET \(url): \(code) \(answer.status.reason ?? "") Output: "
+        let message = "HTTP GET \(url): \(code) \(response.status.reason ?? "") Output: "
         return (
             ProbeResult(
                 status: status,
-                output: words + String(decoding: answer.body, as: UTF8.self)
+                output: message + String(decoding: response.body, as: UTF8.self)
             ),
             time
         )

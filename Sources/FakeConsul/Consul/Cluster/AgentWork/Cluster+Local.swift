@@ -2,7 +2,7 @@
 
 /// An event for an agent's `LocalAgent`, such as the result of a write.
 enum LocalEvent: Sendable {
-    case fact(LocalAgent.Fact)
+    case input(LocalAgent.Input)
     case wrote(LocalWrite, LocalWrite.Outcome)
     case userEvent(UserEvent)
 }
@@ -15,9 +15,9 @@ extension Cluster {
         of agent: Agent,
         _ body: (inout LocalAgent) throws(Failure) -> Result
     ) throws(Failure) -> Result {
-        defer { carryOut(agent.local.takeEffects(), of: agent) }
+        defer { perform(agent.local.takeEffects(), of: agent) }
         requests.localWaits.changed(agent.number)
-        if agents.count > LocalAntiEntropy.usualSize {
+        if agents.count > LocalAntiEntropy.scaleThreshold {
             agent.local.antiEntropy.clusterSize = memberCount(seenBy: agent)
         }
         return try body(&agent.local)
@@ -42,13 +42,13 @@ extension Cluster {
 
     private func handle(_ event: LocalEvent, at agent: Agent) {
         switch event {
-        case .fact(let fact):
-            if case .timer(let timer) = fact {
+        case .input(let input):
+            if case .timer(let timer) = input {
                 agent.localTimers[timer] = nil
             }
-            withLocal(of: agent) { $0.receive(fact, at: now) }
+            withLocal(of: agent) { $0.receive(input, at: now) }
         case .wrote(let write, let outcome):
-            withLocal(of: agent) { $0.wrote(write, outcome, at: now) }
+            withLocal(of: agent) { $0.writeCompleted(write, outcome, at: now) }
         case .userEvent(let event):
             receive(event, at: agent)
         }
@@ -57,16 +57,16 @@ extension Cluster {
     /// Schedules an event for an agent's `LocalAgent`, by default right after the current event.
     @discardableResult
     func schedule(_ event: LocalEvent, to agent: Agent, at time: Instant? = nil) -> EventID {
-        machines.later((time ?? now) - now, at: agent) { [unowned self] in handle(event, at: agent) }
+        machines.runAfter((time ?? now) - now, at: agent) { [unowned self] in handle(event, at: agent) }
     }
 
-    private func carryOut(_ effects: [LocalEffect], of agent: Agent) {
+    private func perform(_ effects: [LocalEffect], of agent: Agent) {
         for effect in effects {
             switch effect {
             case .schedule(let timer, let deadline):
                 cancel(timer, of: agent)
                 agent.localTimers[timer] = machines.setTimer(after: deadline - now, at: agent) { [unowned self] in
-                    handle(.fact(.timer(timer)), at: agent)
+                    handle(.input(.timer(timer)), at: agent)
                 }
             case .cancel(let timer):
                 cancel(timer, of: agent)
@@ -76,8 +76,8 @@ extension Cluster {
                 readCatalog(from: agent, as: token)
             case .readAlias(let run, let node, let token, let minIndex):
                 readAlias(run, node: node, as: token, minIndex: minIndex, of: agent)
-            case .readServiceConfig(let run, let question, let token, let minIndex):
-                readServiceConfig(run, question, as: token, minIndex: minIndex, of: agent)
+            case .readServiceConfig(let run, let configQuery, let token, let minIndex):
+                readServiceConfig(run, configQuery, as: token, minIndex: minIndex, of: agent)
             case .probe(let run, let type):
                 probe(run, type, of: agent)
             case .cancelProbe(let run):
@@ -90,7 +90,7 @@ extension Cluster {
             case .log(let level, let line):
                 log(level, line, of: agent)
             case .file(let file):
-                agent.disk.carryOut(file)
+                agent.disk.apply(file)
                 self.effects.append(.file(agent: agent.number, file))
             }
         }
@@ -104,8 +104,8 @@ extension Cluster {
 
     private func send(_ write: LocalWrite, from agent: Agent) {
         // The settings from configuration entries can make a gateway invalid.
-        if let refusals = write.service?.refusals(agent.identity.release), !refusals.isEmpty {
-            schedule(.wrote(write, .failed(GoMultiError.text(refusals))), to: agent)
+        if let validationErrors = write.service?.validationErrors(agent.identity.release), !validationErrors.isEmpty {
+            schedule(.wrote(write, .failed(GoMultiError.text(validationErrors))), to: agent)
             return
         }
 
@@ -125,15 +125,15 @@ extension Cluster {
         from agent: Agent
     ) -> LocalWrite.Outcome {
         switch result {
-        case .success(.refused(let message)):
+        case .success(.rejected(let message)):
             return .failed(message)
         case .success:
             return .done
         case .failure(let error) where write.target.isGone(after: error):
             return .done
         case .failure(let error) where error.status == .forbidden:
-            let (metric, word) = write.target.blocked
-            agent.metrics.count(metric, [word], at: now)
+            let (metric, label) = write.target.blocked
+            agent.metrics.count(metric, [label], at: now)
             let accessor = (try? authorizer(for: write.token, at: agent))?.accessorID ?? ""
             return .denied(accessor: accessor == Authorizer.anonymousID ? "anonymous token" : accessor)
         case .failure(let error):
@@ -208,7 +208,7 @@ extension Cluster {
 
             return (view, 0)
         } completed: { [unowned self] outcome in
-            schedule(.fact(.readCatalog(outcome.map { $0.0 })), to: agent)
+            schedule(.input(.readCatalog(outcome.map { $0.0 })), to: agent)
         }
     }
 
@@ -225,24 +225,24 @@ extension Cluster {
             let catalog = read.store.catalog
             let checks = catalog.nodeChecks(node, watch: &read.watch)
             let authorizer = try read.authorizer()
-            let found = LocalAgent.AliasedNode(
+            let result = LocalAgent.AliasedNode(
                 checks: authorizer.visible(checks.value.map(\.value)).elements,
                 hasService: Self.aliasFinds(serviceID, onNode: node, in: catalog, authorizer),
                 index: checks.index
             )
 
-            return (found, checks.index)
+            return (result, checks.index)
         } completed: { [unowned self] outcome in
             // The blocking query timed out without a change.
             if minIndex > 0,
-                case .success(let (found, index)) = outcome,
+                case .success(let (result, index)) = outcome,
                 index <= minIndex,
-                agent.local.runners[run]?.foundAliasedService == found.hasService
+                agent.local.runners[run]?.foundAliasedService == result.hasService
             {
                 return readAlias(run, node: node, as: token, minIndex: minIndex, of: agent)
             }
 
-            schedule(.fact(.readAlias(run, outcome.map { $0.0 })), to: agent)
+            schedule(.input(.readAlias(run, outcome.map { $0.0 })), to: agent)
         }
     }
 
@@ -265,37 +265,37 @@ extension Cluster {
 
     /// Returns the central configuration for a new service instance, or nil if no server is available.
     func centralConfig(for service: NodeService, at agent: Agent) -> CentralConfig? {
-        guard agent.local.settings.takesCentralConfig,
+        guard agent.local.settings.usesCentralConfig,
             service.takesCentralConfig,
-            let server = agent.server ?? serverToAsk(of: agent)?.server
+            let server = agent.server ?? nextServer(of: agent)?.server
         else {
             return nil
         }
 
         var watch = WatchSet(isRecording: false)
-        let found = try? server.store.serviceConfig(ServiceConfig.Question(for: service), watch: &watch)
-        return found.map { CentralConfig(config: $0.config, index: $0.index) }
+        let result = try? server.store.serviceConfig(ServiceConfig.Query(for: service), watch: &watch)
+        return result.map { CentralConfig(config: $0.config, index: $0.index) }
     }
 
     /// Reads a service's central configuration with a blocking query, and passes the result to the `LocalAgent`.
     func readServiceConfig(
         _ run: CheckRun,
-        _ question: ServiceConfig.Question,
+        _ configQuery: ServiceConfig.Query,
         as token: String,
         minIndex: UInt64,
         of agent: Agent
     ) {
         read(from: agent, as: token, "service config \(run.checkID) \(run.number)", minIndex: minIndex) {
             (read) throws(ConsulError) in
-            try read.authorizer().require(.read, .service(question.service))
+            try read.authorizer().require(.read, .service(configQuery.service))
             do throws(FormatError) {
-                let (config, index) = try read.store.serviceConfig(question, watch: &read.watch)
+                let (config, index) = try read.store.serviceConfig(configQuery, watch: &read.watch)
                 return (CentralConfig(config: config, index: index), index)
             } catch {
                 throw .internal(error.message)
             }
         } completed: { [unowned self] outcome in
-            schedule(.fact(.readServiceConfig(run, outcome.map { $0.0 })), to: agent)
+            schedule(.input(.readServiceConfig(run, outcome.map { $0.0 })), to: agent)
         }
     }
 
@@ -315,14 +315,14 @@ extension Cluster {
         )
 
         guard var request = wanted else {
-            let fact = LocalAgent.Fact.probed(run, status: .critical, output: type.dockerFailure)
-            schedule(.fact(fact), to: agent)
+            let input = LocalAgent.Input.probed(run, status: .critical, output: type.dockerFailure)
+            schedule(.input(input), to: agent)
             return
         }
 
         if let (result, time) = checked(&request, by: agent) {
-            let fact = LocalAgent.Fact.probed(run, status: result.status, output: result.output)
-            schedule(.fact(fact), to: agent, at: now + time)
+            let input = LocalAgent.Input.probed(run, status: result.status, output: result.output)
+            schedule(.input(input), to: agent, at: now + time)
             return
         }
 

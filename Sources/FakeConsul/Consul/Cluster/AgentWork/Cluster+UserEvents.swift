@@ -14,14 +14,14 @@ extension Cluster {
         var carried = event
         let time = gossip.eventClocks[datacenter, default: 1]
 
-        if let refusal = event.sizeRefusal(at: time) {
-            throw .internal("error broadcasting event: " + refusal)
+        if let sizeError = event.sizeError(at: time) {
+            throw .internal("error broadcasting event: " + sizeError)
         }
 
         carried.lamportTime = time
         gossip.eventClocks[datacenter] = time + 1
         let reached = gossipReach(of: agent)
-        keepForUnreached(from: agent, reached: reached) { [unowned self, carried] in
+        retainForUnreached(from: agent, reached: reached) { [unowned self, carried] in
             receive(carried, at: $0)
         }
 
@@ -36,7 +36,7 @@ extension Cluster {
 
     /// Keeps an event for the running and frozen members that gossip does not reach now. They get it when they next
     /// exchange their state with a member that has it (serf's `MergeRemoteState`).
-    func keepForUnreached(from sender: Agent, reached: [Agent], deliver: @escaping (Agent) -> Void) {
+    func retainForUnreached(from sender: Agent, reached: [Agent], deliver: @escaping (Agent) -> Void) {
         guard reached.count < agents.count else { return }
 
         let event = GossipEvent(deliver: deliver)
@@ -65,18 +65,18 @@ extension Cluster {
             let isFrozen = links[agent.machine] == .frozen
             exchangeEvents(
                 at: agent,
-                after: isFrozen ? .zero : random.gossip.duration(upTo: exchangeInterval(of: agent))
+                after: isFrozen ? .zero : random.gossip.duration(upTo: pushPullInterval(of: agent))
             )
         }
     }
 
-    private func exchangeInterval(of agent: Agent) -> Duration {
-        GossipTimings.exchangeInterval(members: memberCount(seenBy: agent))
+    private func pushPullInterval(of agent: Agent) -> Duration {
+        GossipTimings.pushPullInterval(members: memberCount(seenBy: agent))
     }
 
     /// Delivers the missed events that an agent can get from other members, and tries again for the rest.
     private func exchangeEvents(at agent: Agent, after delay: Duration) {
-        later(delay, at: agent) { [unowned self] in
+        runAfter(delay, at: agent) { [unowned self] in
             var remaining: [GossipEvent] = []
             for event in agent.missedEvents.takeAll() {
                 let holders = holders(of: event, knownTo: agent)
@@ -90,7 +90,7 @@ extension Cluster {
 
             agent.missedEvents = remaining
             if !remaining.isEmpty {
-                exchangeEvents(at: agent, after: exchangeInterval(of: agent))
+                exchangeEvents(at: agent, after: pushPullInterval(of: agent))
             }
         }
     }
@@ -104,7 +104,7 @@ extension Cluster {
     }
 
     private func canExchangeState(_ agent: Agent, with other: Agent) -> Bool {
-        gossip.lan[agent.identity.datacenter]?.canTalk(agent.number, other.number) == true
+        gossip.lan[agent.identity.datacenter]?.canCommunicate(agent.number, other.number) == true
             && memberStatus(of: other, seenBy: agent) == .alive
     }
 

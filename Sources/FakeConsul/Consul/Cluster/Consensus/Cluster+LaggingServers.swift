@@ -13,7 +13,7 @@ extension Cluster {
         }
 
         server.backlog.append(upTo: range.upperBound, at: now)
-        later(
+        runAfter(
             max(
                 agent.faults.lagTime,
                 server.replayEnd > now ? server.replayEnd - now : .zero
@@ -46,10 +46,10 @@ extension Cluster {
         }
 
         if due > server.lastApplied {
-            var tell: [() -> Void] = []
-            applyNow((server.lastApplied + 1)...due, on: agent, server, &tell)
-            for tell in tell {
-                tell()
+            var callbacks: [() -> Void] = []
+            applyNow((server.lastApplied + 1)...due, on: agent, server, &callbacks)
+            for callback in callbacks {
+                callback()
             }
         }
 

@@ -3,11 +3,11 @@
 /// Performs the effects of Raft nodes: timers, messages, and entries to apply or persist.
 extension Cluster {
     /// Passes an input to an agent's Raft node, then performs the resulting effects.
-    func tell(_ agent: Agent, _ fact: (inout RaftNode<Command>) -> Void) {
+    func withRaft(_ agent: Agent, _ input: (inout RaftNode<Command>) -> Void) {
         guard let server = agent.server else { return }
         server.raft.now = now
-        fact(&server.raft)
-        carryOutEffects(of: agent, server)
+        input(&server.raft)
+        performEffects(of: agent, server)
     }
 
     /// Appends a command to the leader's log. Calls `completion` with the result once the leader has applied it, or
@@ -15,26 +15,26 @@ extension Cluster {
     func propose(
         _ command: Command,
         on leader: Agent,
-        then proceed: @escaping Completion<CommandResult>
+        then completion: @escaping Completion<CommandResult>
     ) {
-        guard let server = leader.server else { return proceed(.failure(.noKnownServers)) }
+        guard let server = leader.server else { return completion(.failure(.noKnownServers)) }
 
         if server.disk.isWriting {
-            return postpone(command, on: leader, server, then: proceed)
+            return postpone(command, on: leader, server, then: completion)
         }
 
-        var refusal: RaftError?
-        tell(leader) { raft in
-            raft.clockError = clock(of: leader) - now
+        var raftError: RaftError?
+        withRaft(leader) { raft in
+            raft.clockOffset = clock(of: leader) - now
             do throws(RaftError) {
-                awaitCommit(of: try raft.propose(command), by: leader, server, then: proceed)
+                awaitCommit(of: try raft.propose(command), by: leader, server, then: completion)
             } catch {
-                refusal = error
+                raftError = error
             }
         }
 
-        if let refusal {
-            proceed(.failure(.internal(command.failurePrefix + refusal.message)))
+        if let raftError {
+            completion(.failure(.internal(command.failurePrefix + raftError.message)))
         }
     }
 
@@ -43,31 +43,31 @@ extension Cluster {
         of index: LogIndex,
         by leader: Agent,
         _ server: Server,
-        then proceed: @escaping Completion<CommandResult>
+        then completion: @escaping Completion<CommandResult>
     ) {
         let startedAt = now
         leader.metrics.count(.raftApply, at: now)
         server.proposals[index] = { [unowned self] outcome in
             countCommit(by: leader, since: startedAt)
-            proceed(outcome)
+            completion(outcome)
         }
     }
 
     /// Confirms with a quorum that a server is still the leader, then calls `completion`.
-    func verifyLeader(_ leader: Agent, then proceed: @escaping Completion<Void>) {
-        guard let server = leader.server else { return proceed(.failure(.noKnownServers)) }
+    func verifyLeader(_ leader: Agent, then completion: @escaping Completion<Void>) {
+        guard let server = leader.server else { return completion(.failure(.noKnownServers)) }
 
         onMainThread(of: server) { [unowned self] in
             leader.metrics.count(.raftVerifyLeader, at: now)
             server.raft.now = now
 
             do throws(RaftError) {
-                server.verifications[try server.raft.verifyLeader()] = proceed
+                server.verifications[try server.raft.verifyLeader()] = completion
             } catch {
-                return proceed(.failure(.internal(error.message)))
+                return completion(.failure(.internal(error.message)))
             }
 
-            carryOutEffects(of: leader, server)
+            performEffects(of: leader, server)
         }
     }
 
@@ -76,26 +76,26 @@ extension Cluster {
     func transferLeadership(
         from leader: Agent,
         to target: ServerID?,
-        then proceed: @escaping (RaftError?) -> Void
+        then completion: @escaping (RaftError?) -> Void
     ) {
-        guard let server = leader.server else { return proceed(.notLeader) }
+        guard let server = leader.server else { return completion(.notLeader) }
 
         onMainThread(of: server) { [unowned self] in
             server.raft.now = now
             do throws(RaftError) {
                 try server.raft.transferLeadership(to: target)
             } catch {
-                return proceed(error)
+                return completion(error)
             }
 
-            server.transfers.append(proceed)
-            carryOutEffects(of: leader, server)
+            server.transfers.append(completion)
+            performEffects(of: leader, server)
         }
     }
 
-    private func carryOutEffects(of agent: Agent, _ server: Server) {
+    private func performEffects(of agent: Agent, _ server: Server) {
         var effects = server.raft.effects.takeAll()
-        carryOut(effects, of: agent, server)
+        perform(effects, of: agent, server)
 
         // Return the array's storage to the node, to avoid an allocation.
         effects.removeAll(keepingCapacity: true)
@@ -106,8 +106,8 @@ extension Cluster {
 
     /// Performs effects, then calls the callbacks. The callbacks run last, because they may pass the next input to the
     /// node.
-    func carryOut(_ effects: [RaftEffect<Command>], of agent: Agent, _ server: Server) {
-        var tell: [() -> Void] = []
+    func perform(_ effects: [RaftEffect<Command>], of agent: Agent, _ server: Server) {
+        var callbacks: [() -> Void] = []
         effects: for (index, effect) in effects.enumerated() {
             switch effect {
             case .setTimer(let timer, let deadline):
@@ -118,60 +118,60 @@ extension Cluster {
                 }
             case .apply(let range):
                 if !holdBack(range, on: agent, server) {
-                    applyNow(range, on: agent, server, &tell)
+                    applyNow(range, on: agent, server, &callbacks)
                 }
             case .failProposals(let range, let error):
-                fail(range, with: error, on: server, &tell)
+                fail(range, with: error, on: server, &callbacks)
             case .leaderVerified(let id):
-                if let proceed = server.verifications.removeValue(forKey: id) {
-                    tell.append { proceed(.success(())) }
+                if let completion = server.verifications.removeValue(forKey: id) {
+                    callbacks.append { completion(.success(())) }
                 }
             case .leaderNotVerified(let id, let error):
-                guard let proceed = server.verifications.removeValue(forKey: id) else { continue }
-                tell.append { proceed(.failure(.internal(error.message))) }
+                guard let completion = server.verifications.removeValue(forKey: id) else { continue }
+                callbacks.append { completion(.failure(.internal(error.message))) }
             case .became(let role, let term):
-                note(.became(agent: agent.number, role, term: term))
+                record(.became(agent: agent.number, role, term: term))
                 logRole(role, term: term, of: agent, server)
                 if role == .leader {
                     releaseBacklog(of: agent)
                 }
-                tell.append { [unowned self] in reactions.changedRole(self)(agent, server, role) }
+                callbacks.append { [unowned self] in raftCallbacks.changedRole(self)(agent, server, role) }
             case .leaderChanged(let leader):
-                note(.followed(agent: agent.number, leader: leader.flatMap { agentsByServerID[$0] }))
+                record(.followed(agent: agent.number, leader: leader.flatMap { agentsByServerID[$0] }))
                 server.lastLeader = leader ?? server.lastLeader
                 agent.metrics.set(.following, leader != nil && leader != server.id, at: now)
                 agent.metrics.set(.replicating, leader != nil, at: now)
             case .leadershipTransferEnded(let error):
                 let waiting = server.transfers
                 server.transfers = []
-                for proceed in waiting {
-                    tell.append { proceed(error) }
+                for completion in waiting {
+                    callbacks.append { completion(error) }
                 }
             case .persistVote, .persistEntries, .truncate, .persistSnapshot:
-                keep(effect, of: agent, server)
+                persist(effect, of: agent, server)
                 countStorage(of: effect, on: agent)
                 let isSlow = agent.faults.diskLatency > .zero
                 if isSlow, waitForDisk(effect, then: effects[(index + 1)...], of: agent, server) {
                     break effects
                 }
             case .restore(let mark):
-                tell.append(reactions.replacesState(self)(agent))
+                callbacks.append(raftCallbacks.replacesState(self)(agent))
                 restore(server, mark)
                 parked.changed(server: agent.number)
-                note(.restored(agent: agent.number, index: mark.index))
+                record(.restored(agent: agent.number, index: mark.index))
             case .send(let message, let target):
                 send(message, to: target, from: agent, server)
-            case .endRest(let other):
-                endRest(with: other, of: server)
+            case .endQuiescence(let other):
+                endQuiescence(with: other, of: server)
             }
         }
 
-        for tell in tell {
-            tell()
+        for callback in callbacks {
+            callback()
         }
 
         if server.raft.wantsSnapshot {
-            planSnapshot(agent, server)
+            scheduleSnapshot(agent, server)
         }
     }
 
@@ -191,14 +191,14 @@ extension Cluster {
 
         server.timers[timer] = nil
         if case .heartbeat(let follower) = timer {
-            if rest(agent, with: follower) {
+            if quiesce(agent, with: follower) {
                 return
             }
         } else if server.disk.isWriting {
-            return onMainThread(of: server) { [unowned self] in tell(agent) { $0.timerFired(timer) } }
+            return onMainThread(of: server) { [unowned self] in withRaft(agent) { $0.timerFired(timer) } }
         }
 
-        tell(agent) { $0.timerFired(timer) }
+        withRaft(agent) { $0.timerFired(timer) }
     }
 
     // MARK: Entries
@@ -207,7 +207,7 @@ extension Cluster {
         _ range: ClosedRange<LogIndex>,
         on agent: Agent,
         _ server: Server,
-        _ tell: inout [() -> Void]
+        _ callbacks: inout [() -> Void]
     ) {
         for index in range {
             guard let entry = server.raft.log[index] else {
@@ -217,14 +217,14 @@ extension Cluster {
             var result = CommandResult.done
             if case .command(let command) = entry.kind {
                 server.sampleOverview(at: now)
-                takeUsage(of: agent)
+                sampleUsage(of: agent)
                 result = apply(command, of: entry, server)
                 parked.changed(server: agent.number)
                 count(command, index: index, on: agent, server)
 
                 if server.leadership != nil {
-                    journal.reached(index, in: agent.identity.datacenter, now: now)
-                    reactions.applied(self)(command, result, agent, server)
+                    journal.recordIndex(index, in: agent.identity.datacenter, now: now)
+                    raftCallbacks.applied(self)(command, result, agent, server)
                 }
             }
 
@@ -233,9 +233,9 @@ extension Cluster {
             }
 
             server.lastApplied = index
-            note(.applied(agent: agent.number, index: index, term: entry.term))
-            guard let proceed = server.proposals.removeValue(forKey: index) else { continue }
-            tell.append { [result] in proceed(.success(result)) }
+            record(.applied(agent: agent.number, index: index, term: entry.term))
+            guard let completion = server.proposals.removeValue(forKey: index) else { continue }
+            callbacks.append { [result] in completion(.success(result)) }
         }
     }
 
@@ -250,7 +250,7 @@ extension Cluster {
         let index = entry.index
         let time = entry.proposedAt
         let group = server.raft.membership.latest
-        guard store.isOriginal,
+        guard store.wasNeverRestored,
             group.servers.count > 1
         else {
             return store.apply(command, index: index, at: time)
@@ -264,12 +264,12 @@ extension Cluster {
 
         // Caching a state forces the next write to copy whatever it changes. In a burst, only the last few states would
         // be reused.
-        let isInBurst = server.raft.log.lastIndex - index >= AppliedSteps.capacity
+        let isInBurst = server.raft.log.lastIndex - index >= AppliedStateCache.capacity
         if isInBurst {
             return store.apply(command, index: index, at: time)
         }
 
-        let step = StateStore.Step(applying: command, index: index, at: time, to: store)
+        let step = StateStore.AppliedEntry(applying: command, index: index, at: time, to: store)
         applied.add((server.id, index, entry.term, step))
         return step.result
     }
@@ -278,20 +278,20 @@ extension Cluster {
         _ range: ClosedRange<LogIndex>,
         with error: RaftError,
         on server: Server,
-        _ tell: inout [() -> Void]
+        _ callbacks: inout [() -> Void]
     ) {
         for index in server.proposals.keys.filter({ range.contains($0) }).sorted() {
-            guard let proceed = server.proposals.removeValue(forKey: index) else { continue }
+            guard let completion = server.proposals.removeValue(forKey: index) else { continue }
             var prefix = "raft apply failed: "
             if case .command(let command)? = server.raft.log[index]?.kind {
                 prefix = command.failurePrefix
             }
-            tell.append { proceed(.failure(.internal(prefix + error.message))) }
+            callbacks.append { completion(.failure(.internal(prefix + error.message))) }
         }
     }
 
     /// Schedules a snapshot for the server's next check of its log (`raft_snapshot_interval`).
-    private func planSnapshot(_ agent: Agent, _ server: Server) {
+    private func scheduleSnapshot(_ agent: Agent, _ server: Server) {
         let interval = server.raft.timings.snapshotInterval
         if interval == .zero || server.raft.needsSnapshot {
             return _ = compact(agent, server)
@@ -301,7 +301,7 @@ extension Cluster {
         }
 
         server.snapshotAt = now + interval
-        later(interval, at: agent) { [unowned self] in
+        runAfter(interval, at: agent) { [unowned self] in
             if server.raft.wantsSnapshot {
                 compact(agent, server)
             }
@@ -317,7 +317,7 @@ extension Cluster {
         countSnapshot(of: agent)
 
         for effect in server.raft.effects.takeAll() {
-            keep(effect, of: agent, server)
+            persist(effect, of: agent, server)
         }
 
         return true
@@ -344,116 +344,116 @@ extension Command {
 /// Membership changes of the Raft group, which are made one at a time.
 extension Cluster {
     /// The delay before a retry while another change of the group is in progress.
-    private static let pause = Duration.milliseconds(20)
+    private static let membershipRetryDelay = Duration.milliseconds(20)
 
     /// Removes a server. Calls `completion` when the change is committed, or with an error.
     func removeFromGroup(
         _ id: ServerID,
         by leader: Agent,
-        then proceed: @escaping (ConsulError?) -> Void = { _ in }
+        then completion: @escaping (ConsulError?) -> Void = { _ in }
     ) {
-        changeGroup(.remove(id), by: leader, then: proceed) { $0.contains(id) }
+        changeGroup(.remove(id), by: leader, then: completion) { $0.contains(id) }
     }
 
     /// Changes the group once no other change is in progress, if the change is still needed by then.
     func changeGroup(
         _ change: MembershipChange,
         by leader: Agent,
-        then proceed: @escaping (ConsulError?) -> Void = { _ in },
+        then completion: @escaping (ConsulError?) -> Void = { _ in },
         if isNeeded: @escaping (RaftConfiguration) -> Bool
     ) {
         guard let server = leader.server, server.leadership != nil else {
-            return proceed(.internal(RaftError.notLeader.message))
+            return completion(.internal(RaftError.notLeader.message))
         }
 
-        let retry = { [unowned self] in changeGroup(change, by: leader, then: proceed, if: isNeeded) }
+        let retry = { [unowned self] in changeGroup(change, by: leader, then: completion, if: isNeeded) }
         if server.disk.isWriting {
             return server.disk.tasks.append(retry)
         }
 
-        guard isNeeded(server.raft.membership.latest) else { return proceed(nil) }
-        guard server.raft.canChangeMembership else { return later(Self.pause, at: leader, retry) }
+        guard isNeeded(server.raft.membership.latest) else { return completion(nil) }
+        guard server.raft.canChangeMembership else { return runAfter(Self.membershipRetryDelay, at: leader, retry) }
 
-        var refusal: RaftError?
-        tell(leader) { raft in
+        var raftError: RaftError?
+        withRaft(leader) { raft in
             do throws(RaftError) {
                 let index = try raft.changeMembership(change)
                 server.proposals[index] = { outcome in
                     if case .failure(let error) = outcome {
-                        proceed(error)
+                        completion(error)
                     } else {
-                        proceed(nil)
+                        completion(nil)
                     }
                 }
             } catch {
-                refusal = error
+                raftError = error
             }
         }
 
-        if let refusal {
-            proceed(.internal(refusal.message))
+        if let raftError {
+            completion(.internal(raftError.message))
         }
 
-        server.leadership?.forEachDuty { $0.groupChanged() }
+        server.leadership?.forEachRoutine { $0.groupChanged() }
     }
 
     // MARK: Persistence. These effects precede the responses that depend on them
 
     /// Returns the format of a server's log; nil on client agents, and with `-dev`, where the log is not on a disk.
     func logFormat(of agent: Agent) -> LogFormat? {
-        guard agent.server != nil, showsDisks || !agent.configuration.isDevMode else { return nil }
-        return agent.disk.file(LogFormat.mark) == nil ? agent.configuration.logFormat : .boltDB
+        guard agent.server != nil, exposesDiskMetrics || !agent.configuration.isDevMode else { return nil }
+        return agent.disk.file(LogFormat.markerFile) == nil ? agent.configuration.logFormat : .boltDB
     }
 
-    func keep(_ effect: RaftEffect<Command>, of agent: Agent, _ server: Server) {
+    func persist(_ effect: RaftEffect<Command>, of agent: Agent, _ server: Server) {
         guard server.isDurable else { return }
 
         switch effect {
         case .persistVote(let term, let votedFor):
-            keep(.vote(term: term, votedFor: votedFor), of: agent)
+            persist(.vote(term: term, votedFor: votedFor), of: agent)
         case .persistEntries(let range):
             for index in range {
                 if let entry = server.raft.log[index] {
-                    keep(.entry(entry), of: agent)
+                    persist(.entry(entry), of: agent)
                 }
             }
         case .truncate(let index):
-            keep(.truncate(from: index), of: agent)
+            persist(.truncate(from: index), of: agent)
         case .persistSnapshot(let mark):
-            keepSnapshot(mark, of: agent, server)
+            persistSnapshot(mark, of: agent, server)
         default:
             break
         }
     }
 
-    func keep(_ record: DurableRecord, of agent: Agent) {
-        effects.append(.keep(agent: agent.number, .append(record.binaryForm)))
+    func persist(_ record: DurableRecord, of agent: Agent) {
+        effects.append(.persist(agent: agent.number, .append(record.binaryEncoding)))
     }
 
     /// Replaces the stored data with a snapshot and the entries after it. Raft may hold older entries for followers
     /// that lag. After a restart, those followers get the snapshot.
-    private func keepSnapshot(_ mark: SnapshotMark, of agent: Agent, _ server: Server) {
+    private func persistSnapshot(_ mark: RaftSnapshotMeta, of agent: Agent, _ server: Server) {
         let snapshot = DurableSnapshot(mark: mark, state: server.incoming ?? server.store.snapshot)
         let records = server.raft.durable.records(after: mark.index)
         effects.append(
-            .keep(
+            .persist(
                 agent: agent.number,
-                .replace(snapshot: snapshot.binaryForm, records: records)
+                .replace(snapshot: snapshot.binaryEncoding, records: records)
             )
         )
     }
 
-    func restore(_ server: Server, _ mark: SnapshotMark) {
+    func restore(_ server: Server, _ mark: RaftSnapshotMeta) {
         guard let state = server.incoming else { return }
         server.incoming = nil
         server.store.restore(state)
         server.snapshotState = state
         server.lastApplied = mark.index
-        forgetBodies()
+        clearBodyCaches()
     }
 
     /// Clears the caches of rendered response bodies, because an index may now refer to a different state.
-    func forgetBodies() {
+    func clearBodyCaches() {
         for agent in agents {
             agent.bodies = BodyCache()
         }

@@ -61,7 +61,7 @@ extension Cluster {
     }
 
     /// Updates the gauges that depend on a server's role.
-    func noteRole(_ role: RaftRole, of agent: Agent, _ server: Server, at time: Instant) {
+    func recordRole(_ role: RaftRole, of agent: Agent, _ server: Server, at time: Instant) {
         server.countedRole = role
         server.leaderGauge.changed(to: role == .leader, at: time)
         server.expiryGauge.changed(to: role == .leader && agent.configuration.connect.isEnabled, at: time)
@@ -71,10 +71,10 @@ extension Cluster {
         let others = server.raft.membership.latest.servers
             .compactMap { agentsByServerID[$0.id] }
             .map { agents[$0] }
-            .filter { $0 !== agent && isHeard($0, by: agent) }
+            .filter { $0 !== agent && isReachable($0, by: agent) }
 
         let earlier = server.countedRole
-        noteRole(role, of: agent, server, at: now)
+        recordRole(role, of: agent, server, at: now)
         agent.metrics.set(.leadingOthers, role == .leader && !others.isEmpty, at: now)
 
         switch role {
@@ -93,7 +93,7 @@ extension Cluster {
 
             if !others.isEmpty {
                 agent.metrics.measure(.raftElectSelf, since: now, at: now)
-                if server.raft.preVote == .asks {
+                if server.raft.preVote == .enabled {
                     agent.metrics.measure(.raftPreElectSelf, since: now, at: now)
                 }
             }

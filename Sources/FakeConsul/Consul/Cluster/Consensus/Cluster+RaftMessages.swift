@@ -19,14 +19,14 @@ extension Cluster {
         case .lost:
             break
         case .refused:
-            let words =
+            let reason =
                 "dial tcp \(agent.identity.address.withPort(0))->\(target.identity.serverAddress): "
                 + "connect: connection refused"
-            later(
+            runAfter(
                 links.quality(from: agent.machine, to: target.machine).latency * 2,
                 at: agent
             ) { [unowned self] in
-                tell(agent) { $0.sendFailed(message, to: id, reason: words) }
+                withRaft(agent) { $0.sendFailed(message, to: id, reason: reason) }
             }
         case .delivered(let delay):
             // The snapshot's state travels with the message. It is in an array, because an optional would make every
@@ -40,14 +40,14 @@ extension Cluster {
 
             let source = server.id
             let incarnation = target.incarnation
-            let take = { [unowned self] in
+            let deliver = { [unowned self] in
                 guard target.incarnation == incarnation, let receiver = target.server else { return }
 
                 for state in snapshot {
                     receiver.incoming = state
                 }
 
-                tell(target) { $0.receive(message, from: source) }
+                withRaft(target) { $0.receive(message, from: source) }
                 if receiver.incoming != nil {
                     receiver.incoming = nil
                 }
@@ -55,10 +55,10 @@ extension Cluster {
 
             let arrived =
                 target.faults.diskLatency == .zero
-                ? take
+                ? deliver
                 : { [unowned self] in
-                    if !postpone(message, at: target, take) {
-                        take()
+                    if !postpone(message, at: target, deliver) {
+                        deliver()
                     }
                 }
 
@@ -99,22 +99,22 @@ extension Cluster {
             let wasEmpty = receiver.unreadMessages.isEmpty
             receiver.unreadMessages.add(message, from: source)
             guard wasEmpty, !receiver.unreadMessages.isEmpty else { return }
-            later(.zero, at: target) { [unowned self] in readSockets(of: target, receiver) }
+            runAfter(.zero, at: target) { [unowned self] in readSockets(of: target, receiver) }
         }
     }
 
     private func readSockets(of agent: Agent, _ server: Server) {
         let delay = machines.random.duration(in: Self.acceptDelay)
         for (message, source) in server.unreadMessages.takeAll() {
-            let take = { [unowned self] in tell(agent) { $0.receive(message, from: source) } }
+            let deliver = { [unowned self] in withRaft(agent) { $0.receive(message, from: source) } }
             let read = { [unowned self] in
-                if !postpone(message, at: agent, take) {
-                    take()
+                if !postpone(message, at: agent, deliver) {
+                    deliver()
                 }
             }
 
             if case .appendEntries = message, source != server.lastLeader {
-                later(delay, at: agent, read)
+                runAfter(delay, at: agent, read)
             } else {
                 read()
             }
@@ -128,7 +128,7 @@ extension Cluster {
     private func postpone(
         _ message: RaftMessage<Command>,
         at agent: Agent,
-        _ take: @escaping () -> Void
+        _ deliver: @escaping () -> Void
     ) -> Bool {
         guard let server = agent.server, server.disk.isWriting else { return false }
 
@@ -145,8 +145,8 @@ extension Cluster {
             break
         }
 
-        if server.disk.tasks.count < Self.mostDelayedMessages {
-            server.disk.tasks.append(take)
+        if server.disk.tasks.count < Self.maxQueuedMessages {
+            server.disk.tasks.append(deliver)
         }
 
         return true
@@ -157,28 +157,28 @@ extension Cluster {
     /// Makes a leader and a follower quiescent if their links are so good that heartbeats would change nothing.
     ///
     /// - Returns: True if they are now quiescent.
-    func rest(_ leader: Agent, with follower: ServerID) -> Bool {
+    func quiesce(_ leader: Agent, with follower: ServerID) -> Bool {
         guard let server = leader.server,
             let target = agentsByServerID[follower].map({ agents[$0] }),
             let other = target.server,
             other.id == follower,
-            canRest(leader, target),
-            server.raft.canRest(with: other.raft),
+            canQuiesce(leader, target),
+            server.raft.canQuiesce(with: other.raft),
             !server.raft.isContactCheckDue(at: now),
             !other.raft.isContactCheckDue(at: now)
         else {
             return false
         }
 
-        tell(leader) { $0.rest(with: follower) }
+        withRaft(leader) { $0.quiesce(with: follower) }
         let id = server.id
-        tell(target) { $0.rest(with: id) }
+        withRaft(target) { $0.quiesce(with: id) }
         return true
     }
 
     /// Returns true if messages are certain to arrive, and early enough for every timer.
-    private func canRest(_ a: Agent, _ b: Agent) -> Bool {
-        guard links.isFlawless(between: a.machine, and: b.machine) else { return false }
+    private func canQuiesce(_ a: Agent, _ b: Agent) -> Bool {
+        guard links.isReliable(between: a.machine, and: b.machine) else { return false }
         return [(a, b), (b, a)].allSatisfy { source, target in
             let quality = links.quality(from: source.machine, to: target.machine)
             return (quality.latency + quality.jitter) * 10 <= source.server?.raft.timings.leaderLeaseTimeout ?? .zero
@@ -186,7 +186,7 @@ extension Cluster {
     }
 
     /// Wakes a node because its peer is no longer quiescent.
-    func endRest(with other: ServerID, of server: Server) {
+    func endQuiescence(with other: ServerID, of server: Server) {
         guard let number = agentsByServerID[other],
             agents[number].server?.id == other,
             links[agents[number].machine] != .dead
@@ -195,26 +195,26 @@ extension Cluster {
         }
 
         let id = server.id
-        tell(agents[number]) { $0.wake(with: id) }
+        withRaft(agents[number]) { $0.unquiesce(with: id) }
     }
 
     /// Wakes all pairs of nodes that can no longer stay quiescent.
-    func reviewRest() {
+    func checkQuiescence() {
         for leader in serverAgents {
             guard let server = leader.server, server.raft.isLeader else { continue }
 
             let id = server.id
-            for follower in server.raft.followers where follower.isResting {
+            for follower in server.raft.followers where follower.isQuiescent {
                 guard let target = agentsByServerID[follower.id].map({ agents[$0] }) else { continue }
 
                 let isSame = target.server?.id == follower.id
-                if isSame, canRest(leader, target) {
+                if isSame, canQuiesce(leader, target) {
                     continue
                 }
 
-                tell(leader) { $0.wake(with: follower.id) }
+                withRaft(leader) { $0.unquiesce(with: follower.id) }
                 if isSame {
-                    tell(target) { $0.wake(with: id) }
+                    withRaft(target) { $0.unquiesce(with: id) }
                 }
             }
         }

@@ -7,9 +7,9 @@
 /// stays the leader, but elections take longer.
 extension Cluster {
     /// The timeout for an entry that is queued for the disk (`consul agent/consul/rpc.go` enqueueLimit).
-    private static let patience = Duration.seconds(30)
+    private static let enqueueTimeout = Duration.seconds(30)
     /// The maximum number of queued messages from other servers.
-    static let mostDelayedMessages = 1_000
+    static let maxQueuedMessages = 1_000
 
     /// Returns how long a write takes because the disk is slow; zero for effects that write nothing.
     private func writeTime(
@@ -33,7 +33,7 @@ extension Cluster {
     /// - Returns: false if the disk is not slow.
     func waitForDisk(
         _ effect: RaftEffect<Command>,
-        then rest: ArraySlice<RaftEffect<Command>>,
+        then remaining: ArraySlice<RaftEffect<Command>>,
         of agent: Agent,
         _ server: Server
     ) -> Bool {
@@ -43,7 +43,7 @@ extension Cluster {
         // A snapshot that came with a message.
         let incoming = server.incoming
         let start = now
-        let carryOn = { [unowned self, unowned server] in
+        let continuation = { [unowned self, unowned server] in
             if let incoming {
                 server.incoming = incoming
             }
@@ -54,12 +54,12 @@ extension Cluster {
             }
 
             count(effect, writtenIn: delay, by: agent)
-            carryOut(rest.compactMap { $0.after(now - start, on: server.raft) }, of: agent, server)
+            perform(remaining.compactMap { $0.after(now - start, on: server.raft) }, of: agent, server)
         }
 
         let begin = { [unowned self] in
-            server.disk.rest = carryOn
-            server.disk.write = machines.later(delay, at: agent) { [unowned self] in finishWrite(of: agent) }
+            server.disk.continuation = continuation
+            server.disk.write = machines.runAfter(delay, at: agent) { [unowned self] in finishWrite(of: agent) }
         }
 
         if server.disk.isWriting {
@@ -81,10 +81,10 @@ extension Cluster {
         }
 
         machines.cancel(write)
-        let rest = server.disk.rest
+        let remaining = server.disk.continuation
         server.disk.write = nil
-        server.disk.rest = {}
-        rest()
+        server.disk.continuation = {}
+        remaining()
 
         while !server.disk.isWriting {
             if let task = server.disk.tasks.popFirst() {
@@ -111,17 +111,17 @@ extension Cluster {
         _ command: Command,
         on leader: Agent,
         _ server: Server,
-        then proceed: @escaping Completion<CommandResult>
+        then completion: @escaping Completion<CommandResult>
     ) {
         server.disk.lastNumber += 1
         let number = server.disk.lastNumber
-        server.disk.proposals.append(DiskQueue.Proposal(number: number, command: command, proceed: proceed))
-        later(Self.patience, at: leader) {
-            guard let place = server.disk.proposals.firstIndex(where: { $0.number == number }) else {
+        server.disk.proposals.append(DiskQueue.Proposal(number: number, command: command, completion: completion))
+        runAfter(Self.enqueueTimeout, at: leader) {
+            guard let position = server.disk.proposals.firstIndex(where: { $0.number == number }) else {
                 return
             }
-            server.disk.proposals.remove(at: place)
-            proceed(.failure(.internal(command.failurePrefix + RaftError.enqueueTimeout.message)))
+            server.disk.proposals.remove(at: position)
+            completion(.failure(.internal(command.failurePrefix + RaftError.enqueueTimeout.message)))
         }
     }
 
@@ -129,23 +129,23 @@ extension Cluster {
     private func proposeDelayed(on leader: Agent, _ server: Server) {
         let batch = Array(server.disk.proposals.prefix(Int(server.raft.timings.maxAppendEntries)))
         server.disk.proposals.removeFirst(batch.count)
-        var refusal: RaftError?
-        tell(leader) { raft in
-            raft.clockError = clock(of: leader) - now
+        var raftError: RaftError?
+        withRaft(leader) { raft in
+            raft.clockOffset = clock(of: leader) - now
             do throws(RaftError) {
                 let indexes = try raft.propose(contentsOf: batch.map(\.command))
                 for (index, proposal) in zip(indexes ?? 0...0, batch) {
-                    awaitCommit(of: index, by: leader, server, then: proposal.proceed)
+                    awaitCommit(of: index, by: leader, server, then: proposal.completion)
                 }
             } catch {
-                refusal = error
+                raftError = error
             }
         }
 
-        guard let refusal else { return }
+        guard let raftError else { return }
 
         for proposal in batch {
-            proposal.proceed(.failure(.internal(proposal.command.failurePrefix + refusal.message)))
+            proposal.completion(.failure(.internal(proposal.command.failurePrefix + raftError.message)))
         }
     }
 

@@ -19,7 +19,7 @@ extension Cluster {
         announceLeader(agent)
         checkHealthBeforeLeading(agent, server)
         onMainThread(of: server) { [unowned self] in
-            tell(agent) { [unowned self] raft in
+            withRaft(agent) { [unowned self] raft in
                 guard let index = try? raft.proposeBarrier() else { return }
 
                 agent.metrics.count(.raftBarrier, at: now)
@@ -37,9 +37,9 @@ extension Cluster {
         gossip.eventClocks[leader.identity.datacenter, default: 1] += 1
         // A server that has just started can become the leader before it has joined its own gossip pool.
         let reached = [leader] + gossipReach(of: leader).filter { $0 !== leader }
-        keepForUnreached(from: leader, reached: reached) { [unowned self, unowned leader] agent in
+        retainForUnreached(from: leader, reached: reached) { [unowned self, unowned leader] agent in
             countEvent("consul:new-leader", at: agent)
-            heard(of: leader, agent)
+            handleNewLeader(of: leader, agent)
         }
 
         for agent in reached {
@@ -49,17 +49,17 @@ extension Cluster {
             }
 
             if agent === leader {
-                heard(of: leader, agent)
+                handleNewLeader(of: leader, agent)
                 continue
             }
 
-            later(GossipDelay.message.draw(&random.gossip), at: agent) { [unowned self] in
-                heard(of: leader, agent)
+            runAfter(GossipDelay.message.draw(&random.gossip), at: agent) { [unowned self] in
+                handleNewLeader(of: leader, agent)
             }
         }
     }
 
-    private func heard(of leader: Agent, _ agent: Agent) {
+    private func handleNewLeader(of leader: Agent, _ agent: Agent) {
         let line = AgentLog.Line(
             "agent.\(agent.kind)",
             "New leader elected",
@@ -94,9 +94,9 @@ extension Cluster {
 
     func beginLeadership(of agent: Agent, _ server: Server, since: Instant) {
         server.leadership = Leadership(of: agent, server, in: self, since: since) { leader in
-            let autopilot = AutopilotRounds(of: leader)
-            let mesh = mesh.duties(leader)
-            let first: [any LeaderDuty] = [
+            let autopilot = AutopilotRoutine(of: leader)
+            let mesh = mesh.routines(leader)
+            let first: [any LeaderRoutine] = [
                 SessionExpiry(of: leader),
                 TombstoneRemoval(of: leader),
                 BuiltinACLs(of: leader),
@@ -106,7 +106,7 @@ extension Cluster {
                 ConfigReplicator(of: leader),
             ]
 
-            let last: [any LeaderDuty] = [
+            let last: [any LeaderRoutine] = [
                 MemberReconciliation(of: leader, autopilot),
                 CoordinateReview(of: leader),
             ]
@@ -127,7 +127,7 @@ extension Cluster {
             heartbeats.ended(id)
         }
 
-        server.leadership?.forEachDuty { $0.applied(command, result) }
+        server.leadership?.forEachRoutine { $0.applied(command, result) }
         // The leader watches the mesh gateways with consistent reads; any change of a service wakes it.
         if server.store.catalog.indexes.services == server.store.appliedIndex {
             agent.metrics.count(.raftVerifyLeader, at: now)
@@ -143,15 +143,15 @@ extension Cluster {
 
         for other in serverAgents where other.primaryDatacenter == agent.identity.datacenter && other !== agent {
             if !other.isInPrimaryDatacenter {
-                other.server?.leadership?.forEachDuty { $0.primaryApplied(command) }
+                other.server?.leadership?.forEachRoutine { $0.primaryApplied(command) }
             }
         }
     }
 }
 
-extension RaftReactions {
-    static var all: RaftReactions {
-        RaftReactions(
+extension RaftCallbacks {
+    static var all: RaftCallbacks {
+        RaftCallbacks(
             changedRole: Cluster.changedRole,
             applied: Cluster.applied,
             replacesState: { cluster in { cluster.abandonQueries(on: $0) } }
@@ -188,7 +188,7 @@ extension Leadership: Leader {
     var primary: any PrimaryDatacenter { self }
 
     @discardableResult
-    func later(_ delay: Duration, _ work: @escaping () -> Void) -> EventID {
+    func runAfter(_ delay: Duration, _ work: @escaping () -> Void) -> EventID {
         let work = ifStillLeading(work)
         return cluster.machines.setTimer(after: delay, at: agent) { work(()) }
     }
@@ -201,8 +201,8 @@ extension Leadership: Leader {
         cluster.duration(of: counted, on: agent)
     }
 
-    func propose(_ command: Command, then proceed: @escaping Completion<CommandResult>) {
-        cluster.propose(command, on: agent, then: ifStillLeading(proceed))
+    func propose(_ command: Command, then completion: @escaping Completion<CommandResult>) {
+        cluster.propose(command, on: agent, then: ifStillLeading(completion))
     }
 
     func invalidate(session id: String) {
@@ -225,7 +225,7 @@ extension Leadership: Leader {
         }
     }
 
-    var knownServers: [AutopilotMonitor.Known] { cluster.knownServers(of: agent, server) }
+    var knownServers: [AutopilotMonitor.KnownServer] { cluster.knownServers(of: agent, server) }
     var group: RaftConfiguration { server.raft.membership.latest }
     var canChangeGroup: Bool { server.raft.canChangeMembership }
     var health: AutopilotMonitor { server.autopilot }
@@ -289,5 +289,5 @@ extension Leadership: PrimaryDatacenter {
         return PrimaryACLs(tables: tables, isBehind: isBehind)
     }
 
-    var newsDelay: Duration { GossipDelay.message.draw(&cluster.random.gossip) }
+    var replicationDelay: Duration { GossipDelay.message.draw(&cluster.random.gossip) }
 }

@@ -22,7 +22,7 @@ extension Cluster {
 
     func checkHealth(by agent: Agent) {
         guard let server = agent.server, server.autopilot.isDue(at: now) else { return }
-        server.autopilot.update(findings(of: agent, server, leader: server.raft.leader), at: now)
+        server.autopilot.update(autopilotInputs(of: agent, server, leader: server.raft.leader), at: now)
     }
 
     /// Runs the health check that was due before a server became the leader. At that time there was no leader, unless
@@ -30,22 +30,22 @@ extension Cluster {
     func checkHealthBeforeLeading(_ agent: Agent, _ server: Server) {
         guard server.autopilot.isDue(at: now) else { return }
         let leader = server.raft.isTransferCandidate ? server.raft.leader : nil
-        server.autopilot.update(findings(of: agent, server, leader: leader), at: now)
+        server.autopilot.update(autopilotInputs(of: agent, server, leader: leader), at: now)
     }
 
-    private func findings(
+    private func autopilotInputs(
         of agent: Agent,
         _ server: Server,
         leader: ServerID?
-    ) -> AutopilotMonitor.Findings {
+    ) -> AutopilotMonitor.Inputs {
         let known = knownServers(of: agent, server)
-        let beat = server.autopilot.lastBeat(of: AutopilotMonitor.updateInterval, before: now)
+        let tick = server.autopilot.lastTick(of: AutopilotMonitor.updateInterval, before: now)
         var statistics: [ServerID: AutopilotState.Statistics] = [:]
         for peer in known where peer.status != .left {
-            statistics[peer.id] = askStatistics(of: peer.id, from: agent, at: beat)
+            statistics[peer.id] = fetchStatistics(of: peer.id, from: agent, at: tick)
         }
 
-        return AutopilotMonitor.Findings(
+        return AutopilotMonitor.Inputs(
             configuration: autopilotConfiguration(of: server, agent),
             raft: server.raft.membership.latest,
             known: known,
@@ -55,7 +55,7 @@ extension Cluster {
     }
 
     /// Returns the servers that are members of the gossip pool.
-    func knownServers(of agent: Agent, _ server: Server) -> [AutopilotMonitor.Known] {
+    func knownServers(of agent: Agent, _ server: Server) -> [AutopilotMonitor.KnownServer] {
         serverAgents.compactMap { peer in
             guard peer.identity.datacenter == agent.identity.datacenter else { return nil }
             // A server knows itself even before gossip has started.
@@ -63,7 +63,7 @@ extension Cluster {
             guard status != .none else { return nil }
 
             let node = server.store.catalog.node(named: peer.identity.nodeName)?.value
-            return AutopilotMonitor.Known(
+            return AutopilotMonitor.KnownServer(
                 id: ServerID(peer.identity.nodeID),
                 name: peer.identity.nodeName,
                 status: AutopilotState.NodeStatus(status),
@@ -76,10 +76,10 @@ extension Cluster {
     /// Returns a server's Raft statistics, or nil if the server does not respond.
     ///
     /// - Parameter tick: the time at which the health check was due. The log may have grown since.
-    private func askStatistics(
+    private func fetchStatistics(
         of id: ServerID,
         from agent: Agent,
-        at beat: Instant
+        at tick: Instant
     ) -> AutopilotState.Statistics? {
         guard let peer = agentsByServerID[id].map({ agents[$0] }),
             let raft = peer.server?.raft,
@@ -87,10 +87,10 @@ extension Cluster {
         else {
             return nil
         }
-        guard peer === agent || isHeard(peer, by: agent) else { return nil }
+        guard peer === agent || isReachable(peer, by: agent) else { return nil }
 
         let leader = raft.leader.flatMap { agentsByServerID[$0] }.map { agents[$0] }
-        let lastIndex = raft.log.lastIndex(by: beat + (leader?.server?.raft.clockError ?? .zero))
+        let lastIndex = raft.log.lastIndex(by: tick + (leader?.server?.raft.clockOffset ?? .zero))
         return AutopilotState.Statistics(
             lastContact: lastContact(of: raft),
             lastTerm: raft.log.term(at: lastIndex) ?? raft.log.lastTerm,
@@ -101,7 +101,7 @@ extension Cluster {
     /// Returns the time since a server's last contact with its leader. Between heartbeats the leader sends its commit
     /// index, which counts as contact, too.
     private func lastContact(of raft: RaftNode<Command>) -> Duration {
-        guard let silence = raft.silence(at: now) else { return .zero }
+        guard let silence = raft.timeSinceLastContact(at: now) else { return .zero }
         if silence > raft.timings.heartbeatTimeout / 5 {
             return silence
         }

@@ -7,7 +7,7 @@
 extension Cluster {
     private static let maxInvalidationAttempts = 6
     /// The delay after the first attempt. It doubles with each attempt.
-    private static let firstInvalidationPause = Duration.seconds(10)
+    private static let firstInvalidationDelay = Duration.seconds(10)
 
     func invalidate(session id: String, on agent: Agent, _ server: Server) {
         guard links[agent.machine] == .running else { return }
@@ -34,7 +34,7 @@ extension Cluster {
 
             guard attempt < Self.maxInvalidationAttempts else { return finish() }
 
-            later(Self.firstInvalidationPause * (1 << (attempt - 1)), at: agent) { [unowned self] in
+            runAfter(Self.firstInvalidationDelay * (1 << (attempt - 1)), at: agent) { [unowned self] in
                 guard agent.server?.store.sessions[id] != nil else { return finish() }
                 invalidate(session: id, on: agent, attempt: attempt + 1, since: start)
             }

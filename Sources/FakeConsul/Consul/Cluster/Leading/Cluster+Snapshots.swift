@@ -19,15 +19,15 @@ extension Cluster {
 
     /// Replaces the whole cluster's state with an archive's. Calls `completion` once a quorum has it. A corrupt archive
     /// is rejected and changes nothing.
-    func restore(_ file: [UInt8], on leader: Agent, then proceed: @escaping (ConsulError?) -> Void) {
-        guard let server = leader.server else { return proceed(.noKnownServers) }
+    func restore(_ file: [UInt8], on leader: Agent, then completion: @escaping (ConsulError?) -> Void) {
+        guard let server = leader.server else { return completion(.noKnownServers) }
 
         let archive: SnapshotArchive
         let state: StateSnapshot
         do throws(FormatError) {
             archive = try SnapshotArchive.read(file)
         } catch {
-            return proceed(.internal(error.message))
+            return completion(.internal(error.message))
         }
 
         do throws(FormatError) {
@@ -37,25 +37,25 @@ extension Cluster {
                 at: clock(of: leader)
             )
         } catch {
-            return proceed(
+            return completion(
                 .internal("Raft error when restoring snapshot: failed to restore snapshot: " + error.message)
             )
         }
 
         onMainThread(of: server) { [unowned self] in
-            put(state, takenAt: archive.metadata.index, on: leader, server, then: proceed)
+            put(state, takenAt: archive.metadata.index, on: leader, server, then: completion)
         }
     }
 
     /// Restores a snapshot with the current data but lower indexes. Calls `completion` in the same way as `restore`.
-    func restoreLowerIndexes(on leader: Agent, then proceed: @escaping (ConsulError?) -> Void) {
-        guard let server = leader.server else { return proceed(.noKnownServers) }
+    func restoreLowerIndexes(on leader: Agent, then completion: @escaping (ConsulError?) -> Void) {
+        guard let server = leader.server else { return completion(.noKnownServers) }
 
         do throws(FormatError) {
             let state = try server.store.snapshot.withHalfIndexes(at: clock(of: leader))
-            put(state, takenAt: server.lastApplied, on: leader, server, then: proceed)
+            put(state, takenAt: server.lastApplied, on: leader, server, then: completion)
         } catch {
-            proceed(.internal(error.message))
+            completion(.internal(error.message))
         }
     }
 
@@ -64,7 +64,7 @@ extension Cluster {
         takenAt index: UInt64,
         on leader: Agent,
         _ server: Server,
-        then proceed: @escaping (ConsulError?) -> Void
+        then completion: @escaping (ConsulError?) -> Void
     ) {
         server.incoming = state
         server.raft.now = now
@@ -74,18 +74,18 @@ extension Cluster {
             server.proposals[noop] = { [unowned self] outcome in
                 switch outcome {
                 case .failure(let error):
-                    proceed(error)
+                    completion(error)
                 case .success:
                     reassert(leader, server)
-                    proceed(nil)
+                    completion(nil)
                 }
             }
         } catch {
             server.incoming = nil
-            return proceed(.internal("Raft error when restoring snapshot: " + error.message))
+            return completion(.internal("Raft error when restoring snapshot: " + error.message))
         }
 
-        carryOut(server.raft.effects.takeAll(), of: leader, server)
+        perform(server.raft.effects.takeAll(), of: leader, server)
     }
 }
 

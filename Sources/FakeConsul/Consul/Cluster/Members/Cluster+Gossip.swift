@@ -3,19 +3,19 @@
 /// Passes changes of processes and links to the gossip pools, and delivers the resulting member events to the agents.
 extension Cluster {
     /// Updates the pools after a change of links or processes, or of only one agent's process.
-    func reviewGossip(at changed: Agent?) {
+    func updateGossip(at changed: Agent?) {
         for agent in serverAgents {
-            takeUsage(of: agent)
+            sampleUsage(of: agent)
         }
 
-        let started = (changed.map { [$0] } ?? agents).filter { followProcess(of: $0) }
+        let started = (changed.map { [$0] } ?? agents).filter { syncProcessState(of: $0) }
         if !started.isEmpty {
-            noteStrangers(after: started)
+            updateIgnoredMembers(after: started)
         }
 
         if changed == nil {
-            let silence = silence
-            gossip.inAll { [now] in $0.linksChanged(silence, at: now) }
+            let brokenLinks = brokenLinks
+            gossip.inAll { [now] in $0.linksChanged(brokenLinks, at: now) }
         }
 
         for agent in started {
@@ -34,18 +34,18 @@ extension Cluster {
     private func gossipDue() {
         gossip.event = nil
         for agent in serverAgents {
-            takeUsage(of: agent)
+            sampleUsage(of: agent)
         }
         gossip.inAll { [now] in $0.advance(to: now) }
         deliverGossip()
     }
 
     /// Passes an input to a pool, and delivers the resulting member events to the agents.
-    func gossip(of agent: Agent, wan: Bool = false, _ fact: (inout GossipPool, Instant) -> Void) {
+    func gossip(of agent: Agent, wan: Bool = false, _ input: (inout GossipPool, Instant) -> Void) {
         if wan {
-            gossip.inWAN { fact(&$0, now) }
+            gossip.inWAN { input(&$0, now) }
         } else {
-            gossip.inLAN(of: agent) { fact(&$0, now) }
+            gossip.inLAN(of: agent) { input(&$0, now) }
         }
         deliverGossip()
     }
@@ -55,7 +55,7 @@ extension Cluster {
     /// Notifies the pools if an agent's process has changed.
     ///
     /// - Returns: true if the process has just started.
-    private func followProcess(of agent: Agent) -> Bool {
+    private func syncProcessState(of agent: Agent) -> Bool {
         let number = agent.number
         let condition = links[agent.machine]
         let before = gossip.processes[number]
@@ -85,16 +85,16 @@ extension Cluster {
 
         guard condition != .dead else { return false }
 
-        gossip.noteSettings(of: agent)
+        gossip.recordSettings(of: agent)
         // Servers would also need their new address in the Raft group.
         let isElsewhere = !agent.identity.isServer && before.map { $0.address != address } ?? false
-        if agents.count <= Self.mostFollowed {
-            agent.isFollowed = true
+        if agents.count <= Self.maxFullyTrackedAgents {
+            agent.isTracked = true
         }
 
-        let isInCrowd = before == nil && !agent.isFollowed && isCrowded(agent.identity.datacenter)
+        let isAggregated = before == nil && !agent.isTracked && needsAggregation(agent.identity.datacenter)
         gossip.inPools(of: agent) { [now] pool in
-            pool.started(number, elsewhere: isElsewhere, inCrowd: isInCrowd, at: now)
+            pool.started(number, atNewAddress: isElsewhere, aggregated: isAggregated, at: now)
             if let before, before.tags != tags {
                 pool.changedTags(of: number)
             }
@@ -104,11 +104,11 @@ extension Cluster {
     }
 
     /// The largest cluster in which every agent logs and counts the member events of its gossip pool.
-    private static let mostFollowed = 100
+    private static let maxFullyTrackedAgents = 100
 
     /// Returns true if there are too many agents to simulate every agent's view of every other agent.
-    private func isCrowded(_ datacenter: String) -> Bool {
-        if requests.meetsProcesses {
+    private func needsAggregation(_ datacenter: String) -> Bool {
+        if requests.isMultiProcess {
             return false
         }
         return agents.count > 1_000
@@ -117,22 +117,22 @@ extension Cluster {
 
     /// Makes a client agent in a large cluster log and count the member events of its gossip pool, because its log or
     /// metrics are being read.
-    func follow(_ agent: Agent) {
-        guard !agent.isFollowed else { return }
-        agent.isFollowed = true
-        gossip(of: agent) { $0.follow(agent.number, at: $1) }
+    func track(_ agent: Agent) {
+        guard !agent.isTracked else { return }
+        agent.isTracked = true
+        gossip(of: agent) { $0.track(agent.number, at: $1) }
         agent.metrics.joined("lan", times: memberCount(seenBy: agent) - 1, at: agent.startedAt)
     }
 
-    private var silence: GossipPool.Silence {
-        guard !links.isUndisturbed else { return GossipPool.Silence() }
+    private var brokenLinks: GossipPool.BrokenLinks {
+        guard !links.isHealthy else { return GossipPool.BrokenLinks() }
 
         let machines = agents.map(\.machine)
-        var silence = GossipPool.Silence(zones: links.zones(of: machines))
+        var brokenLinks = GossipPool.BrokenLinks(zones: links.zones(of: machines))
 
         // The first two machines of each zone represent the whole zone.
         var samples: [[MachineID]] = []
-        for (machine, zone) in zip(machines, silence.zones) {
+        for (machine, zone) in zip(machines, brokenLinks.zones) {
             if zone == samples.count {
                 samples.append([])
             }
@@ -147,11 +147,11 @@ extension Cluster {
                 if links.carriesGossip(between: machines[0], and: target) {
                     continue
                 }
-                silence.pairs.insert(MemberPair(zone, other))
+                brokenLinks.pairs.insert(MemberPair(zone, other))
             }
         }
 
-        return silence.pairs.isEmpty ? GossipPool.Silence() : silence
+        return brokenLinks.pairs.isEmpty ? GossipPool.BrokenLinks() : brokenLinks
     }
 
     // MARK: Joining
@@ -173,7 +173,7 @@ extension Cluster {
 
         if let contact = serverAgents.first(where: isReachable) ?? (wan ? nil : agents.first(where: isReachable)) {
             // An agent in its own process has already spent real time starting up.
-            let restartDelay = requests.meetsProcesses ? GossipDelay.rejoin : .restart
+            let restartDelay = requests.isMultiProcess ? GossipDelay.rejoin : .restart
             let delay = agent.incarnation > 1 ? restartDelay : .join
             let begin = { [now] (pool: inout GossipPool) in
                 pool.joined(agent.number, to: contact.number, after: delay, at: now)
@@ -181,8 +181,8 @@ extension Cluster {
             let due = wan ? gossip.inWAN(begin) : gossip.inLAN(of: agent, begin)
             guard due > now else { return }
 
-            return later(due - now + .milliseconds(1), at: agent) { [unowned self] in
-                guard gossip.takeLostJoin(of: agent, wan: wan) else { return }
+            return runAfter(due - now + .milliseconds(1), at: agent) { [unowned self] in
+                guard gossip.takeFailedJoin(of: agent, wan: wan) else { return }
                 join(agent, wan: wan)
                 deliverGossip()
             }
@@ -199,13 +199,13 @@ extension Cluster {
         let settings = agent.configuration.join
         let interval = max(wan ? settings.wanInterval : settings.lanInterval, .seconds(1))
         let frozen = serverAgents.filter { isPeer($0) && links[$0.machine] == .frozen }
-        guard !frozen.isEmpty else { return later(interval, at: agent, retry) }
+        guard !frozen.isEmpty else { return runAfter(interval, at: agent, retry) }
 
         awaitResponse(from: frozen, at: agent, until: now + Self.joinTimeout) { [unowned self] hasResponded in
             if hasResponded {
                 retry()
             } else {
-                later(interval, at: agent, retry)
+                runAfter(interval, at: agent, retry)
             }
         }
     }
@@ -213,10 +213,11 @@ extension Cluster {
     /// Updates the members that each agent ignores, either because their addresses are not in its allowed networks
     /// (`serf_lan_allowed_cidrs`, `serf_wan_allowed_cidrs`), or because another agent holds their name. Ignored members
     /// still see the agent, and can call it.
-    func noteStrangers(after started: [Agent]) {
-        let duplicates = requests.meetsProcesses ? agents.filter { $0.identity.nameClaim != .holds } : []
+    func updateIgnoredMembers(after started: [Agent]) {
+        let duplicates = requests.isMultiProcess ? agents.filter { $0.identity.nameClaim != .holds } : []
         let areKnown =
-            !duplicates.isEmpty || !gossip.wan.strangers.isEmpty || gossip.lan.values.contains { !$0.strangers.isEmpty }
+            !duplicates.isEmpty || !gossip.wan.ignoredMembers.isEmpty
+            || gossip.lan.values.contains { !$0.ignoredMembers.isEmpty }
         for observer in areKnown ? agents : started {
             let settings = observer.configuration.join
             if settings.lanAllowed == nil, settings.wanAllowed == nil, !areKnown {
@@ -234,12 +235,12 @@ extension Cluster {
                 (true, settings.wanAllowed ?? []),
             ] {
                 let pool = wan ? gossip.wan : gossip.lan[observer.identity.datacenter]
-                let known = pool?.strangers[observer.number] ?? []
+                let known = pool?.ignoredMembers[observer.number] ?? []
                 if allowed.isEmpty, known.isEmpty, ignored.isEmpty {
                     continue
                 }
 
-                let strangers =
+                let disallowed =
                     allowed.isEmpty
                     ? []
                     : agents.filter { other in
@@ -248,30 +249,30 @@ extension Cluster {
                             && !allowed.contains { network in address.map(network.contains) ?? false }
                     }
 
-                let numbers = Set(strangers.map(\.number))
+                let numbers = Set(disallowed.map(\.number))
                 if wan {
-                    gossip.inWAN { $0.strangers[observer.number] = numbers.union(ignored) }
+                    gossip.inWAN { $0.ignoredMembers[observer.number] = numbers.union(ignored) }
                 } else {
-                    gossip.inLAN(of: observer) { $0.strangers[observer.number] = numbers.union(ignored) }
+                    gossip.inLAN(of: observer) { $0.ignoredMembers[observer.number] = numbers.union(ignored) }
                 }
 
-                for stranger in otherMembers(of: observer, wan: wan)
-                where numbers.contains(stranger.number) && !known.contains(stranger.number) {
-                    reject(stranger, by: observer, wan: wan)
+                for member in otherMembers(of: observer, wan: wan)
+                where numbers.contains(member.number) && !known.contains(member.number) {
+                    reject(member, by: observer, wan: wan)
                 }
             }
         }
     }
 
-    private func reject(_ stranger: Agent, by observer: Agent, wan: Bool) {
+    private func reject(_ member: Agent, by observer: Agent, wan: Bool) {
         let (name, address) =
             wan
-            ? (stranger.wanMember.name, stranger.identity.wanAddress)
-            : (stranger.identity.nodeName, stranger.identity.address)
+            ? (member.wanMember.name, member.identity.wanAddress)
+            : (member.identity.nodeName, member.identity.address)
 
-        let part = "agent.\(observer.kind).memberlist.\(wan ? "wan" : "lan")"
-        let words = "memberlist: Rejected node \(name) (\(address)): \(address) is not allowed"
-        log(.warn, AgentLog.Line(part, words), of: observer)
+        let loggerName = "agent.\(observer.kind).memberlist.\(wan ? "wan" : "lan")"
+        let message = "memberlist: Rejected node \(name) (\(address)): \(address) is not allowed"
+        log(.warn, AgentLog.Line(loggerName, message), of: observer)
     }
 
     // MARK: Member events
@@ -279,7 +280,7 @@ extension Cluster {
     /// Delivers member events to the agents, and schedules the pools' next event.
     private func deliverGossip() {
         for datacenter in gossip.datacenters {
-            for news in gossip.takeLANNews(of: datacenter) {
+            for news in gossip.takeLANEvents(of: datacenter) {
                 if news.isUpdate {
                     react(of: agents[news.observer], toUpdateOf: agents[news.subject], wan: false)
                     continue
@@ -287,29 +288,29 @@ extension Cluster {
 
                 // An event about a client agent has no effect if the observer is not tracked, which is the usual case
                 // in a large pool.
-                if !agents[news.observer].isFollowed,
+                if !agents[news.observer].isTracked,
                     !agents[news.subject].identity.isServer,
-                    !requests.meetsProcesses
+                    !requests.isMultiProcess
                 {
-                    noteInTrace(.saw(agent: news.observer, member: news.subject, news.status))
+                    recordInTrace(.saw(agent: news.observer, member: news.subject, news.status))
                     continue
                 }
 
                 let subject = agents[news.subject]
                 let observer = agents[news.observer]
-                if observer.isFollowed {
+                if observer.isTracked {
                     countMember(subject, seenBy: observer, as: news.status, network: "lan")
                 }
 
                 updateServers(of: observer, after: subject, became: news.status)
                 if subject !== observer {
-                    keepMember(subject, seenBy: observer, as: news.status, wan: false)
+                    persistMember(subject, seenBy: observer, as: news.status, wan: false)
                     react(of: observer, to: subject, being: news.status)
                 }
             }
         }
 
-        for news in gossip.inWAN({ $0.takeNews() }) {
+        for news in gossip.inWAN({ $0.takeMemberEvents() }) {
             let subject = agents[news.subject]
             let observer = agents[news.observer]
             if news.isUpdate {
@@ -324,8 +325,8 @@ extension Cluster {
                 continue
             }
 
-            noteMember(subject, seenBy: observer, as: news.status, wan: true)
-            keepMember(subject, seenBy: observer, as: news.status, wan: true)
+            logMemberEvent(subject, seenBy: observer, as: news.status, wan: true)
+            persistMember(subject, seenBy: observer, as: news.status, wan: true)
         }
 
         let next = gossip.nextDeadline

@@ -12,9 +12,9 @@ extension Cluster {
         _ agent: Agent,
         at address: String,
         wan: Bool,
-        then proceed: @escaping (ConsulError?) -> Void
+        then completion: @escaping (ConsulError?) -> Void
     ) {
-        contact(agent, at: address, wan: wan) { proceed($0.map { .internal(GoMultiError.text([$0])) }) }
+        contact(agent, at: address, wan: wan) { completion($0.map { .internal(GoMultiError.text([$0])) }) }
     }
 
     /// Like `join`, but calls `completion` with only the reason for a failure.
@@ -22,43 +22,43 @@ extension Cluster {
         _ agent: Agent,
         at address: String,
         wan: Bool,
-        then proceed: @escaping (String?) -> Void
+        then completion: @escaping (String?) -> Void
     ) {
         let port = wan ? agent.identity.serfWANPort : agent.identity.serfLANPort
         // The host may be able to resolve names that the simulation doesn't know.
-        let isForeign = requests.meetsProcesses && !address.isEmpty
+        let isForeign = requests.isMultiProcess && !address.isEmpty
         let foreign = isForeign ? address.contains(":") ? address : address.withPort(port) : nil
         let resolved: String?
 
         do {
             resolved = try resolve(address, port: port)
         } catch {
-            return proceed("Failed to resolve \(address): \(error.message)")
+            return completion("Failed to resolve \(address): \(error.message)")
         }
 
         guard let target = resolved ?? foreign else {
-            return proceed("Failed to resolve \(address): lookup \(address.prefix { $0 != ":" }): no such host")
+            return completion("Failed to resolve \(address): lookup \(address.prefix { $0 != ":" }): no such host")
         }
 
         let contact = listener(at: target, wan: wan)
         func fail(_ reason: String) {
-            proceed("Failed to join \(target): \(reason)")
+            completion("Failed to join \(target): \(reason)")
         }
 
         // A new process may be listening on the address of a process that has exited.
-        if requests.meetsProcesses, contact.map(hasProcessEnded) ?? true {
+        if requests.isMultiProcess, contact.map(hasProcessEnded) ?? true {
             let number = requests.awaitReport(at: agent.number) { reason in
-                guard let reason else { return proceed(nil) }
+                guard let reason else { return completion(nil) }
 
                 let isUnknown = reason.hasPrefix("lookup ")
                 if isUnknown {
-                    proceed("Failed to resolve \(address): \(reason)")
+                    completion("Failed to resolve \(address): \(reason)")
                 } else {
                     fail(reason)
                 }
             }
 
-            return effects.append(.meet(number, agent: agent.number, address: target, wan ? .wan : .lan))
+            return effects.append(.connectToProcess(number, agent: agent.number, address: target, wan ? .wan : .lan))
         }
 
         guard let contact, links[contact.machine] != .dead else {
@@ -66,10 +66,10 @@ extension Cluster {
         }
 
         if contact === agent {
-            return proceed(nil)
+            return completion(nil)
         }
 
-        let retry = { [unowned self] in self.contact(agent, at: address, wan: wan, then: proceed) }
+        let retry = { [unowned self] in self.contact(agent, at: address, wan: wan, then: completion) }
         guard links[contact.machine] == .running,
             links.carriesGossip(between: agent.machine, and: contact.machine)
         else {
@@ -99,15 +99,15 @@ extension Cluster {
         gossip(of: agent, wan: wan) { due = $0.joined(agent.number, to: contact.number, at: $1) }
 
         if due == now {
-            return proceed(nil)
+            return completion(nil)
         }
 
         // The request completes once both agents know each other.
         resumeRequest(after: due - now + .milliseconds(1), at: agent) { [unowned self] in
-            if gossip.takeLostJoin(of: agent, wan: wan) {
+            if gossip.takeFailedJoin(of: agent, wan: wan) {
                 retry()
             } else {
-                proceed(nil)
+                completion(nil)
             }
         }
     }
@@ -118,17 +118,17 @@ extension Cluster {
         from contacts: [Agent],
         at agent: Agent,
         until deadline: Instant,
-        then proceed: @escaping (Bool) -> Void
+        then completion: @escaping (Bool) -> Void
     ) {
-        later(min(Self.joinPollInterval, deadline - now), at: agent) { [unowned self] in
+        runAfter(min(Self.joinPollInterval, deadline - now), at: agent) { [unowned self] in
             let hasResponded = contacts.contains { contact in
                 links[contact.machine] == .running && links.carriesGossip(between: agent.machine, and: contact.machine)
             }
             if hasResponded || now >= deadline {
-                return proceed(hasResponded)
+                return completion(hasResponded)
             }
 
-            awaitResponse(from: contacts, at: agent, until: deadline, then: proceed)
+            awaitResponse(from: contacts, at: agent, until: deadline, then: completion)
         }
     }
 
@@ -280,8 +280,8 @@ extension Cluster {
 
             log(.info, AgentLog.Line("agent", "Joining cluster...", ["cluster": plan.cluster]), of: agent)
             // By then, the other agents of a new cluster have started.
-            let delay = requests.meetsProcesses ? Duration.zero : .seconds(1)
-            later(delay, at: agent) { [unowned self] in retryJoin(agent, plan, attempt: 1) }
+            let delay = requests.isMultiProcess ? Duration.zero : .seconds(1)
+            runAfter(delay, at: agent) { [unowned self] in retryJoin(agent, plan, attempt: 1) }
         }
     }
 
@@ -325,7 +325,7 @@ extension Cluster {
         if plan.maxAttempts > 0 && attempt > plan.maxAttempts {
             let error = "agent: max join \(plan.cluster) retry exhausted, exiting"
             log(.error, AgentLog.Line("agent", "Retry join failed", ["error": error]), of: agent)
-            if agents.count == 1 || requests.meetsProcesses {
+            if agents.count == 1 || requests.isMultiProcess {
                 effects.append(.stop(agent: agent.number, status: 1))
             }
             return
@@ -338,7 +338,7 @@ extension Cluster {
         ]
 
         log(.warn, AgentLog.Line("agent", "Join cluster failed, will retry", values), of: agent)
-        later(max(plan.interval, .seconds(1)), at: agent) { [unowned self] in
+        runAfter(max(plan.interval, .seconds(1)), at: agent) { [unowned self] in
             retryJoin(agent, plan, attempt: attempt + 1)
         }
     }

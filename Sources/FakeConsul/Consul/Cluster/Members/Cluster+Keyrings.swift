@@ -11,16 +11,16 @@ extension Cluster {
         }
 
         for file in agent.identity.isServer ? [KeyringFile.lan, .wan] : [.lan] {
-            let kept = settings.disableKeyringFile ? nil : files[file.rawValue].flatMap { Keyring(file: $0) }
-            agent.keyrings[file] = kept ?? configured
-            if kept == nil {
-                keepKeyring(of: agent, file)
+            let stored = settings.disableKeyringFile ? nil : files[file.rawValue].flatMap { Keyring(file: $0) }
+            agent.keyrings[file] = stored ?? configured
+            if stored == nil {
+                persistKeyring(of: agent, file)
             }
         }
     }
 
     /// Writes a keyring's file, if the agent stores its keys.
-    private func keepKeyring(of agent: Agent, _ file: KeyringFile) {
+    private func persistKeyring(of agent: Agent, _ file: KeyringFile) {
         guard !agent.configuration.encryption.disableKeyringFile,
             !agent.configuration.isDevMode,
             let keyring = agent.keyrings[file]
@@ -29,50 +29,50 @@ extension Cluster {
         }
 
         let change = LocalFile.write(.serf, id: file.rawValue, keyring.file)
-        agent.disk.carryOut(change)
+        agent.disk.apply(change)
         effects.append(.file(agent: agent.number, change))
     }
 
     /// Runs an operation in a server's pools: first the WAN pool, unless `onlyLAN` is true, then the LAN pool.
-    func askKeyrings(
+    func performOnKeyrings(
         _ operation: KeyringOperation,
         by agent: Agent,
         onlyLAN: Bool,
-        then proceed: @escaping ([KeyringResponse]) -> Void
+        then completion: @escaping ([KeyringResponse]) -> Void
     ) {
         guard onlyLAN || agent.identity.serfWANPort < 0 else {
-            return askKeyring(operation, by: agent, .wan) { [unowned self] wan in
-                askKeyring(operation, by: agent, .lan) { proceed([wan, $0]) }
+            return performOnKeyring(operation, by: agent, .wan) { [unowned self] wan in
+                performOnKeyring(operation, by: agent, .lan) { completion([wan, $0]) }
             }
         }
-        askKeyring(operation, by: agent, .lan) { proceed([$0]) }
+        performOnKeyring(operation, by: agent, .lan) { completion([$0]) }
     }
 
     /// Runs an operation on every member of a pool. If some members do not respond, it completes after a timeout.
-    private func askKeyring(
+    private func performOnKeyring(
         _ operation: KeyringOperation,
         by agent: Agent,
         _ file: KeyringFile,
-        then proceed: @escaping (KeyringResponse) -> Void
+        then completion: @escaping (KeyringResponse) -> Void
     ) {
         let members = agents.filter { isMember($0, of: file, seenBy: agent) }
-        let heard = members.filter { $0 === agent || isHeard($0, by: agent) }
+        let reachable = members.filter { $0 === agent || isReachable($0, by: agent) }
         var response = KeyringResponse(
             isWAN: file == .wan,
             datacenter: agent.identity.datacenter,
             memberCount: members.count
         )
 
-        for member in heard {
+        for member in reachable {
             let name = file == .lan ? member.identity.nodeName : member.wanMember.name
-            if response.gather(operation, from: name, &member.keyrings[file]) {
-                keepKeyring(of: member, file)
+            if response.addResponse(operation, from: name, &member.keyrings[file]) {
+                persistKeyring(of: member, file)
             }
         }
 
-        response.summarize(answers: heard.count)
-        guard heard.count < members.count else { return proceed(response) }
-        later(Self.patience(file, members: members.count), at: agent) { proceed(response) }
+        response.summarize(responseCount: reachable.count)
+        guard reachable.count < members.count else { return completion(response) }
+        runAfter(Self.queryTimeout(file, members: members.count), at: agent) { completion(response) }
     }
 
     private func isMember(_ subject: Agent, of file: KeyringFile, seenBy agent: Agent) -> Bool {
@@ -95,7 +95,7 @@ extension Cluster {
 
     /// Returns how long serf waits for responses: the gossip interval, times 16, times the number of digits of the
     /// member count (`DefaultQueryTimeout`).
-    private static func patience(_ file: KeyringFile, members: Int) -> Duration {
+    private static func queryTimeout(_ file: KeyringFile, members: Int) -> Duration {
         let digits = String(members).utf8.count
         return (file == .lan ? .milliseconds(200) : .milliseconds(500)) * 16 * max(1, digits)
     }

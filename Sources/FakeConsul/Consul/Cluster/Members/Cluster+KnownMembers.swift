@@ -29,23 +29,23 @@ struct KnownMembers {
 /// other without this.
 extension Cluster {
     /// The size in bytes at which the file is compacted to only the members that are alive.
-    private static let largestFile = 1 << 16
+    private static let compactionThreshold = 1 << 16
 
     private func fileName(wan: Bool) -> String {
         wan ? "remote.snapshot" : "local.snapshot"
     }
 
     /// Persists a member's new status, as an agent sees it.
-    func keepMember(_ subject: Agent, seenBy observer: Agent, as status: Member.Status, wan: Bool) {
-        guard requests.meetsProcesses else { return }
+    func persistMember(_ subject: Agent, seenBy observer: Agent, as status: Member.Status, wan: Bool) {
+        guard requests.isMultiProcess else { return }
 
         let member = wan ? subject.wanMember : subject.member
         switch status {
         case .alive:
             let address = member.address.withPort(member.port)
-            keep("alive: \(member.name) \(address)", of: observer, wan: wan)
+            persist("alive: \(member.name) \(address)", of: observer, wan: wan)
         case .left, .failed:
-            keep("not-alive: \(member.name)", of: observer, wan: wan)
+            persist("not-alive: \(member.name)", of: observer, wan: wan)
         case .none, .leaving:
             break
         }
@@ -53,35 +53,35 @@ extension Cluster {
 
     /// Announces to the other members of a pool that an agent leaves it.
     func leavePool(_ agent: Agent, wan: Bool) {
-        keep("leave", of: agent, wan: wan)
+        persist("leave", of: agent, wan: wan)
         gossip(of: agent, wan: wan) { $0.leaves(agent.number, at: $1) }
     }
 
     /// Persists that an agent leaves all pools, so that its next process does not rejoin them.
-    func keepLeave(of agent: Agent) {
-        keep("leave", of: agent, wan: false)
+    func persistLeave(of agent: Agent) {
+        persist("leave", of: agent, wan: false)
         if agent.identity.isServer {
-            keep("leave", of: agent, wan: true)
+            persist("leave", of: agent, wan: true)
         }
     }
 
-    private func keep(_ line: String, of agent: Agent, wan: Bool) {
-        guard requests.meetsProcesses, !agent.configuration.isDevMode else { return }
+    private func persist(_ line: String, of agent: Agent, wan: Bool) {
+        guard requests.isMultiProcess, !agent.configuration.isDevMode else { return }
 
         let name = fileName(wan: wan)
         var file = (agent.disk[.serf][name] ?? []) + line.utf8 + [UInt8(ascii: "\n")]
-        if file.count > Self.largestFile, line != "leave" {
+        if file.count > Self.compactionThreshold, line != "leave" {
             file = KnownMembers(file, rejoinsAfterLeave: false).file
         }
 
         let change = LocalFile.write(.serf, id: name, file)
-        agent.disk.carryOut(change)
+        agent.disk.apply(change)
         effects.append(.file(agent: agent.number, change))
     }
 
     /// Makes a new process try to rejoin the members that its agent knew (`serf.go handleRejoin`).
     func rejoinKnownMembers(_ agent: Agent) {
-        guard requests.meetsProcesses else { return }
+        guard requests.isMultiProcess else { return }
 
         for wan in agent.identity.isServer ? [false, true] : [false] {
             let file = agent.disk[.serf][fileName(wan: wan)] ?? []
@@ -91,7 +91,7 @@ extension Cluster {
 
             // In a new process, the shell must be ready first.
             if !others.isEmpty {
-                later(.zero, at: agent) { [unowned self] in rejoin(others[...], agent, wan: wan) }
+                runAfter(.zero, at: agent) { [unowned self] in rejoin(others[...], agent, wan: wan) }
             }
         }
     }
@@ -99,19 +99,19 @@ extension Cluster {
     private func rejoin(_ members: ArraySlice<(key: String, value: String)>, _ agent: Agent, wan: Bool) {
         guard otherMembers(of: agent, wan: wan).isEmpty else { return }
 
-        let part = "agent.\(agent.kind).serf.\(wan ? "wan" : "lan")"
+        let loggerName = "agent.\(agent.kind).serf.\(wan ? "wan" : "lan")"
         guard let member = members.first else {
-            let words = "serf: Failed to re-join any previously known node"
-            return log(.warn, AgentLog.Line(part, words), of: agent)
+            let message = "serf: Failed to re-join any previously known node"
+            return log(.warn, AgentLog.Line(loggerName, message), of: agent)
         }
 
         let name = "previously known node: \(member.key): \(member.value)"
-        log(.info, AgentLog.Line(part, "serf: Attempting re-join to \(name)"), of: agent)
+        log(.info, AgentLog.Line(loggerName, "serf: Attempting re-join to \(name)"), of: agent)
         contact(agent, at: member.value, wan: wan) { [unowned self] failure in
             if failure != nil {
                 return rejoin(members.dropFirst(), agent, wan: wan)
             }
-            log(.info, AgentLog.Line(part, "serf: Re-joined to \(name)"), of: agent)
+            log(.info, AgentLog.Line(loggerName, "serf: Re-joined to \(name)"), of: agent)
         }
     }
 }

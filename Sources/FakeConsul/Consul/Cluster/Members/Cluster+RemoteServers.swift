@@ -39,7 +39,7 @@ extension Cluster {
 
     private func scheduleRebalance(of datacenter: String, at agent: Agent, time: Instant) {
         agent.remoteServers[datacenter]?.rebalanceAt = time
-        later(time - now, at: agent) { [unowned self] in
+        runAfter(time - now, at: agent) { [unowned self] in
             guard var servers = agent.remoteServers[datacenter],
                 servers.rebalanceAt == time
             else {
@@ -77,11 +77,11 @@ extension Cluster {
 
         let target = agents[number]
         // A healthy federation needs no simulated calls.
-        if isHeard(target, by: agent), target.faults.gray == nil {
+        if isReachable(target, by: agent), target.faults.gray == nil {
             return completed(number)
         }
 
-        let caller = Caller.itself(agent, id: requests.takeInternalID(), purpose: "ping", at: now)
+        let caller = Caller.internalCaller(agent, id: requests.takeInternalID(), purpose: "ping", at: now)
         rpc.call(
             target,
             from: agent,

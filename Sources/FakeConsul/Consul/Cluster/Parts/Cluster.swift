@@ -25,7 +25,7 @@ final class Cluster {
     var agentsByServerID: [ServerID: Int] = [:]
     /// The states after the most recent log entries, cached for servers that apply those entries later. Changed by
     /// `Consensus`.
-    var applied = AppliedSteps()
+    var applied = AppliedStateCache()
     /// The gossip pools, which determine how agents see each other. Changed by `Members` and `MultiProcess`.
     /// `AgentWork` and `Leading` update the Lamport clocks of events and the coordinates.
     var gossip: GossipPools
@@ -43,7 +43,7 @@ final class Cluster {
     /// The requests that have no response yet. Changed by `Requests`, and by `AgentWork`, `DNS`, `Endpoints`,
     /// `Instances`, `Members`, `MultiProcess`, `Peering`, `Processes` and `World`, which make requests wait for other
     /// events.
-    var requests = RequestBook()
+    var requests = PendingRequests()
     /// The parked blocking queries. Changed by `Requests`. `AgentWork`, `Certificates`, `Consensus` and `Processes`
     /// record which data has changed.
     let parked = ParkedQueries()
@@ -53,11 +53,11 @@ final class Cluster {
     /// The active faults. Changed by `Control`.
     var faults = FaultTable()
     /// The clients' heartbeats. Changed by `Control`. `Requests` and `Leading` record which agent renews each session.
-    var heartbeats = HeartbeatBook()
+    var heartbeats = HeartbeatTracker()
 
     // MARK: Set at startup
 
-    let reactions: RaftReactions
+    let raftCallbacks: RaftCallbacks
     let mesh: ServiceMesh
     /// A token with all permissions, for the simulation's own requests to agents. It is never revealed to clients.
     let simulationToken: String
@@ -65,10 +65,10 @@ final class Cluster {
     /// and `Server`.
     var readDataFile: ((_ agent: Int, _ name: String) -> [UInt8]?)?
     /// The metrics that agents expose to Prometheus; nil for all. Changed by `World`.
-    var shownMetrics: [Metric]?
+    var exposedMetrics: [Metric]?
     /// True if agents expose the metrics of an on-disk Raft log even with `-dev`, because alerts are written for
     /// production. Changed by `World`.
-    var showsDisks = false
+    var exposesDiskMetrics = false
     /// Called with every observation, for example to check invariants. Changed by `World`.
     var observer: ((Observation) -> Void)?
     private(set) var trace: Trace<Observation>
@@ -78,11 +78,11 @@ final class Cluster {
     init(
         seed: UInt64,
         startingAt now: Instant,
-        reactions: RaftReactions,
+        raftCallbacks: RaftCallbacks,
         mesh: ServiceMesh,
         journal: Journal = Journal()
     ) {
-        self.reactions = reactions
+        self.raftCallbacks = raftCallbacks
         self.mesh = mesh
         self.journal = journal
         trace = Trace(start: now, keeping: Self.traceLength)
@@ -98,12 +98,12 @@ final class Cluster {
     var now: Instant { machines.now }
 
     /// Returns true if `target` is running and messages pass between the two agents in both directions.
-    func isHeard(_ target: Agent, by agent: Agent) -> Bool {
+    func isReachable(_ target: Agent, by agent: Agent) -> Bool {
         links[target.machine] == .running && links.passesBothWays(between: agent.machine, and: target.machine)
     }
 
-    func later(_ delay: Duration, at agent: Agent, _ work: @escaping () -> Void) {
-        machines.later(delay, at: agent, work)
+    func runAfter(_ delay: Duration, at agent: Agent, _ work: @escaping () -> Void) {
+        machines.runAfter(delay, at: agent, work)
     }
 
     /// Like `runAfter`, but for a short delay that is a normal part of a request in a healthy cluster. A paused clock
@@ -136,12 +136,12 @@ final class Cluster {
     }
 
     /// Adds an observation to the trace and passes it to the observer.
-    func note(_ observation: Observation) {
-        noteInTrace(observation)
+    func record(_ observation: Observation) {
+        recordInTrace(observation)
         observer?(observation)
     }
 
-    func noteInTrace(_ observation: Observation) {
+    func recordInTrace(_ observation: Observation) {
         trace.record(observation, at: now)
     }
 }
@@ -150,7 +150,7 @@ final class Cluster {
 /// events depends on `Consensus`.
 ///
 /// `RaftCallbacks.all` in `Leading/Cluster+Leadership` lists the implementations.
-struct RaftReactions {
+struct RaftCallbacks {
     let changedRole: (Cluster) -> (Agent, Server, RaftRole) -> Void
     let applied: (Cluster) -> (Command, CommandResult, Agent, Server) -> Void
     /// Called before a snapshot replaces a server's state. The returned closure is called afterwards.
@@ -160,7 +160,7 @@ struct RaftReactions {
 /// The hooks through which the rest of Consul calls the service mesh. `Mesh/ServiceMesh+Parts.swift` implements them.
 struct ServiceMesh {
     /// The mesh's leader routines: `first` start before member reconciliation, and `last` start after it.
-    let duties: (Leadership) -> (first: [any LeaderDuty], last: [any LeaderDuty])
+    let routines: (Leadership) -> (first: [any LeaderRoutine], last: [any LeaderRoutine])
     /// Starts the mesh's background work in a new process of an agent.
     let startAgent: (Agent, Cluster) -> Void
     /// The leaf certificates that an agent holds or has requested.

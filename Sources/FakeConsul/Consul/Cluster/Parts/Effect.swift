@@ -5,7 +5,7 @@ indirect enum Effect {
     /// Send this response. Every accepted request gets exactly one, unless it was cancelled when its client hung up.
     case respond(RequestID, Response)
     /// Persist this change to a server's data before sending any response that comes later in the list of effects.
-    case keep(agent: Int, DurableChange)
+    case persist(agent: Int, DurableChange)
     /// Send the head of this response. The body follows in chunks: until `end` if the head has a content length, and
     /// otherwise until the client hangs up.
     case begin(RequestID, Response)
@@ -20,7 +20,7 @@ indirect enum Effect {
     /// Cancel this probe if it is running, because its result is no longer needed.
     case cancelProbe(ProbeID)
     /// Run, continue or kill a command of `consul exec`. The shell reports back to `Cluster.commandReported`.
-    case command(CommandID, CommandOrder)
+    case command(CommandID, RemoteCommandAction)
     /// Write or remove a file in the agent's data directory.
     case file(agent: Int, LocalFile)
     /// Read the agent's configuration files again. The outcome goes to `World.reported`.
@@ -40,15 +40,15 @@ indirect enum Effect {
     /// that the network has changed for all instances.
     case adjustConnections(instance: Int?)
     /// Execute the command after all other effects, then send the response that the closure builds from its result.
-    case control(RequestID, ControlOrder, (Result<ClockState, FaultRefusal>) -> Response)
+    case control(RequestID, ControlCommand, (Result<ClockState, FaultError>) -> Response)
     /// The agent has left its cluster, or could not join one: exit its process with this status.
     case stop(agent: Int, status: Int32 = 0)
     /// Send this response to a DNS query. If it is nil, drop the query.
-    case answerDNS(RequestID, [UInt8]?)
+    case respondDNS(RequestID, [UInt8]?)
     /// Query a DNS resolver outside the simulation.
-    case askResolver(ResolverCall)
+    case queryResolver(ResolverCall)
     /// Join the process that listens at this address. The outcome goes to `World.reported`.
-    case meet(UInt64, agent: Int, address: String, MeetingPurpose)
+    case connectToProcess(UInt64, agent: Int, address: String, JoinPurpose)
     /// Relay this request to a server outside the simulation. The response goes to `Cluster.relayed`.
     case relay(RequestID, RelayRequest)
     /// Fetch a document for this agent. The result goes to `Cluster.fetched`.
@@ -56,7 +56,7 @@ indirect enum Effect {
 }
 
 /// The reason why an agent connects to an agent in another process.
-enum MeetingPurpose: String {
+enum JoinPurpose: String {
     /// To join the same datacenter.
     case lan
     /// To federate their datacenters.
@@ -66,7 +66,7 @@ enum MeetingPurpose: String {
 }
 
 /// An operation on the clock or on the whole world, which only the shell can perform.
-enum ControlOrder: Sendable {
+enum ControlCommand: Sendable {
     case readClock
     case pause
     case resume(rate: Double)
@@ -81,7 +81,7 @@ enum ControlOrder: Sendable {
     /// Streams updates about the cluster.
     case watch
     /// Plays a separate run and responds with its history.
-    case play(Film)
+    case play(PlaybackSource)
     /// Starts listeners for these agents and responds with their addresses.
     case listen([Int])
     /// Forwards a request to an agent and responds with the agent's response.
@@ -89,7 +89,7 @@ enum ControlOrder: Sendable {
 }
 
 /// A run to play back separately, without affecting the live cluster.
-enum Film: Sendable {
+enum PlaybackSource: Sendable {
     case list
     case scenario(name: String, seed: UInt64)
     case recording([UInt8])
@@ -116,10 +116,10 @@ public struct ClockState: Hashable, Sendable {
 }
 
 extension ClockState {
-    init(_ clock: VirtualClock, at outside: Instant, nextEvent: Instant?) {
+    init(_ clock: VirtualClock, at realTime: Instant, nextEvent: Instant?) {
         isPaused = clock.isPaused
         rate = clock.rate ?? 0
-        now = clock.time(at: outside)
+        now = clock.time(at: realTime)
         self.nextEvent = nextEvent
     }
 }

@@ -37,12 +37,12 @@ public struct Heartbeats: Hashable, Sendable {
 
 extension Heartbeats {
     /// Parses the string representation that the HTTP API and the command line use.
-    package init(_ text: String?, dead: [String]) throws(FaultRefusal) {
+    package init(_ text: String?, dead: [String]) throws(FaultError) {
         guard let clients = Clients(rawValue: text ?? "lapse") else {
-            throw FaultRefusal("heartbeats: must be lapse, keep or all, not \(GoQuote.quote(text ?? ""))")
+            throw FaultError("heartbeats: must be lapse, keep or all, not \(GoQuote.quote(text ?? ""))")
         }
         guard clients != .lapse || dead.isEmpty else {
-            throw FaultRefusal("dead: names clients only if heartbeats is keep or all")
+            throw FaultError("dead: names clients only if heartbeats is keep or all")
         }
 
         self.init(clients: clients, dead: Set(dead))
@@ -83,7 +83,7 @@ struct HeartbeatClient {
 }
 
 /// The clients that renew sessions and checks while the clock is advanced.
-struct HeartbeatBook {
+struct HeartbeatTracker {
     var clients: [HeartbeatClient] = []
     /// The clients that have been declared dead so far. Their sessions may no longer exist.
     var dead: Set<String> = []

@@ -23,7 +23,7 @@ final class Instance {
     /// False once the instance has started to deregister, even if its agent hasn't responded yet.
     var isRegistered = false
     /// The instance that a deployment is waiting for, and the reason; nil if no deployment is waiting.
-    var obstacle: String?
+    var deploymentBlocker: String?
     /// The event at which the starting process becomes ready; nil if no process is starting.
     var start: EventID?
     /// The shortest TTL of the instance's checks, and the event for the next TTL update.
@@ -33,7 +33,7 @@ final class Instance {
     var since: Instant
     var calls = CallCount()
     /// The calls to the instance's former addresses.
-    var strays = CallCount()
+    var staleCalls = CallCount()
 
     var machine: MachineID { MachineID(number) }
     var location: String { address.description(port: port) }
@@ -55,7 +55,7 @@ final class Instance {
     }
 
     /// The response to every request: the configured body, or JSON that identifies the instance.
-    var answer: Response {
+    var response: Response {
         var response = Response(status: HTTPStatus(settings.status), body: Array(settings.body.utf8))
         if settings.body.isEmpty {
             let own: JSONMembers = ["instance": name, "service": settings.service, "address": location]
@@ -88,8 +88,8 @@ struct Instances {
     private(set) var ports: Set<Int> = []
     /// The number of addresses allocated so far: one counter for each service with a configured address, and one for
     /// all others.
-    private var lastPlaces: [String: Int] = [:]
-    var places = InstancePlaces()
+    private var allocationCounts: [String: Int] = [:]
+    var addressRange = InstanceAddressRange()
     /// The agents that are about to sync, because instances have registered or deregistered.
     var changedAgents: Set<Int> = []
 
@@ -122,7 +122,7 @@ struct Instances {
             of: settings,
             name: name,
             agent: agent,
-            at: freePlace(for: settings),
+            at: allocateAddress(for: settings),
             now: now
         )
 
@@ -137,29 +137,29 @@ struct Instances {
 
     /// Gives an instance a new address.
     mutating func move(_ instance: Instance) {
-        let place = freePlace(for: instance.settings)
-        (instance.address, instance.port) = place
+        let endpoint = allocateAddress(for: instance.settings)
+        (instance.address, instance.port) = endpoint
         byLocation[instance.location] = instance
     }
 
-    private mutating func freePlace(for settings: InstanceSettings) -> (IPAddress, Int) {
+    private mutating func allocateAddress(for settings: InstanceSettings) -> (IPAddress, Int) {
         let group = settings.address == nil ? "" : settings.service
         var attempt = 0
         while true {
-            let place = places.place(lastPlaces[group, default: 0], attempt: attempt, for: settings)
-            lastPlaces[group, default: 0] += 1
+            let endpoint = addressRange.endpoint(allocationCounts[group, default: 0], attempt: attempt, for: settings)
+            allocationCounts[group, default: 0] += 1
             attempt += 1
-            let location = place.0.description(port: place.1)
+            let location = endpoint.0.description(port: endpoint.1)
 
             if byLocation[location].map({ !$0.exists || $0.location != location }) ?? true {
-                return place
+                return endpoint
             }
         }
     }
 }
 
 /// The range of addresses reserved for one simulation.
-struct InstancePlaces: Equatable, Sendable {
+struct InstanceAddressRange: Equatable, Sendable {
     /// The first address of a block of `size` addresses, or the address that all instances share, as an integer.
     var block: UInt64 = 0x7f40_0000
     /// The first port, if they share an address. Otherwise zero.
@@ -171,7 +171,7 @@ struct InstancePlaces: Equatable, Sendable {
     var isValid: Bool { block <= UInt64(UInt32.max) - UInt64(Self.size) && (0...65_535).contains(port) }
 
     /// - Parameter attempt: the number of consecutive addresses that were already taken.
-    fileprivate func place(
+    fileprivate func endpoint(
         _ number: Int,
         attempt: Int,
         for settings: InstanceSettings
@@ -181,16 +181,16 @@ struct InstancePlaces: Equatable, Sendable {
             (address, (first - 1 + (attempt < range ? number % range : attempt)) % 65_535 + 1)
         }
         if let address = settings.address {
-            return shared(address, settings.port, settings.spread)
+            return shared(address, settings.port, settings.portRangeSize)
         }
 
         // The last of these ports is used as the next simulation's lock.
         if port > 0 {
-            return shared(IPAddress(v4: UInt32(block)), port, InstanceSettings.mostInstances - 1)
+            return shared(IPAddress(v4: UInt32(block)), port, InstanceSettings.maxInstances - 1)
         }
 
         // Skip addresses that end in .0 or .255.
-        let place = number % (Self.size / 256 * 254)
-        return (IPAddress(v4: UInt32(block) + UInt32((place / 254) << 8 + place % 254 + 1)), settings.port)
+        let endpoint = number % (Self.size / 256 * 254)
+        return (IPAddress(v4: UInt32(block) + UInt32((endpoint / 254) << 8 + endpoint % 254 + 1)), settings.port)
     }
 }

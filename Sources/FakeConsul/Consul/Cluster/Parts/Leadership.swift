@@ -7,41 +7,41 @@ final class Leadership {
     let since: Instant
     /// True once all entries of earlier terms are applied. Consistent reads must wait for this.
     private(set) var isEstablished = false
-    private(set) var isOver = false
+    private(set) var hasEnded = false
     var remoteKeys = RemoteKeyCache()
-    private var duties: [any LeaderDuty] = []
+    private var routines: [any LeaderRoutine] = []
 
     init(
         of agent: Agent,
         _ server: Server,
         in cluster: Cluster,
         since: Instant,
-        duties: (Leadership) -> [any LeaderDuty]
+        routines: (Leadership) -> [any LeaderRoutine]
     ) {
         self.cluster = cluster
         self.agent = agent
         self.server = server
         self.since = since
-        self.duties = duties(self)
+        self.routines = routines(self)
     }
 
     /// Starts the leader routines. At this point, the leader has applied all entries of earlier terms.
     func begin() {
         isEstablished = true
-        forEachDuty { $0.begin() }
+        forEachRoutine { $0.begin() }
     }
 
     func end() {
-        for duty in duties {
-            duty.end()
+        for routine in routines {
+            routine.end()
         }
-        isOver = true
+        hasEnded = true
     }
 
-    func forEachDuty(_ body: (any LeaderDuty) -> Void) {
+    func forEachRoutine(_ body: (any LeaderRoutine) -> Void) {
         whileLeading {
-            for duty in duties where !isOver {
-                body(duty)
+            for routine in routines where !hasEnded {
+                body(routine)
             }
         }
     }
@@ -49,7 +49,7 @@ final class Leadership {
     /// Runs `body` if the routines have started. The leadership may end while it runs, for example because a full disk
     /// makes the server step down.
     private func whileLeading(_ body: () -> Void) {
-        if isEstablished, !isOver {
+        if isEstablished, !hasEnded {
             withExtendedLifetime(self, body)
         }
     }
@@ -59,14 +59,14 @@ final class Leadership {
         { [weak self] value in self?.whileLeading { body(value) } }
     }
 
-    var sessions: SessionExpiry? { duty() }
-    var tombstones: TombstoneRemoval? { duty() }
-    var aclReplicator: ACLReplicator? { duty() }
+    var sessions: SessionExpiry? { routine() }
+    var tombstones: TombstoneRemoval? { routine() }
+    var aclReplicator: ACLReplicator? { routine() }
 
-    func duty<Duty: LeaderDuty>() -> Duty? {
-        for duty in duties {
-            if let found = duty as? Duty {
-                return found
+    func routine<Routine: LeaderRoutine>() -> Routine? {
+        for routine in routines {
+            if let result = routine as? Routine {
+                return result
             }
         }
         return nil

@@ -11,8 +11,8 @@ enum Observation: TraceEvent {
     case saw(agent: Int, member: Int, Member.Status)
     case process(agent: Int, MachineCondition)
     /// An agent received a request, or responded to one.
-    case asked(agent: Int)
-    case answered(agent: Int, status: Int)
+    case receivedRequest(agent: Int)
+    case responded(agent: Int, status: Int)
     indirect case fault(ActiveFault, isOver: Bool)
 
     func write(to line: inout TraceLine) {
@@ -38,9 +38,9 @@ enum Observation: TraceEvent {
         case .process(let agent, let condition):
             write("process", agent, to: &line)
             line.text(condition.rawValue)
-        case .asked(let agent):
+        case .receivedRequest(let agent):
             write("asked", agent, to: &line)
-        case .answered(let agent, let status):
+        case .responded(let agent, let status):
             write("answered", agent, to: &line)
             line.number(status)
         case .fault(let fault, let isOver):

@@ -95,19 +95,19 @@ final class Server {
     /// Returns the time since this server last heard from a leader. It is zero before any contact, and on the leader
     /// itself, where the early return avoids copying the node.
     func lastContact(at now: Instant) -> Duration {
-        isLeader ? .zero : raft.silence(at: now) ?? .zero
+        isLeader ? .zero : raft.timeSinceLastContact(at: now) ?? .zero
     }
 }
 
 /// A cache of the states after the most recent log entries, filled by the servers that applied them first.
-struct AppliedSteps {
-    typealias Entry = (server: ServerID, index: LogIndex, term: Term, step: StateStore.Step)
+struct AppliedStateCache {
+    typealias Entry = (server: ServerID, index: LogIndex, term: Term, step: StateStore.AppliedEntry)
 
     /// The number of entries by which a follower can lag and still reuse the leader's state.
     static let capacity = 16
     private var entries: [Entry] = []
 
-    func step(at index: LogIndex, term: Term, in group: RaftConfiguration) -> StateStore.Step? {
+    func step(at index: LogIndex, term: Term, in group: RaftConfiguration) -> StateStore.AppliedEntry? {
         entries.indices
             .last { entries[$0].index == index && entries[$0].term == term && group.contains(entries[$0].server) }
             .map { entries[$0].step }
@@ -150,13 +150,13 @@ struct DiskQueue {
     struct Proposal {
         let number: Int
         let command: Command
-        let proceed: Completion<CommandResult>
+        let completion: Completion<CommandResult>
     }
 
     /// The event that completes the current write; nil if no write is in progress.
     var write: EventID?
     /// The work to run once the current write completes.
-    var rest: () -> Void = {}
+    var continuation: () -> Void = {}
     /// Messages, timers and calls, oldest first.
     var tasks: ArraySlice<() -> Void> = []
     var proposals: [Proposal] = []
@@ -178,7 +178,7 @@ struct Usage {
 extension Cluster {
     /// Updates a server's usage numbers if they are due. This only copies the tables, which share their storage. They
     /// are counted when metrics are requested.
-    func takeUsage(of agent: Agent) {
+    func sampleUsage(of agent: Agent) {
         guard agent.configuration.isObserved, let server = agent.server else { return }
 
         server.usage.catchUp(to: now) {
@@ -195,7 +195,7 @@ extension Cluster {
             let keys = server.store.kv.pairs.count
             let peerings = server.store.peerings.all.count
             let release = server.store.release
-            let kinds = ConfigKind.all(release).map(\.rawValue) + ConfigKind.ofEnterprise(release)
+            let kinds = ConfigKind.all(release).map(\.rawValue) + ConfigKind.enterpriseKinds(release)
             return {
                 var watch = WatchSet(isRecording: false)
                 let counts = Dictionary(grouping: entries.all, by: \.kind.rawValue).mapValues(\.count)

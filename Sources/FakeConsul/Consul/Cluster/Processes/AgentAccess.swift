@@ -22,8 +22,8 @@ final class AgentAccess: RunningAgent {
     }
 
     @discardableResult
-    func later(_ delay: Duration, _ work: @escaping () -> Void) -> EventID {
-        cluster.machines.later(delay, at: agent, work)
+    func runAfter(_ delay: Duration, _ work: @escaping () -> Void) -> EventID {
+        cluster.machines.runAfter(delay, at: agent, work)
     }
 
     func cancel(_ event: EventID) {
@@ -79,16 +79,16 @@ final class AgentAccess: RunningAgent {
         return id
     }
 
-    func order(_ order: CommandOrder, to command: CommandID) {
+    func order(_ order: RemoteCommandAction, to command: CommandID) {
         cluster.effects.append(.command(command, order))
     }
 }
 
 extension Cluster {
     /// Forwards the shell's report about a command. Only the agent that runs the command knows its ID.
-    func commandReported(_ id: CommandID, _ news: CommandNews) {
+    func commandReported(_ id: CommandID, _ event: RemoteCommandEvent) {
         for agent in agents {
-            agent.remoteExec?.reported(id, news)
+            agent.remoteExec?.reported(id, event)
         }
     }
 

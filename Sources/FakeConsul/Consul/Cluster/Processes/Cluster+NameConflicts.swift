@@ -38,17 +38,17 @@ extension Cluster {
         let known = holder.member.address.withPort(holder.member.port)
         let new = agent.member.address.withPort(agent.member.port)
         for observer in [agent] + otherMembers(of: agent, wan: false) {
-            let part = "agent.\(observer.kind).serf.lan"
+            let loggerName = "agent.\(observer.kind).serf.lan"
             guard observer === agent || observer === holder else {
                 let message = "serf: Name conflict for '\(name)' both \(known) and \(new) are claiming"
-                log(.warn, AgentLog.Line(part, message), of: observer)
+                log(.warn, AgentLog.Line(loggerName, message), of: observer)
                 continue
             }
 
             let message =
                 "serf: Node name conflicts with another node at \(observer === agent ? known : new). "
                 + "Names must be unique! (Resolution enabled: \(!observer.identity.isServer))"
-            log(.error, AgentLog.Line(part, message), of: observer)
+            log(.error, AgentLog.Line(loggerName, message), of: observer)
         }
     }
 
@@ -56,12 +56,12 @@ extension Cluster {
     func claimName(for agent: Agent, after delay: Duration = .seconds(1)) {
         guard agent.identity.nameClaim == .waits else { return }
 
-        later(delay, at: agent) { [unowned self] in
+        runAfter(delay, at: agent) { [unowned self] in
             guard agent.identity.nameClaim == .waits else { return }
 
             let holder = nameHolder(for: agent.identity)
             if let holder, !hasLostName(holder, to: agent) {
-                let interval = GossipTimings.exchangeInterval(members: memberCount(seenBy: agent))
+                let interval = GossipTimings.pushPullInterval(members: memberCount(seenBy: agent))
                 return claimName(for: agent, after: interval)
             }
 
@@ -74,7 +74,7 @@ extension Cluster {
         guard let witness, let pool = gossip.lan[agent.identity.datacenter] else {
             return links[holder.machine] == .dead
         }
-        return !pool.canTalk(holder.number, witness.number)
+        return !pool.canCommunicate(holder.number, witness.number)
             && pool.acceptsNewAddress(of: holder.number, seenBy: witness.number, at: now)
     }
 
@@ -92,11 +92,11 @@ extension Cluster {
             agentsByServerID[server.id] = agent.number
             // The leader may still associate this ID with the former holder's longer log.
             for leader in serverAgents where leader.isLeader && links[leader.machine] != .dead {
-                tell(leader) { $0.restartReplication(to: server.id) }
+                withRaft(leader) { $0.restartReplication(to: server.id) }
             }
         }
 
-        noteStrangers(after: agents)
+        updateIgnoredMembers(after: agents)
         gossip(of: agent) { $0.accept(agent.number, at: $1) }
 
         if agent.identity.isServer {

@@ -8,8 +8,8 @@ extension Cluster {
         guard links[agent.machine] != .dead else { return }
 
         links[agent.machine] = .dead
-        note(.process(agent: agent.number, .dead))
-        forget(agent)
+        record(.process(agent: agent.number, .dead))
+        discardProcessState(agent)
         rpc.processEnded(agent)
         effects.append(.refuseConnections(agent: agent.number))
         topologyChanged(at: agent)
@@ -30,7 +30,7 @@ extension Cluster {
             leave(agent)
         }
 
-        later(Self.gracefulTimeout, at: agent) { [unowned self] in terminate(agent) }
+        runAfter(Self.gracefulTimeout, at: agent) { [unowned self] in terminate(agent) }
     }
 
     /// The time after a signal at which Consul exits even though its leave is not complete.
@@ -38,18 +38,18 @@ extension Cluster {
 
     /// Shuts an agent down without a leave. Waiting requests get their responses, then the process exits. `completion`
     /// is called just before that.
-    func terminate(_ agent: Agent, then proceed: @escaping () -> Void = {}) {
+    func terminate(_ agent: Agent, then completion: @escaping () -> Void = {}) {
         guard links[agent.machine] == .running else { return crash(agent) }
 
         shutDown(agent)
         // Responses to other agents need some time to be sent.
-        later(agents.count == 1 ? .zero : .milliseconds(2), at: agent) { [unowned self] in
+        runAfter(agents.count == 1 ? .zero : .milliseconds(2), at: agent) { [unowned self] in
             // Some requests may have arrived meanwhile. A leader's uncommitted writes fail when its Raft node stops.
             endRequests(of: agent)
             if agent.isLeader {
-                tell(agent) { $0.stepDown() }
+                withRaft(agent) { $0.stepDown() }
             }
-            proceed()
+            completion()
             crash(agent)
         }
     }
@@ -80,7 +80,7 @@ extension Cluster {
 
             effects.append(.wipe(agent: agent.number))
             if agent.identity.isServer {
-                forgetBodies()
+                clearBodyCaches()
             }
         } else if let server = agent.server {
             durable.raft = server.raft.durable
@@ -96,9 +96,9 @@ extension Cluster {
         let isDurable = agent.server?.isDurable ?? false
         let server = agent.identity.isServer ? makeServer(plan, random, isDurable: isDurable) : nil
         agent.beginProcess(server: server, random: random.fork("local"), at: now)
-        equip(agent)
+        applyFaultSettings(agent)
         links[agent.machine] = .running
-        note(.process(agent: agent.number, .running))
+        record(.process(agent: agent.number, .running))
         effects.append(.acceptConnections(agent: agent.number))
         startProcess(of: agent, plan)
         topologyChanged(at: agent)
@@ -109,7 +109,7 @@ extension Cluster {
     func freeze(_ agent: Agent) {
         guard links[agent.machine] == .running else { return }
         links[agent.machine] = .frozen
-        note(.process(agent: agent.number, .frozen))
+        record(.process(agent: agent.number, .frozen))
         topologyChanged(at: agent)
     }
 
@@ -117,13 +117,13 @@ extension Cluster {
     func thaw(_ agent: Agent) {
         guard links[agent.machine] == .frozen else { return }
         links[agent.machine] = .running
-        note(.process(agent: agent.number, .running))
+        record(.process(agent: agent.number, .running))
         machines.release(agent.machine)
         topologyChanged(at: agent)
     }
 
     /// Discards everything that a process had in memory.
-    private func forget(_ agent: Agent) {
+    private func discardProcessState(_ agent: Agent) {
         for event in agent.localTimers.values {
             machines.cancel(event)
         }
@@ -150,7 +150,7 @@ extension Cluster {
         agent.remoteExec?.end()
         agent.streams = []
 
-        for id in probes.forget(agent.number) {
+        for id in probes.removeProbes(agent.number) {
             effects.append(.cancelProbe(id))
         }
 
@@ -160,10 +160,10 @@ extension Cluster {
     /// Drops the blocking queries that the process was serving, and those of its own clients.
     private func dropParked(of agent: Agent) {
         for query in agent.identity.isServer ? parked.all : parked.received(by: agent.number) {
-            let isServed = query.question.server == agent.number || query.question.agent == agent.number
+            let isServed = query.dedupKey.server == agent.number || query.dedupKey.agent == agent.number
             guard isServed else { continue }
 
-            for member in query.members {
+            for member in query.waiters {
                 machines.cancel(member.deadline)
                 let caller = member.replyTarget.caller
                 if caller.agent === agent {
@@ -178,10 +178,10 @@ extension Cluster {
     /// Must be called immediately after every change to `links`. If only one agent's process has changed, pass that
     /// agent.
     func topologyChanged(at agent: Agent? = nil) {
-        reviewRest()
+        checkQuiescence()
         rpc.linksChanged(at: agent)
-        reviewStreams(at: agent)
-        reviewGossip(at: agent)
+        checkStreams(at: agent)
+        updateGossip(at: agent)
         linkQualitiesChanged()
 
         if !instances.isEmpty {
@@ -195,19 +195,19 @@ extension Cluster {
     private static let clientLeave: Range<Duration> = .milliseconds(3_400)..<(.milliseconds(3_700))
     private static let serverLeave: Range<Duration> = .milliseconds(3_900)..<(.milliseconds(4_450))
     /// The time that serf waits if there are no other members.
-    private static let spreading = Duration.seconds(3)
+    private static let leavePropagateDelay = Duration.seconds(3)
     /// The maximum time that a server waits to be removed from its Raft group.
     private static let removalGrace = Duration.seconds(5)
 
     /// Makes an agent leave gracefully. `completion` is called when it has left, shortly before its process exits.
-    func leave(_ agent: Agent, then proceed: @escaping () -> Void = {}) {
+    func leave(_ agent: Agent, then completion: @escaping () -> Void = {}) {
         log(.info, AgentLog.Line("agent.\(agent.kind)", "\(agent.kind) starting leave"), of: agent)
         agent.hasBegunLeave = true
-        let done = { [unowned self] in terminate(agent, then: proceed) }
+        let done = { [unowned self] in terminate(agent, then: completion) }
         guard hasPeers(agent) else { return leaveWithoutPeers(agent, then: done) }
         guard let server = agent.server else {
             leavePool(agent, wan: false)
-            return later(random.gossip.duration(in: Self.clientLeave), at: agent, done)
+            return runAfter(random.gossip.duration(in: Self.clientLeave), at: agent, done)
         }
 
         giveUpLeadership(of: agent, server) { [unowned self] in leavePools(agent, server, then: done) }
@@ -215,10 +215,10 @@ extension Cluster {
 
     /// Leaves a cluster without other members. Serf still waits once for each pool, and a server waits for its clients.
     private func leaveWithoutPeers(_ agent: Agent, then done: @escaping () -> Void) {
-        keepLeave(of: agent)
-        guard agent.server != nil else { return later(Self.spreading, at: agent, done) }
+        persistLeave(of: agent)
+        guard agent.server != nil else { return runAfter(Self.leavePropagateDelay, at: agent, done) }
         let pools = agent.configuration.ports.serfWAN >= 0 ? 2 : 1
-        later(Self.spreading * pools, at: agent) { [unowned self] in drain(agent, then: done) }
+        runAfter(Self.leavePropagateDelay * pools, at: agent) { [unowned self] in drain(agent, then: done) }
     }
 
     /// Gives the clients of a leaving server time to notice.
@@ -227,7 +227,7 @@ extension Cluster {
         let time = agent.configuration.performance.leaveDrainTime
         let values: KeyValuePairs = ["drain_time": GoDuration.format(time)]
         log(.info, AgentLog.Line("agent.server", "Waiting to drain RPC traffic", values), of: agent)
-        later(time, at: agent, done)
+        runAfter(time, at: agent, done)
     }
 
     private func hasPeers(_ agent: Agent) -> Bool {
@@ -235,26 +235,26 @@ extension Cluster {
     }
 
     /// Transfers leadership to another server. If that fails, the leader removes itself from the Raft group.
-    private func giveUpLeadership(of agent: Agent, _ server: Server, then proceed: @escaping () -> Void) {
+    private func giveUpLeadership(of agent: Agent, _ server: Server, then completion: @escaping () -> Void) {
         guard server.isLeader,
             server.raft.membership.latest.servers.count(where: { $0.suffrage == .voter }) > 1
         else {
-            return proceed()
+            return completion()
         }
 
         transferLeadership(from: agent, to: nil) { [unowned self] error in
             if error != nil {
                 removeFromGroup(server.id, by: agent)
             }
-            proceed()
+            completion()
         }
     }
 
     private func leavePools(_ agent: Agent, _ server: Server, then done: @escaping () -> Void) {
         leavePool(agent, wan: true)
-        later(random.gossip.duration(in: Self.serverLeave), at: agent) { [unowned self] in
+        runAfter(random.gossip.duration(in: Self.serverLeave), at: agent) { [unowned self] in
             leavePool(agent, wan: false)
-            later(random.gossip.duration(in: Self.serverLeave), at: agent) { [unowned self] in
+            runAfter(random.gossip.duration(in: Self.serverLeave), at: agent) { [unowned self] in
                 drain(agent) { [unowned self] in
                     awaitRemoval(of: agent, server, until: now + Self.removalGrace, then: done)
                 }
@@ -273,7 +273,7 @@ extension Cluster {
             return done()
         }
 
-        later(.milliseconds(50), at: agent) { [unowned self] in
+        runAfter(.milliseconds(50), at: agent) { [unowned self] in
             awaitRemoval(of: agent, server, until: limit, then: done)
         }
     }

@@ -8,7 +8,7 @@ extension Cluster {
         for server in servers {
             crash(server)
             let peers = servers.map(\.identity).filter { $0.datacenter == server.identity.datacenter }
-            server.disk.carryOut(.write(.data, id: PeersFile.name, PeersFile.listing(peers)))
+            server.disk.apply(.write(.data, id: PeersFile.name, PeersFile.listing(peers)))
         }
 
         for server in servers {
@@ -30,7 +30,7 @@ extension Cluster {
         do throws(FormatError) {
             let changes = try plan.recover(from: file)
             if server.isDurable {
-                effects.append(.keep(agent: agent.number, changes.log))
+                effects.append(.persist(agent: agent.number, changes.log))
                 effects.append(.file(agent: agent.number, changes.mark))
             }
         } catch {
@@ -46,7 +46,7 @@ extension Cluster {
             effects.append(.file(agent: agent.number, removal))
         }
 
-        plan.registrations.carryOut(removal)
+        plan.registrations.apply(removal)
         agent.disk = plan.registrations
         return true
     }

@@ -33,7 +33,7 @@ extension Cluster {
         agent.remoteExec = RemoteExec(of: access)
         agent.coordinates = CoordinateUpdates(of: access)
         defer {
-            noteMember(agent, seenBy: agent, as: .alive)
+            logMemberEvent(agent, seenBy: agent, as: .alive)
             logListeners(of: agent)
             startLocal(of: agent, plan)
             log(.info, AgentLog.Line("agent", "Consul agent running!"), of: agent)
@@ -58,7 +58,7 @@ extension Cluster {
 
         agent.metrics.count(.raftStateFollower, at: now)
         beginLog(of: agent, server, plan)
-        tell(agent) { $0.start() }
+        withRaft(agent) { $0.start() }
 
         if server.raft.log.isEmpty {
             if plan.bootstrapsAlone {
@@ -67,15 +67,15 @@ extension Cluster {
                     id: server.id,
                     address: plan.identity.serverAddress
                 )
-                tell(agent) { try? $0.bootstrap(RaftConfiguration(servers: [member])) }
+                withRaft(agent) { try? $0.bootstrap(RaftConfiguration(servers: [member])) }
             } else if plan.expectedServers > 0 {
-                let delay = machines.random.duration(in: Self.joining)
+                let delay = machines.random.duration(in: Self.peerDiscoveryTime)
                 bootstrap(agent, after: delay)
             }
         }
 
         logRaftStart(of: agent, server)
-        noteMember(agent, seenBy: agent, as: .alive, wan: true)
+        logMemberEvent(agent, seenBy: agent, as: .alive, wan: true)
         beginAutopilot(of: agent)
         server.overview.restart(at: now)
         server.usage.restart(at: now)
@@ -90,7 +90,7 @@ extension Cluster {
             !plan.startsFromRecovery,
             !plan.configuration.simulation.startsCold
         {
-            tell(agent) { $0.standIfAlone() }
+            withRaft(agent) { $0.campaignIfAlone() }
         }
     }
 
@@ -99,20 +99,20 @@ extension Cluster {
         let leader = serverAgents.first { $0.server?.raft.position(of: server.id) != nil && $0.isLeader }
         if plan.losesLog {
             if server.isDurable {
-                keep(.truncate(from: server.raft.log.lastIndex + 1), of: agent)
-                keep(.vote(term: server.raft.term, votedFor: nil), of: agent)
+                persist(.truncate(from: server.raft.log.lastIndex + 1), of: agent)
+                persist(.vote(term: server.raft.term, votedFor: nil), of: agent)
             }
 
             if let leader {
-                tell(leader) { $0.restartReplication(to: server.id) }
+                withRaft(leader) { $0.restartReplication(to: server.id) }
             }
-        } else if let leader, !server.raft.log.isEmpty, isHeard(leader, by: agent) {
+        } else if let leader, !server.raft.log.isEmpty, isReachable(leader, by: agent) {
             var times = random.fork("replay \(agent.number) \(agent.incarnation)")
-            server.replayEnd = now + times.duration(in: Self.replay)
+            server.replayEnd = now + times.duration(in: Self.logReplayTime)
         }
 
         if plan.beginsBoltDB {
-            withLocal(of: agent) { $0.emit(.file(.write(.data, id: LogFormat.mark, []))) }
+            withLocal(of: agent) { $0.emit(.file(.write(.data, id: LogFormat.markerFile, []))) }
         }
 
         guard logFormat(of: agent) == .wal else { return }
@@ -122,7 +122,7 @@ extension Cluster {
     }
 
     /// The time for which a restarted server serves stale reads from its last snapshot (measured with 1.22.0).
-    private static let replay: Range<Duration> = .milliseconds(100)..<(.milliseconds(400))
+    private static let logReplayTime: Range<Duration> = .milliseconds(100)..<(.milliseconds(400))
 
     /// Logs the agent's listen addresses, as far as the configuration determines them.
     private func logListeners(of agent: Agent) {
@@ -158,7 +158,7 @@ extension Cluster {
     }
 
     /// The time that a server takes to find its peers.
-    private static let joining: Range<Duration> = .milliseconds(20)..<(.milliseconds(120))
+    private static let peerDiscoveryTime: Range<Duration> = .milliseconds(20)..<(.milliseconds(120))
 
     /// Registers the configured services and checks, then the stored ones, and starts anti-entropy.
     private func startLocal(of agent: Agent, _ plan: AgentPlan) {
@@ -270,7 +270,7 @@ extension LocalAgent {
         if self.node.meta != node.meta {
             self.node = node
             state.isNodeInSync = false
-            state.note(.syncWanted)
+            state.record(.syncRequested)
         }
 
         drainSignals(at: now)

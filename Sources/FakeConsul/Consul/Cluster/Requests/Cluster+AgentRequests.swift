@@ -3,8 +3,8 @@
 /// Agents' internal requests, which have no client.
 extension Cluster {
     /// Returns a caller for an agent's internal request.
-    func itself(_ agent: Agent, purpose: String) -> Caller {
-        .itself(agent, id: requests.takeInternalID(), purpose: purpose, at: now)
+    func internalCaller(_ agent: Agent, purpose: String) -> Caller {
+        .internalCaller(agent, id: requests.takeInternalID(), purpose: purpose, at: now)
     }
 
     func request(
@@ -16,7 +16,7 @@ extension Cluster {
         dispatch(
             operation,
             at: agent,
-            for: ReplyTarget(caller: itself(agent, purpose: purpose), completion: completed)
+            for: ReplyTarget(caller: internalCaller(agent, purpose: purpose), completion: completed)
         )
     }
 
@@ -43,15 +43,15 @@ extension Cluster {
         options.minIndex = minIndex
         options.maxWait = maxWait ?? agent.configuration.queries.maxTime
         options.maxStale = maxStale
-        var found: (Value, UInt64)?
+        var result: (Value, UInt64)?
         let read = Read(options: options, countsAsQuery: countsAsQuery) { (view) throws(ConsulError) in
-            let answer = try run(&view)
-            found = answer
-            return Reply(index: answer.1)
+            let output = try run(&view)
+            result = output
+            return Reply(index: output.1)
         }
 
-        if consistency == .stale, readDirectly(read, from: agent), let found {
-            return completed(.success(found))
+        if consistency == .stale, readDirectly(read, from: agent), let result {
+            return completed(.success(result))
         }
 
         let incarnation = agent.incarnation
@@ -60,8 +60,8 @@ extension Cluster {
 
             switch outcome {
             case .success:
-                if let found {
-                    completed(.success(found))
+                if let result {
+                    completed(.success(result))
                 }
             case .failure(let error):
                 completed(.failure(error))
@@ -125,12 +125,12 @@ extension Cluster {
         else {
             return false
         }
-        guard let target = serverToAsk(of: agent),
+        guard let target = nextServer(of: agent),
             let server = target.server,
             target.faults.gray == nil,
             !target.limits.limitsReads,
             isNear(target, agent),
-            let contact = server.raft.silence(at: now),
+            let contact = server.raft.timeSinceLastContact(at: now),
             contact <= read.options.maxStale
         else {
             return false
@@ -144,7 +144,7 @@ extension Cluster {
 
     /// Returns true if the links between two agents are so fast and reliable that a call needs no simulated network.
     private func isNear(_ a: Agent, _ b: Agent) -> Bool {
-        guard links.isFlawless(between: a.machine, and: b.machine) else { return false }
+        guard links.isReliable(between: a.machine, and: b.machine) else { return false }
         return [(a, b), (b, a)].allSatisfy { source, target in
             let quality = links.quality(from: source.machine, to: target.machine)
             return quality.latency + quality.jitter <= .milliseconds(1)

@@ -7,8 +7,8 @@ extension Cluster {
         on agent: Agent,
         _ store: StateStore
     ) throws(ConsulError) -> Authorizer {
-        if token.first == Authorizer.blindMark {
-            return try authorizer(for: String(token.dropFirst()), on: agent, store).blinded
+        if token.first == Authorizer.denyReadsPrefix {
+            return try authorizer(for: String(token.dropFirst()), on: agent, store).withReadsDenied
         }
 
         let settings = agent.requests.acl
@@ -44,7 +44,7 @@ extension Cluster {
             fallback: settings.fallback
         )
 
-        store.authorizers.keep(authorizer, for: identity)
+        store.authorizers.insert(authorizer, for: identity)
         return authorizer
     }
 
@@ -53,8 +53,8 @@ extension Cluster {
         if let server = agent.server {
             return try authorizer(for: token, on: agent, server.store)
         }
-        if token.first == Authorizer.blindMark {
-            return try authorizer(for: String(token.dropFirst()), at: agent).blinded
+        if token.first == Authorizer.denyReadsPrefix {
+            return try authorizer(for: String(token.dropFirst()), at: agent).withReadsDenied
         }
 
         guard agent.requests.acl.isEnabled else { return .unrestricted }
@@ -133,9 +133,9 @@ extension ReadView {
         if permissions.areFinal, let latest = permissions.latest {
             return latest
         }
-        let found = try cluster.authorizer(for: token, on: agent, store)
-        permissions.note(found)
-        return found
+        let result = try cluster.authorizer(for: token, on: agent, store)
+        permissions.record(result)
+        return result
     }
 
     /// Returns the permissions that the request's token had when the query started. Most of Consul's handlers resolve
@@ -156,35 +156,35 @@ extension ReadView {
     }
 
     /// Returns the elements of a list that the token may see and that pass the request's filter.
-    mutating func visible<Element: Guarded>(
+    mutating func visible<Element: ACLFilterable>(
         _ all: [Element],
         filtered filter: ([Element]) -> [Element] = { $0 }
-    ) throws(ConsulError) -> Visible<Element> {
+    ) throws(ConsulError) -> ACLFilterResult<Element> {
         let authorizer = try authorizer()
-        return shown(Visible(all, store.release, filtered: filter) { authorizer.visible($0) })
+        return shown(ACLFilterResult(all, store.release, filtered: filter) { authorizer.visible($0) })
     }
 
     /// Returns the elements of a list that the token was allowed to see when the query started.
-    mutating func visibleFromStart<Element: Guarded>(
+    mutating func visibleFromStart<Element: ACLFilterable>(
         _ all: [Element],
         filtered filter: ([Element]) -> [Element] = { $0 }
-    ) throws(ConsulError) -> Visible<Element> {
+    ) throws(ConsulError) -> ACLFilterResult<Element> {
         let authorizer = try initialAuthorizer()
-        return shown(Visible(all, store.release, filtered: filter) { authorizer.visible($0) })
+        return shown(ACLFilterResult(all, store.release, filtered: filter) { authorizer.visible($0) })
     }
 
-    private func shown<Element>(_ visible: Visible<Element>) -> Visible<Element> {
-        Visible(elements: visible.elements, hidesSome: visible.hidesSome && mentionsHidden && !isStreamed)
+    private func shown<Element>(_ visible: ACLFilterResult<Element>) -> ACLFilterResult<Element> {
+        ACLFilterResult(elements: visible.elements, isFiltered: visible.isFiltered && revealsFiltering && !isStreamed)
     }
 
     /// True if the response may reveal that ACLs have filtered its results.
-    var mentionsHidden: Bool { store.mentionsHidden(to: token) }
+    var revealsFiltering: Bool { store.revealsFiltering(to: token) }
 }
 
 extension StateStore {
     /// Returns true if responses may reveal that ACLs have filtered their results, which requires the request to have a
     /// token (`consul agent/consul/rpc.go maskResultsFilteredByACLs`).
-    func mentionsHidden(to token: String) -> Bool {
+    func revealsFiltering(to token: String) -> Bool {
         !token.isEmpty && !(token == ACLToken.anonymousSecret && release.has(.anonymousUntold))
     }
 }
@@ -202,13 +202,13 @@ extension AgentView {
 
     /// Returns the elements of a list that the token may see. The response only reveals that results were filtered if
     /// the request has a token.
-    func visible<Element: Guarded>(
+    func visible<Element: ACLFilterable>(
         _ all: [Element],
         to authorizer: Authorizer,
         filtered filter: ([Element]) -> [Element] = { $0 }
-    ) -> Visible<Element> {
-        let visible = Visible(all, agent.identity.release, filtered: filter) { authorizer.visible($0) }
-        return Visible(elements: visible.elements, hidesSome: visible.hidesSome && !token.isEmpty)
+    ) -> ACLFilterResult<Element> {
+        let visible = ACLFilterResult(all, agent.identity.release, filtered: filter) { authorizer.visible($0) }
+        return ACLFilterResult(elements: visible.elements, isFiltered: visible.isFiltered && !token.isEmpty)
     }
 
     func authorizer(for token: String) throws(ConsulError) -> Authorizer {

@@ -14,7 +14,7 @@ extension Cluster {
                 dispatch(
                     operation,
                     at: caller.agent,
-                    for: ReplyTarget(caller: caller, rewords: write.rewords)
+                    for: ReplyTarget(caller: caller, mapError: write.mapError)
                 )
             case .agent(let token, let maxWait, let run):
                 try read(as: token, maxWait, from: caller, run)
@@ -70,11 +70,11 @@ extension Cluster {
 
     /// The number of blocking queries whose clients are still waiting.
     var blockedClientCount: Int {
-        parked.memberCount - requests.abandoned.count { parked.query(of: $0) != nil }
+        parked.waiterCount - requests.abandoned.count { parked.query(of: $0) != nil }
     }
 
     private func submit(_ read: consuming Read, from caller: Caller) {
-        if let change = read.since, let error = refusal(ofMethod: change, in: read.options.datacenter) {
+        if let change = read.since, let error = unknownMethodError(ofMethod: change, in: read.options.datacenter) {
             return respond(with: error, to: caller)
         }
         if let streaming = read.streaming {
@@ -83,8 +83,8 @@ extension Cluster {
 
         var replyTarget = ReplyTarget(
             caller: caller,
-            stampsErrors: read.stampsErrors,
-            rewords: read.rewords
+            addsMetadataToErrors: read.addsMetadataToErrors,
+            mapError: read.mapError
         )
 
         if read.transport == .grpc {
@@ -106,7 +106,7 @@ extension Cluster {
 
     /// Returns the error of a server that lacks a gRPC method. An agent's gRPC connection can go to any server, even if
     /// the agent is the leader, so the simulation assumes the server with the oldest release.
-    private func refusal(ofMethod change: Change, in datacenter: String) -> ConsulError? {
+    private func unknownMethodError(ofMethod change: Change, in datacenter: String) -> ConsulError? {
         let servers = serverAgents.filter {
             $0.identity.datacenter == datacenter && links[$0.machine] != .dead
         }
@@ -122,7 +122,7 @@ extension Cluster {
 
     func accepted(_ id: RequestID, at agent: Agent) {
         requests.accept(id)
-        note(.asked(agent: agent.number))
+        record(.receivedRequest(agent: agent.number))
     }
 
     /// Cancels the request of a client that has closed or half-closed its connection.
@@ -152,7 +152,7 @@ extension Cluster {
     func leaveParked(_ id: RequestID) -> Bool {
         guard let query = parked.query(of: id) else { return false }
         cancelDeadline(of: id, in: query)
-        parked.leave(query, member: id)
+        parked.leave(query, waiter: id)
         return true
     }
 
@@ -197,41 +197,41 @@ extension Cluster {
             measure(caller)
             respond(with: reply.response(to: caller, render: render), to: caller)
         case .failure(let error):
-            let error = replyTarget.rewords?(error) ?? error
+            let error = replyTarget.mapError?(error) ?? error
             respond(
                 with: error,
-                facts: replyTarget.stampsErrors ? ReadFacts(knownLeader: false) : nil,
+                readInfo: replyTarget.addsMetadataToErrors ? ReadInfo(knownLeader: false) : nil,
                 to: caller
             )
         }
     }
 
-    func finish(_ reply: Reply, facts: ReadFacts? = nil, for replyTarget: ReplyTarget) {
+    func finish(_ reply: Reply, readInfo: ReadInfo? = nil, for replyTarget: ReplyTarget) {
         if let completion = replyTarget.completion {
-            return completion(.success(SharedReply(reply, facts: facts)))
+            return completion(.success(SharedReply(reply, readInfo: readInfo)))
         }
-        respond(with: reply, facts: facts, to: replyTarget.caller)
+        respond(with: reply, readInfo: readInfo, to: replyTarget.caller)
     }
 
     // MARK: Responding to clients
 
-    func respond(with reply: Reply, facts: ReadFacts? = nil, to caller: Caller) {
+    func respond(with reply: Reply, readInfo: ReadInfo? = nil, to caller: Caller) {
         measure(caller)
-        respond(with: render(reply, facts: facts, for: caller), to: caller)
+        respond(with: render(reply, readInfo: readInfo, for: caller), to: caller)
     }
 
-    private func render(_ reply: Reply, facts: ReadFacts?, for caller: Caller) -> Response {
-        let reply = caller.agent.bodies.written(reply, for: caller, after: &requests.lastBody)
-        var response = Stamp.response(reply, facts: facts, form: caller.form, agent: caller.agent)
+    private func render(_ reply: Reply, readInfo: ReadInfo?, for caller: Caller) -> Response {
+        let reply = caller.agent.bodies.rendered(reply, for: caller, after: &requests.lastBody)
+        var response = QueryMetadata.response(reply, readInfo: readInfo, format: caller.format, agent: caller.agent)
         response.body = requests.lastBody.share(response.body)
         return response
     }
 
-    func respond(with error: ConsulError, facts: ReadFacts? = nil, to caller: Caller) {
-        logRefusal(error, caller)
-        measure(caller, isRefused: true)
+    func respond(with error: ConsulError, readInfo: ReadInfo? = nil, to caller: Caller) {
+        logRequestError(error, caller)
+        measure(caller, isError: true)
         respond(
-            with: Stamp.refusal(error, facts: facts, form: caller.form, agent: caller.agent),
+            with: QueryMetadata.errorResponse(error, readInfo: readInfo, format: caller.format, agent: caller.agent),
             to: caller
         )
     }
@@ -251,7 +251,7 @@ extension Cluster {
         if response.body.isEmpty,
             response.status == .ok,
             response.headers[.contentType] == nil,
-            let type = caller.typeWithoutBody
+            let type = caller.emptyBodyContentType
         {
             response.headers.add(.contentType, type)
         }
@@ -261,7 +261,7 @@ extension Cluster {
 
     func respond(with response: Response, to id: RequestID, from agent: Agent) {
         requests.close(id)
-        note(.answered(agent: agent.number, status: response.status.code))
+        record(.responded(agent: agent.number, status: response.status.code))
         effects.append(.respond(id, response))
     }
 
@@ -283,7 +283,7 @@ extension Cluster {
         caller.agent.streams.append(ResponseStream(source: source, id: caller.id))
         requests.streamingAgents.insert(caller.agent.number)
         requests.close(caller.id)
-        effects.append(.begin(caller.id, Stamp.streamHead(agent: caller.agent)))
+        effects.append(.begin(caller.id, QueryMetadata.streamHead(agent: caller.agent)))
 
         if case .metrics(let read) = source {
             scheduleMetrics(of: caller.agent, for: caller.id, read)
@@ -292,7 +292,7 @@ extension Cluster {
         let agent = caller.agent
         guard let limit = agent.requests.writeTimeout else { return }
 
-        machines.later(limit, at: agent) { [unowned self] in
+        machines.runAfter(limit, at: agent) { [unowned self] in
             guard let index = agent.streams.firstIndex(where: { $0.id == caller.id }) else { return }
             agent.streams.remove(at: index)
             hangUp(caller)
@@ -305,12 +305,12 @@ extension Cluster {
         let next = Instant(nanoseconds: (now.nanoseconds / length + 1) * length)
         machines.schedule(at: next) { [unowned self] in
             guard agent.streams.contains(where: { $0.id == id }) else { return }
-            guard let piece = read() else {
+            guard let chunk = read() else {
                 agent.streams.removeAll { $0.id == id }
                 return effects.append(.end(id))
             }
 
-            effects.append(.send(id, piece))
+            effects.append(.send(id, chunk))
             scheduleMetrics(of: agent, for: id, read)
         }
     }
@@ -327,23 +327,23 @@ extension Cluster {
 
     /// Completes a relayed request. The response is nil if the server was unreachable. Does nothing if the client is no
     /// longer waiting.
-    func relayed(_ id: RequestID, _ answer: Response?) {
+    func relayed(_ id: RequestID, _ response: Response?) {
         guard let replyTarget = requests.relayed(id) else { return }
-        guard let answer else { return finish(Reply(.badGateway), for: replyTarget) }
-        var reply = Reply(answer.status, body: .bytes(answer.body, contentType: nil))
-        reply.headers = answer.headers.passedOn
+        guard let response else { return finish(Reply(.badGateway), for: replyTarget) }
+        var reply = Reply(response.status, body: .bytes(response.body, contentType: nil))
+        reply.headers = response.headers.forwardable
         finish(reply, for: replyTarget)
     }
 
     /// Handles a client's request to an agent with a gray failure.
     ///
     /// - Parameter proceed: handles the request, once the agent has stalled it for long enough.
-    func received(_ id: RequestID, at agent: Agent, _ gray: Fault.Gray, proceed: @escaping () -> Void) {
+    func received(_ id: RequestID, at agent: Agent, _ gray: Fault.Gray, completion: @escaping () -> Void) {
         switch gray {
         case .error(let text):
             let reply = Reply(.internalServerError, body: .text(text))
             respond(
-                with: Stamp.response(reply, facts: nil, form: ResponseForm(), agent: agent),
+                with: QueryMetadata.response(reply, readInfo: nil, format: ResponseFormat(), agent: agent),
                 to: id,
                 from: agent
             )
@@ -351,10 +351,10 @@ extension Cluster {
             requests.await(id, at: agent.number)
             requests.stall(id)
             guard let time else { return }
-            later(time, at: agent) { [unowned self] in
+            runAfter(time, at: agent) { [unowned self] in
                 requests.resume(id)
                 if requests.arrived(id) {
-                    proceed()
+                    completion()
                 }
             }
         }
@@ -375,18 +375,18 @@ extension Cluster {
     ) throws(ConsulError) {
         var view = view(of: caller, as: token)
         let reply = try run(&view)
-        guard let maxWait, reply.finding == .unchanged else { return respond(with: reply, to: caller) }
+        guard let maxWait, reply.changeStatus == .unchanged else { return respond(with: reply, to: caller) }
 
-        let question = ParkedQuery.Question(
+        let dedupKey = ParkedQuery.DedupKey(
             agent: caller.agent.number,
             server: -1,
             target: caller.target,
             token: token,
-            form: caller.form,
+            format: caller.format,
             minIndex: 0
         )
 
-        let query = parked.query(asking: question, .agent(as: token, run), watching: view.watch.keys)
+        let query = parked.query(matching: dedupKey, .agent(as: token, run), watching: view.watch.keys)
         join(query, replyTarget: ReplyTarget(caller: caller), wait: maxWait)
     }
 
@@ -414,26 +414,26 @@ extension Cluster {
     private func wait(
         _ caller: Caller,
         for condition: LocalWaits.Condition,
-        then proceed: @escaping () throws(ConsulError) -> Void
+        then completion: @escaping () throws(ConsulError) -> Void
     ) throws(ConsulError) {
-        let wait = LocalWaits.Wait(caller, for: condition, then: proceed)
-        if wait.isOver {
-            return try proceed()
+        let wait = LocalWaits.Wait(caller, for: condition, then: completion)
+        if wait.isSatisfied {
+            return try completion()
         }
 
         requests.await(caller.id, at: caller.agent.number)
         requests.localWaits.add(wait)
-        journal.parked(caller.id, now: caller.startedAt)
+        journal.recordParked(caller.id, now: caller.startedAt)
     }
 
     /// Resumes the requests whose wait has ended.
     func continueLocalWork() {
         while let wait = requests.localWaits.takeNext() {
             _ = requests.arrived(wait.caller.id)
-            journal.woke(wait.caller.id, .key, now: now)
+            journal.recordWake(wait.caller.id, .key, now: now)
 
             do {
-                try wait.proceed()
+                try wait.completion()
             } catch {
                 respond(with: error, to: wait.caller)
             }

@@ -11,11 +11,11 @@ extension Cluster {
         _ replyTarget: ReplyTarget
     ) {
         let replyTarget = replyTarget.completion == nil ? awaited(replyTarget) : replyTarget
-        let proceed = { [unowned self] (result: FetchResult) in
+        let completion = { [unowned self] (result: FetchResult) in
             var write = write
             write.fetched[request] = result
             // A frozen server continues when it resumes.
-            later(.zero, at: leader) { [unowned self] in
+            runAfter(.zero, at: leader) { [unowned self] in
                 run(.write(write), at: leader, server, for: replyTarget)
             }
         }
@@ -24,21 +24,21 @@ extension Cluster {
             request,
             at: leader.number,
             for: replyTarget.caller.id,
-            then: proceed
+            then: completion
         ) {
         case .new:
             effects.append(.fetch(agent: leader.number, request))
         case .joined:
             break
         case .rejected:
-            proceed(FetchResult(requestError: "Get \(GoQuote.quote(request.url)): socket: too many open files"))
+            completion(FetchResult(requestError: "Get \(GoQuote.quote(request.url)): socket: too many open files"))
         }
     }
 
     /// Resumes the writes that wait for a document. The result is ignored if no write is waiting.
     func fetched(_ request: FetchRequest, at agent: Int, _ result: FetchResult) {
-        for proceed in requests.fetches.end(request, at: agent) {
-            proceed(result)
+        for completion in requests.fetches.end(request, at: agent) {
+            completion(result)
         }
     }
 }

@@ -14,10 +14,10 @@ extension Cluster {
             }
         }
 
-        if agent.server != nil, let refusal = refusal(of: operation, at: agent, for: replyTarget) {
-            return finish(.failure(refusal), for: replyTarget)
+        if agent.server != nil, let rateLimitError = rateLimitError(of: operation, at: agent, for: replyTarget) {
+            return finish(.failure(rateLimitError), for: replyTarget)
         }
-        if let server = agent.server, canAnswerLocally(operation, at: agent, server) {
+        if let server = agent.server, canHandleLocally(operation, at: agent, server) {
             return run(operation, at: agent, server, for: replyTarget)
         }
 
@@ -25,7 +25,7 @@ extension Cluster {
         forwardRequest(ForwardedRequest(operation, at: agent, for: replyTarget, now: now))
     }
 
-    func canAnswerLocally(_ operation: Operation, at agent: Agent, _ server: Server) -> Bool {
+    func canHandleLocally(_ operation: Operation, at agent: Agent, _ server: Server) -> Bool {
         guard operation.datacenter == agent.identity.datacenter else { return false }
 
         if server.isLeader {
@@ -39,7 +39,7 @@ extension Cluster {
         }
 
         // A server that has not heard from a leader since it started does not know how stale its state is.
-        return read.allowsStale && (server.raft.silence(at: now) != nil || now < server.replayEnd)
+        return read.allowsStale && (server.raft.timeSinceLastContact(at: now) != nil || now < server.replayEnd)
     }
 
     func run(_ operation: Operation, at agent: Agent, _ server: Server, for replyTarget: ReplyTarget) {
@@ -65,12 +65,12 @@ extension Cluster {
             return failAtShutdown(request, .connectionPoolClosed)
         }
 
-        guard let server = agent.server else { return askServer(request) }
+        guard let server = agent.server else { return forwardToServer(request) }
 
         if let datacenter = request.operation.datacenter, datacenter != agent.identity.datacenter {
-            return askDatacenter(datacenter, request)
+            return forwardToDatacenter(datacenter, request)
         }
-        if canAnswerLocally(request.operation, at: agent, server) {
+        if canHandleLocally(request.operation, at: agent, server) {
             return run(request.operation, at: agent, server, for: request.replyTarget)
         }
 
@@ -85,24 +85,24 @@ extension Cluster {
             return failed(request, .leaderNotTracked)
         }
 
-        ask(target, request) { [unowned self] in failed(request, $0) }
+        forward(target, request) { [unowned self] in failed(request, $0) }
     }
 
-    private func askServer(_ request: ForwardedRequest) {
+    private func forwardToServer(_ request: ForwardedRequest) {
         let agent = request.agent
-        guard let target = serverToAsk(of: agent) else { return failed(request, .noKnownServers) }
+        guard let target = nextServer(of: agent) else { return failed(request, .noKnownServers) }
         guard agent.limits.allowsCall(at: now) else {
             agent.metrics.count(.clientRPCExceeded, at: now)
             return finish(.failure(.rpcRateExceeded), for: request.replyTarget)
         }
 
-        ask(target, request) { [unowned self] error in
+        forward(target, request) { [unowned self] error in
             agent.servers.failed(target.number)
             failed(request, error, at: target)
         }
     }
 
-    private func askDatacenter(_ datacenter: String, _ request: ForwardedRequest) {
+    private func forwardToDatacenter(_ datacenter: String, _ request: ForwardedRequest) {
         let agent = request.agent
         guard let servers = agent.remoteServers[datacenter], !servers.isEmpty else {
             return finish(.failure(.noPathToDatacenter), for: request.replyTarget)
@@ -112,21 +112,21 @@ extension Cluster {
         }
 
         agent.metrics.count(.rpcCrossDatacenter, [datacenter], at: now)
-        ask(agents[first], request) { [unowned self] error in
+        forward(agents[first], request) { [unowned self] error in
             agent.remoteServers[datacenter]?.failed(first)
             finish(.failure(error), for: request.replyTarget)
         }
     }
 
-    private func ask(
+    private func forward(
         _ target: Agent,
         _ request: ForwardedRequest,
         otherwise: @escaping (ConsulError) -> Void
     ) {
         // Consul responds from its cache immediately. If the server is able to respond, it has the same data, so we
         // call the server instead.
-        let canTell = isHeard(target, by: request.agent) && target.server?.knowsLeader == true
-        if !canTell, let known = cachedReply(to: request) {
+        let canRespond = isReachable(target, by: request.agent) && target.server?.knowsLeader == true
+        if !canRespond, let known = cachedReply(to: request) {
             return finish(.success(known), for: request.replyTarget)
         }
 
@@ -147,7 +147,7 @@ extension Cluster {
             guard request.isCurrent else { return }
             switch outcome {
             case .success: finish(outcome, for: request.replyTarget)
-            case .failure(let error): otherwise(request.operation.transport.told(error))
+            case .failure(let error): otherwise(request.operation.transport.reportedError(error))
             }
         }
     }
@@ -188,10 +188,10 @@ extension Cluster {
 
                 let replyTarget = ReplyTarget(
                     caller: caller,
-                    completion: { reply($0.map { $0.passing(release) }) }
+                    completion: { reply($0.map { $0.forwarded(release) }) }
                 )
 
-                dispatch(operation.passing(release), at: target, for: replyTarget)
+                dispatch(operation.forwarded(release), at: target, for: replyTarget)
             },
             complete: complete
         )
@@ -235,16 +235,16 @@ extension Cluster {
             return false
         }
 
-        let ceiling = firstRetryPause(of: request.agent).nanoseconds << Int64(min(request.tries - 1, 16))
+        let ceiling = firstRetryDelay(of: request.agent).nanoseconds << Int64(min(request.attempts - 1, 16))
         let least = min(request.previousWait.nanoseconds, ceiling)
         request.previousWait = .nanoseconds(least + Int64(random.retries.below(UInt64(max(1, ceiling - least)))))
-        request.tries += 1
-        keep(request, for: request.previousWait)
+        request.attempts += 1
+        scheduleRetry(request, for: request.previousWait)
         return true
     }
 
     /// Returns a sixteenth of the hold timeout, but at least a millisecond, so that time passes between retries.
-    func firstRetryPause(of agent: Agent) -> Duration {
+    func firstRetryDelay(of agent: Agent) -> Duration {
         max(agent.configuration.performance.rpcHoldTimeout / 16, .milliseconds(1))
     }
 
@@ -255,7 +255,7 @@ extension Cluster {
         return error.status == retried.status && error.message.hasSuffix(retried.message)
     }
 
-    private func keep(_ request: ForwardedRequest, for pause: Duration) {
+    private func scheduleRetry(_ request: ForwardedRequest, for pause: Duration) {
         requests.pause(request)
         machines.schedule(at: now + pause) { [unowned self] in retry(request) }
     }
@@ -274,7 +274,7 @@ extension Cluster {
         replyTarget.grpcRead = (read, tries + 1)
         let pause = random.retries.duration(upTo: .seconds(min(1 << (tries - 1), 5)))
         let agent = replyTarget.caller.agent
-        keep(ForwardedRequest(read, at: agent, for: awaited(replyTarget), now: now + pause), for: pause)
+        scheduleRetry(ForwardedRequest(read, at: agent, for: awaited(replyTarget), now: now + pause), for: pause)
         return true
     }
 
@@ -297,7 +297,7 @@ extension Cluster {
             return
         }
 
-        journal.held(caller.id, for: now - request.startedAt)
+        journal.recordHold(caller.id, for: now - request.startedAt)
         forwardRequest(request)
     }
 
@@ -337,12 +337,12 @@ extension Cluster {
         servers?.order.lazy
             .map { self.agents[$0] }
             .first { target in
-                self.isHeard(target, by: agent) && target.server?.raft.silence(at: self.now) != nil
+                self.isReachable(target, by: agent) && target.server?.raft.timeSinceLastContact(at: self.now) != nil
             }
     }
 
     /// Returns the server that a client agent calls next, or nil if it knows no servers.
-    func serverToAsk(of agent: Agent) -> Agent? {
+    func nextServer(of agent: Agent) -> Agent? {
         if agent.servers.rebalanceAt ?? now <= now {
             rebalance(&agent.servers, members: memberCount(seenBy: agent))
         }
@@ -362,7 +362,7 @@ extension Cluster {
 
     /// Returns an error if the call exceeds the server's rate limit (`limits.request_limits`), and nil otherwise. In
     /// permissive mode, the server only logs and counts such a call.
-    func refusal(of operation: Operation, at agent: Agent, for replyTarget: ReplyTarget) -> ConsulError? {
+    func rateLimitError(of operation: Operation, at agent: Agent, for replyTarget: ReplyTarget) -> ConsulError? {
         guard agent.limits.mode != .disabled else { return nil }
 
         let call = RPCSpec(operation, for: replyTarget.caller)

@@ -32,17 +32,17 @@ extension Cluster {
             return respond(from: view, to: read, caller, isHit: existing != nil)
         }
 
-        let question = ParkedQuery.Question(
+        let dedupKey = ParkedQuery.DedupKey(
             agent: agent.number,
             server: -1,
             target: caller.target,
             token: read.options.token,
-            form: caller.form,
+            format: caller.format,
             minIndex: read.options.minIndex
         )
 
-        let query = parked.query(asking: question, .view(view, read), watching: [])
-        if query.members.isEmpty {
+        let query = parked.query(matching: dedupKey, .view(view, read), watching: [])
+        if query.waiters.isEmpty {
             view.queries.removeAll { parked[$0] == nil }
             view.queries.append(query.id)
         }
@@ -57,20 +57,20 @@ extension Cluster {
     func respond(from view: MaterializedView, to read: Read, _ caller: Caller, isHit: Bool = false) {
         view.lastUsed = now
         if serverAgents.count > 1, let origin = view.latest?.origin {
-            journal.read(caller.id, upTo: origin.appliedIndex, in: read.options.datacenter, now: now)
+            journal.recordRead(caller.id, upTo: origin.appliedIndex, in: read.options.datacenter, now: now)
         }
 
-        var facts = ReadFacts(
+        var readInfo = ReadInfo(
             knownLeader: false,
             consistency: read.shownConsistency,
             backend: "streaming"
         )
 
         if read.options.useCache {
-            facts.cache = ReadFacts.CacheFacts(isHit: isHit, age: .zero)
+            readInfo.cache = ReadInfo.CacheInfo(isHit: isHit, age: .zero)
         }
 
-        respond(with: view.reply(for: caller, after: &requests.lastBody), facts: facts, to: caller)
+        respond(with: view.reply(for: caller, after: &requests.lastBody), readInfo: readInfo, to: caller)
     }
 
     /// Returns true if a query waits for the view.
@@ -117,7 +117,7 @@ extension Cluster {
     }
 
     private func apply(_ update: Subscription.Update, to view: MaterializedView) {
-        let wake: JournalWake = view.latest == nil ? .index : .key
+        let wake: JournalWakeReason = view.latest == nil ? .index : .key
         view.latest = update
         view.failures = 0
         finishQueries(of: view, wake) { view.index > $0.minIndex }
@@ -136,14 +136,14 @@ extension Cluster {
         }
 
         view.failures += 1
-        later(view.retryDelay(using: &random.streams), at: agent) { [unowned self] in
+        runAfter(view.retryDelay(using: &random.streams), at: agent) { [unowned self] in
             subscribe(view, at: agent)
         }
     }
 
     private func finishQueries(
         of view: MaterializedView,
-        _ wake: JournalWake,
+        _ wake: JournalWakeReason,
         error: ConsulError? = nil,
         where matches: (ParkedQuery) -> Bool
     ) {
@@ -158,9 +158,9 @@ extension Cluster {
             view.lastUsed = now
             parked.remove(query)
 
-            for member in query.members {
+            for member in query.waiters {
                 let caller = member.replyTarget.caller
-                journal.woke(caller.id, wake, now: now)
+                journal.recordWake(caller.id, wake, now: now)
                 machines.cancel(member.deadline)
 
                 if let error {
@@ -194,7 +194,7 @@ extension Cluster {
 
     private func scheduleExpiry(of view: MaterializedView, at agent: Agent) {
         let delay = view.lastUsed + MaterializedView.idleTimeout - now
-        view.expiry = machines.later(delay, at: agent) { [unowned self] in
+        view.expiry = machines.runAfter(delay, at: agent) { [unowned self] in
             if hasQueries(view) {
                 view.lastUsed = now
             }

@@ -5,21 +5,21 @@ extension Cluster {
     func join(_ query: ParkedQuery, replyTarget: ReplyTarget, wait: Duration) {
         let id = query.id
         let member = replyTarget.caller.id
-        let end = parked.keptDeadlines.removeValue(forKey: member) ?? now + wait
+        let end = parked.restoredDeadlines.removeValue(forKey: member) ?? now + wait
 
         // The timer belongs to the process in which the query waits, and does not fire while that is frozen.
-        let holder = agents[query.question.server < 0 ? query.question.agent : query.question.server]
+        let holder = agents[query.dedupKey.server < 0 ? query.dedupKey.agent : query.dedupKey.server]
         let deadline = machines.schedule(at: end, on: holder.machine) { [unowned self] in
             timeOut(id, member: member)
         }
         parked.join(query, replyTarget: replyTarget, deadline: deadline)
-        journal.parked(replyTarget.caller.id, now: now)
+        journal.recordParked(replyTarget.caller.id, now: now)
     }
 
     /// Returns the time after which a blocking query times out. Random jitter of up to 1/16 keeps queries from all
     /// timing out together (`consul agent/consul/rpc.go RPCQueryTimeout`).
-    func waitTime(_ asked: Duration, at agent: Agent) -> Duration {
-        let wait = agent.configuration.queries.waitTime(asked)
+    func waitTime(_ requested: Duration, at agent: Agent) -> Duration {
+        let wait = agent.configuration.queries.waitTime(requested)
         return wait + .nanoseconds(Int64(random.waits.below(UInt64(max(1, wait.nanoseconds / 16)))))
     }
 
@@ -38,7 +38,7 @@ extension Cluster {
                     continue
                 }
 
-                for query in parked.watching(touched) where query.question.server == number {
+                for query in parked.watching(touched) where query.dedupKey.server == number {
                     if parked[query.id] != nil {
                         rerun(query)
                     }
@@ -63,19 +63,19 @@ extension Cluster {
                 query.permissions = view.permissions
                 query.runs += 1
 
-                if isNews(reply, for: query) {
-                    return finish(query, with: reply, facts: (read, agent, server))
+                if shouldWake(reply, for: query) {
+                    return finish(query, with: reply, readInfo: (read, agent, server))
                 }
 
                 query.lastIndex = reply.index
                 parked.rewatch(query, keys: view.watch.keys)
             case .agent(let token, let run):
-                let agent = agents[query.question.agent]
+                let agent = agents[query.dedupKey.agent]
                 var view = AgentView(agent: agent, cluster: self, token: token, now: now)
                 let reply = try run(&view)
                 query.runs += 1
-                if reply.finding != .unchanged {
-                    return finish(query, with: reply, facts: nil)
+                if reply.changeStatus != .unchanged {
+                    return finish(query, with: reply, readInfo: nil)
                 }
                 parked.rewatch(query, keys: view.watch.keys)
             case .subscription(let stream, let read):
@@ -90,8 +90,8 @@ extension Cluster {
 
     /// Returns true if the reply must wake the callers. `.notFound` and `.unchanged` correspond to the two sentinel
     /// errors in `consul agent/blockingquery`. They also lower a requested index that was too high.
-    private func isNews(_ reply: Reply, for query: ParkedQuery) -> Bool {
-        switch reply.finding {
+    private func shouldWake(_ reply: Reply, for query: ParkedQuery) -> Bool {
+        switch reply.changeStatus {
         case .notFound:
             if query.foundNothingBefore {
                 parked.setMinIndex(max(1, reply.index), of: query)
@@ -109,34 +109,34 @@ extension Cluster {
     private func finish(
         _ query: ParkedQuery,
         with reply: Reply,
-        facts source: (Read, Agent, Server)?,
-        wake: JournalWake = .key
+        readInfo source: (Read, Agent, Server)?,
+        wake: JournalWakeReason = .key
     ) {
-        guard let first = query.members.first?.replyTarget.caller else { return }
+        guard let first = query.waiters.first?.replyTarget.caller else { return }
 
         if let (read, agent, server) = source {
-            count(reply, to: read, from: agent, askedAt: first.startedAt, times: query.members.count)
-            for member in query.members {
-                noteAge(of: server, at: agent, for: member.replyTarget.caller.id)
+            count(reply, to: read, from: agent, requestedAt: first.startedAt, times: query.waiters.count)
+            for member in query.waiters {
+                recordStaleness(of: server, at: agent, for: member.replyTarget.caller.id)
             }
         }
 
-        let facts = source.map { self.facts(of: $0.0, from: $0.1, $0.2, askedBy: first) }
-        finish(query, wake, with: .success(SharedReply(reply, facts: facts)))
+        let readInfo = source.map { self.readInfo(of: $0.0, from: $0.1, $0.2, requestedBy: first) }
+        finish(query, wake, with: .success(SharedReply(reply, readInfo: readInfo)))
     }
 
     /// Removes a parked query, and finishes the request of each of its callers.
-    private func finish(_ query: ParkedQuery, _ wake: JournalWake, with outcome: RequestOutcome) {
+    private func finish(_ query: ParkedQuery, _ wake: JournalWakeReason, with outcome: RequestOutcome) {
         parked.remove(query)
-        for member in query.members {
-            journal.woke(member.replyTarget.caller.id, wake, now: now)
+        for member in query.waiters {
+            journal.recordWake(member.replyTarget.caller.id, wake, now: now)
             machines.cancel(member.deadline)
             finish(outcome, for: member.replyTarget)
         }
     }
 
     func cancelDeadline(of id: RequestID, in query: ParkedQuery) {
-        for member in query.members where member.replyTarget.caller.id == id {
+        for member in query.waiters where member.replyTarget.caller.id == id {
             machines.cancel(member.deadline)
         }
     }
@@ -145,13 +145,13 @@ extension Cluster {
     /// the query again, so the response also has the index of the last run.
     private func timeOut(_ id: ParkedQuery.ID, member: RequestID) {
         guard let query = parked[id],
-            let replyTarget = query.members.first(where: { $0.replyTarget.caller.id == member })?.replyTarget
+            let replyTarget = query.waiters.first(where: { $0.replyTarget.caller.id == member })?.replyTarget
         else {
             return
         }
 
-        parked.leave(query, member: member)
-        journal.woke(member, .timeout, now: now)
+        parked.leave(query, waiter: member)
+        journal.recordWake(member, .timeout, now: now)
 
         do {
             switch query.source {
@@ -185,7 +185,7 @@ extension Cluster {
     ///
     /// - Returns: A closure that ends the queries. The state may change before it is called.
     func abandonQueries(on agent: Agent) -> () -> Void {
-        let queries = parked.all.filter { $0.question.server == agent.number }
+        let queries = parked.all.filter { $0.dedupKey.server == agent.number }
         let replies = queries.map { lastReply(to: $0) }
         return { [unowned self] in
             for (query, last) in zip(queries, replies) where parked[query.id] != nil {
@@ -193,7 +193,7 @@ extension Cluster {
                     rerun(query)
                     continue
                 }
-                finish(query, with: reply, facts: source, wake: .abandoned)
+                finish(query, with: reply, readInfo: source, wake: .abandoned)
             }
         }
     }
@@ -225,7 +225,7 @@ extension Cluster {
 
     /// How far the cluster may run ahead of a running clock, so that clients need not wait for calls between agents.
     /// The lead does not accumulate across requests, because TTLs would otherwise expire early under load.
-    static let longestLead = Duration.milliseconds(1)
+    static let maxClockLead = Duration.milliseconds(1)
 
     /// Advances the time until all client requests have a response or cannot make progress, but not beyond `end`.
     ///
@@ -239,19 +239,19 @@ extension Cluster {
     /// Returns the time to which `settleRequests` would advance first; nil if it has nothing to do.
     func nextStepOfRequests(upTo end: Instant, includingDelays: Bool = false) -> Instant? {
         guard let next = machines.nextDeadline, next <= end else { return nil }
-        if requests.hasClientAwaitingRetry(where: findsLeader) {
+        if requests.hasClientAwaitingRetry(where: canReachLeader) {
             return next
         }
         guard machines.messageCount > 0 || includingDelays else { return nil }
-        return isRequestMoving(includingDelays: includingDelays) ? next : nil
+        return canRequestProgress(includingDelays: includingDelays) ? next : nil
     }
 
     /// Returns true if an agent can reach a leader, or a candidate whose votes are in transit. In that case a retry
     /// succeeds after a short delay, without waiting for a fault to end.
-    private func findsLeader(_ agent: Agent) -> Bool {
+    private func canReachLeader(_ agent: Agent) -> Bool {
         serverAgents.contains { server in
             guard server.identity.datacenter == agent.identity.datacenter,
-                isHeard(server, by: agent)
+                isReachable(server, by: agent)
             else {
                 return false
             }
@@ -263,7 +263,7 @@ extension Cluster {
     /// blocking query, a cut link or a server outside the simulation.
     ///
     /// - Parameter includingDelays: true to count requests that wait for a retry or a network timeout, too.
-    private func isRequestMoving(includingDelays: Bool) -> Bool {
+    private func canRequestProgress(includingDelays: Bool) -> Bool {
         if let arrival = requests.lastStreamArrival, now < arrival {
             return true
         }
@@ -271,7 +271,7 @@ extension Cluster {
             return true
         }
 
-        var moving = requests.open.count - parked.memberCount
+        var moving = requests.open.count - parked.waiterCount
         if !includingDelays {
             moving -= requests.pausedClients + rpc.stuckClientCalls
             for (agent, waits) in requests.localWaits.byAgent where isSyncStuck(of: agents[agent]) {

@@ -40,7 +40,7 @@ extension Cluster {
 
                 guard now < limit else { throw .notReadyForConsistentReads }
 
-                let pause = firstRetryPause(of: agent)
+                let pause = firstRetryDelay(of: agent)
                 resumeRequest(after: pause, at: agent) { [unowned self] in
                     confirm(read, on: agent, server, for: replyTarget, until: limit)
                 }
@@ -68,27 +68,27 @@ extension Cluster {
         }
 
         guard read.options.blocks,
-            reply.finding != .stateUnread,
+            reply.changeStatus != .stateUnread,
             max(1, reply.index) <= read.options.minIndex
         else {
             return finish(read, with: reply, from: agent, server, for: replyTarget)
         }
 
         let caller = replyTarget.caller
-        let question = ParkedQuery.Question(
+        let dedupKey = ParkedQuery.DedupKey(
             agent: caller.agent.number,
             server: agent.number,
             target: caller.target + read.bodyKey,
             token: read.options.token,
-            form: caller.form,
+            format: caller.format,
             minIndex: read.options.minIndex
         )
 
         let query = parked.query(
-            asking: question,
+            matching: dedupKey,
             .read(read, on: agent, server),
             permissions: view.permissions,
-            foundNothing: reply.finding == .notFound,
+            foundNothing: reply.changeStatus == .notFound,
             watching: view.watch.keys
         )
 
@@ -138,7 +138,7 @@ extension Cluster {
             now: now,
             knowsLeader: server.knowsLeader,
             lastContact: server.lastContact(at: now),
-            oldestOnTheWay: read.oldestOnTheWay
+            oldestHopRelease: read.oldestHopRelease
         )
     }
 
@@ -149,12 +149,12 @@ extension Cluster {
         _ server: Server,
         for replyTarget: ReplyTarget
     ) {
-        count(reply, to: read, from: agent, askedAt: replyTarget.caller.startedAt)
-        noteAge(of: server, at: agent, for: replyTarget.caller.id)
+        count(reply, to: read, from: agent, requestedAt: replyTarget.caller.startedAt)
+        recordStaleness(of: server, at: agent, for: replyTarget.caller.id)
         var reply = reply
 
         // With ACLs, the body also depends on the token, whose permissions can expire.
-        let isRestricted = agent.requests.acl.isEnabled || read.options.token.first == Authorizer.blindMark
+        let isRestricted = agent.requests.acl.isEnabled || read.options.token.first == Authorizer.denyReadsPrefix
         // Servers of other releases may return a different response at the same index.
         let hasOwnRelease = server.store.release == replyTarget.caller.agent.identity.release
         if read.hasStableBody, !isRestricted, hasOwnRelease {
@@ -169,25 +169,25 @@ extension Cluster {
         }
 
         let caller = replyTarget.caller
-        guard !read.isPlain else { return finish(reply, for: replyTarget) }
+        guard !read.omitsIndexHeaders else { return finish(reply, for: replyTarget) }
 
-        var facts = facts(of: read, from: agent, server, askedBy: caller)
-        if reply.finding == .stateUnread {
-            facts.knownLeader = false
-            facts.lastContact = .zero
+        var readInfo = readInfo(of: read, from: agent, server, requestedBy: caller)
+        if reply.changeStatus == .stateUnread {
+            readInfo.knownLeader = false
+            readInfo.lastContact = .zero
         }
 
-        guard facts.cache != nil else { return finish(reply, facts: facts, for: replyTarget) }
+        guard readInfo.cache != nil else { return finish(reply, readInfo: readInfo, for: replyTarget) }
 
-        let shared = SharedReply(reply, facts: facts)
-        caller.agent.cache.keep(shared, to: read, by: caller, at: now)
+        let shared = SharedReply(reply, readInfo: readInfo)
+        caller.agent.cache.store(shared, to: read, by: caller, at: now)
         finish(.success(shared), for: replyTarget)
     }
 
     /// Records in the journal how stale the data is that a request reads. A single server's data is never stale.
-    func noteAge(of server: Server, at agent: Agent, for id: RequestID) {
+    func recordStaleness(of server: Server, at agent: Agent, for id: RequestID) {
         guard serverAgents.count > 1 else { return }
-        journal.read(id, upTo: server.lastApplied, in: agent.identity.datacenter, now: now)
+        journal.recordRead(id, upTo: server.lastApplied, in: agent.identity.datacenter, now: now)
     }
 
     /// Returns true if a stale response is older than the client allows, so that the leader must handle the read
@@ -203,14 +203,14 @@ extension Cluster {
         return server.lastContact(at: now) > read.options.maxStale
     }
 
-    func facts(of read: Read, from agent: Agent, _ server: Server, askedBy caller: Caller) -> ReadFacts {
-        var facts = ReadFacts(
+    func readInfo(of read: Read, from agent: Agent, _ server: Server, requestedBy caller: Caller) -> ReadInfo {
+        var readInfo = ReadInfo(
             knownLeader: server.knowsLeader || now < server.replayEnd,
             lastContact: server.lastContact(at: now)
         )
 
-        facts.consistency = read.shownConsistency
-        guard read.usesCache, let type = read.cacheType else { return facts }
+        readInfo.consistency = read.shownConsistency
+        guard read.usesCache, let type = read.cacheType else { return readInfo }
 
         let cached = caller.agent.cache.touch(read, by: caller, at: now)
         if !cached.isHit && read.isQuery {
@@ -218,8 +218,8 @@ extension Cluster {
         }
 
         countCached(type, isHit: cached.isHit, at: caller.agent)
-        facts.cache = cached
-        return facts
+        readInfo.cache = cached
+        return readInfo
     }
 
     /// Returns the agent's cached reply for a request that no server can handle. Replies that age in the cache are only
@@ -235,9 +235,9 @@ extension Cluster {
             return nil
         }
 
-        var facts = known.facts
-        facts?.cache = request.agent.cache.touch(read, by: request.replyTarget.caller, at: now)
-        return SharedReply(known.reply, facts: facts)
+        var readInfo = known.readInfo
+        readInfo?.cache = request.agent.cache.touch(read, by: request.replyTarget.caller, at: now)
+        return SharedReply(known.reply, readInfo: readInfo)
     }
 
     // MARK: Writes: the leader prepares them, appends them to the log, and responds once they are applied

@@ -2,7 +2,7 @@
 
 /// Counts and times requests.
 extension Cluster {
-    func measure(_ caller: Caller, isRefused: Bool = false) {
+    func measure(_ caller: Caller, isError: Bool = false) {
         let agent = caller.agent
         let isRead = caller.client.map { $0.method == .get || $0.method == .head } ?? true
 
@@ -11,7 +11,7 @@ extension Cluster {
         if let call = caller.catalogCall {
             // Consul does not count errors of requests that list nodes.
             let name = call == "catalog_connect_service_nodes" ? "catalog_service_nodes" : call
-            if !isRefused {
+            if !isError {
                 agent.metrics.count(.clientAPISuccess, [name, agent.identity.nodeName], at: now)
             } else if name != "catalog_nodes" {
                 agent.metrics.count(.clientAPIError, [name, agent.identity.nodeName], at: now)
@@ -24,7 +24,7 @@ extension Cluster {
     /// Counts and times a read that a server has executed.
     ///
     /// - Parameter times: the number of callers that share the read.
-    func count(_ reply: Reply, to read: Read, from agent: Agent, askedAt start: Instant, times: Int = 1) {
+    func count(_ reply: Reply, to read: Read, from agent: Agent, requestedAt start: Instant, times: Int = 1) {
         if let metric = read.metric {
             agent.metrics.measure(metric, since: start, at: now)
         }
@@ -61,7 +61,7 @@ extension Cluster {
     }
 
     func logFinished(_ caller: Caller) {
-        guard let client = caller.client, wantsDebugging(caller.agent) else { return }
+        guard let client = caller.client, isDebugLoggingEnabled(caller.agent) else { return }
         let latency = AgentLog.Line.Value(
             name: "latency",
             text: GoDuration.format(now - caller.startedAt)
@@ -69,7 +69,7 @@ extension Cluster {
         log(.debug, line("Request finished", of: caller, client, latency), of: caller.agent)
     }
 
-    func logRefusal(_ error: ConsulError, _ caller: Caller) {
+    func logRequestError(_ error: ConsulError, _ caller: Caller) {
         guard caller.agent.configuration.isObserved else { return }
         guard let client = caller.client else { return }
         let reason = AgentLog.Line.Value(name: "error", text: error.message)
@@ -97,7 +97,7 @@ extension Cluster {
     }
 
     /// Returns true if debug lines are logged or streamed. Formatting one often costs more than the request itself.
-    private func wantsDebugging(_ agent: Agent) -> Bool {
+    private func isDebugLoggingEnabled(_ agent: Agent) -> Bool {
         if agent.requests.logsEachRequest {
             return true
         }

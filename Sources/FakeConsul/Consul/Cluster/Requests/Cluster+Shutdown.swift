@@ -32,9 +32,9 @@ extension Cluster {
     /// Drops the queries of a server's own clients that go through its cache. The cache is closed first, and never
     /// responds.
     private func dropCachedQueries(of agent: Agent) {
-        for query in parked.received(by: agent.number) where query.question.server == agent.number {
+        for query in parked.received(by: agent.number) where query.dedupKey.server == agent.number {
             guard case .read(let read, _, _) = query.source, read.usesCache else { continue }
-            for member in query.members where member.replyTarget.caller.isClient {
+            for member in query.waiters where member.replyTarget.caller.isClient {
                 let id = member.replyTarget.caller.id
                 leaveParked(id)
                 drop(id)

@@ -115,7 +115,7 @@ extension Cluster {
             return subscription.receive(.failure(error))
         }
         let delay = subscription.retryDelay(using: &random.streams)
-        later(delay, at: subscription.agent) { [unowned self] in attempt(subscription) }
+        runAfter(delay, at: subscription.agent) { [unowned self] in attempt(subscription) }
     }
 
     private func close(_ stream: SubscriptionStream) {
@@ -146,7 +146,7 @@ extension Cluster {
         switch stream.server.faults.gray {
         case nil: start(stream)
         case .error(let text)?: send(.failure(.internal(text)), on: stream)
-        case .stall(let time?)?: later(time, at: stream.server) { [unowned self] in start(stream) }
+        case .stall(let time?)?: runAfter(time, at: stream.server) { [unowned self] in start(stream) }
         case .stall(nil)?: stream.isStalled = true
         }
     }
@@ -156,7 +156,7 @@ extension Cluster {
         for agent in agents {
             for stream in agent.streamConnections.streams where stream.server === server && stream.isStalled {
                 stream.isStalled = false
-                later(.zero, at: server) { [unowned self] in accept(stream) }
+                runAfter(.zero, at: server) { [unowned self] in accept(stream) }
             }
         }
     }
@@ -173,17 +173,17 @@ extension Cluster {
         let release = server.identity.release
         var read = subscription.read
         if release < subscription.agent.identity.release {
-            read.oldestOnTheWay = min(release, read.oldestOnTheWay ?? release)
+            read.oldestHopRelease = min(release, read.oldestHopRelease ?? release)
         }
 
-        let caller = Caller.itself(
+        let caller = Caller.internalCaller(
             subscription.agent,
             id: requests.takeInternalID(),
             purpose: "subscribe",
             at: now
         )
 
-        if let error = refusal(of: .read(read), at: server, for: ReplyTarget(caller: caller)) {
+        if let error = rateLimitError(of: .read(read), at: server, for: ReplyTarget(caller: caller)) {
             return send(.failure(error), on: stream)
         }
 
@@ -216,10 +216,10 @@ extension Cluster {
         else {
             return
         }
-        guard canAnswerLocally(.read(read), at: agent, server) else {
+        guard canHandleLocally(.read(read), at: agent, server) else {
             guard now < limit else { return send(.failure(.noClusterLeader), on: stream) }
-            let pause = firstRetryPause(of: agent)
-            return later(pause, at: agent) { [unowned self] in
+            let pause = firstRetryDelay(of: agent)
+            return runAfter(pause, at: agent) { [unowned self] in
                 startPublishing(read, to: stream, until: limit)
             }
         }
@@ -284,7 +284,7 @@ extension Cluster {
         case .success(var update):
             let release = stream.server.identity.release
             if release < agent.identity.release {
-                update.reply.oldestOnTheWay = min(release, update.reply.oldestOnTheWay ?? release)
+                update.reply.oldestHopRelease = min(release, update.reply.oldestHopRelease ?? release)
                 event = .success(update)
             }
         case .failure:
@@ -330,7 +330,7 @@ extension Cluster {
         _ arrived: @escaping () -> Void
     ) {
         let isAwaited = stream.subscription?.view.map { $0.latest == nil || hasQueries($0) } ?? false
-        if isAwaited || delay <= Self.longestLead {
+        if isAwaited || delay <= Self.maxClockLead {
             requests.expectStreamMessage(at: now + delay)
         }
         machines.send(to: agent.machine, after: delay, arrived)
@@ -339,7 +339,7 @@ extension Cluster {
     // MARK: Changes of links and processes
 
     /// Checks all streams after a change of links, or those of an agent whose process has changed.
-    func reviewStreams(at changed: Agent?) {
+    func checkStreams(at changed: Agent?) {
         if let changed, !changed.identity.isServer {
             for stream in changed.streamConnections.streams {
                 review(stream, of: changed)
@@ -380,7 +380,7 @@ extension Cluster {
         let pause = random.streams.duration(
             upTo: min(
                 now - keepAlive.silentSince,
-                RPCNetwork.retransmissionPause
+                RPCNetwork.maxRetransmissionDelay
             )
         )
 

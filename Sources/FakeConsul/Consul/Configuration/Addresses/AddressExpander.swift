@@ -77,8 +77,8 @@ struct AddressExpander {
     }
 
     /// Expands the templates in the strings. A template with several results expands to several strings.
-    func texts(_ name: String, _ texts: [String]) -> [String] {
-        texts.flatMap { text -> [String] in
+    func expandAll(_ name: String, _ expandAll: [String]) -> [String] {
+        expandAll.flatMap { text -> [String] in
             guard let expanded = expand(name, text) else { return [] }
             return expanded.hasSameBytes(as: text) ? [text] : words(expanded)
         }

@@ -6,7 +6,7 @@ extension AddressFunctions {
     /// - Parameter mode: `include` for the addresses that match, `exclude` for the others.
     func filtered(
         _ addresses: [InterfaceAddress],
-        _ word: String,
+        _ mode: String,
         _ selector: String,
         _ value: String
     ) throws(FormatError) -> [InterfaceAddress] {
@@ -59,10 +59,10 @@ extension AddressFunctions {
             }
             matches = { types.contains("ip") || types.contains($0.isV4 ? "ipv4" : "ipv6") }
         default:
-            throw FormatError("invalid \(word) selector \(GoQuote.quote(selector))")
+            throw FormatError("invalid \(mode) selector \(GoQuote.quote(selector))")
         }
 
-        return addresses.filter { matches($0) == (word == "include") }
+        return addresses.filter { matches($0) == (mode == "include") }
     }
 
     private func expression(
@@ -91,7 +91,7 @@ extension AddressFunctions {
             let name = String(part)
             let flag = Self.interfaceFlags[name]
             let kind = Self.kinds[name]
-            try refuse(
+            try reject(
                 if: flag == nil && kind == nil,
                 "unknown interface flag: \(AddressTemplate.quoted(name))"
             )
@@ -206,7 +206,7 @@ extension AddressFunctions {
         by selector: String
     ) throws(FormatError) -> [InterfaceAddress] {
         let isByName = selector.lowercased() == "name"
-        try refuse(
+        try reject(
             if: !isByName && selector.lowercased() != "address",
             "unsupported unique constraint \(AddressTemplate.quoted(selector))"
         )

@@ -45,13 +45,13 @@ struct AddressFunctions {
         case "GetDefaultInterfaces":
             return .addresses(all.filter { $0.interface == interfaces.defaultInterface })
         case "GetPrivateInterfaces":
-            return .addresses(try outward(all, "include"))
+            return .addresses(try routable(all, "include"))
         case "GetPublicInterfaces":
-            return .addresses(try outward(all, "exclude"))
+            return .addresses(try routable(all, "exclude"))
         case "GetPrivateIP":
-            return ips(try outward(all, "include").prefix(1))
+            return ips(try routable(all, "include").prefix(1))
         case "GetPublicIP":
-            return ips(try outward(all, "exclude").prefix(1))
+            return ips(try routable(all, "exclude").prefix(1))
         case "GetPrivateIPs":
             let found = try filtered(try sorted(all, by: "type,size"), "include", "rfc", "6890")
             return ips(found.filter { !KnownNetworks.isNotForwardable($0.network) })
@@ -64,16 +64,16 @@ struct AddressFunctions {
     /// interface comes first.
     ///
     /// - Parameter mode: `include` for private addresses (RFC 6890), `exclude` for public ones.
-    private func outward(
+    private func routable(
         _ addresses: [InterfaceAddress],
-        _ word: String
+        _ mode: String
     ) throws(FormatError) -> [InterfaceAddress] {
         let forwardable = try filtered(addresses, "include", "flags", "forwardable")
         let ordered = try sorted(
             try filtered(forwardable, "include", "flags", "up"),
             by: "default,type,size"
         )
-        return try filtered(ordered, word, "rfc", "6890")
+        return try filtered(ordered, mode, "rfc", "6890")
     }
 
     private func ips(_ addresses: some Collection<InterfaceAddress>) -> Value {
@@ -110,7 +110,7 @@ struct AddressFunctions {
         case "offset":
             let number = try arguments.number(0)
             let addresses = try arguments.addresses(2)
-            try refuse(
+            try reject(
                 if: number.magnitude > addresses.count,
                 "unable to seek past the end of the interface array: offset (\(number.magnitude)) exceeds "
                     + "the number of interfaces (\(addresses.count))"
@@ -138,7 +138,7 @@ struct AddressFunctions {
         let values: [Value]
 
         func expect(_ count: Int) throws(FormatError) {
-            try refuse(
+            try reject(
                 if: values.count != count,
                 "wrong number of args for \(name): want \(count) got \(values.count)"
             )

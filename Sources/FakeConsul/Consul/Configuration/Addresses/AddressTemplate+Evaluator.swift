@@ -30,11 +30,11 @@ extension AddressTemplate {
 
         private mutating func countStep() throws(FormatError) {
             steps += 1
-            try refuse(if: steps > Self.maxSteps, "the template needs more than \(Self.maxSteps) steps")
+            try reject(if: steps > Self.maxSteps, "the template needs more than \(Self.maxSteps) steps")
         }
 
         static func checkSize(of text: String) throws(FormatError) {
-            try refuse(
+            try reject(
                 if: text.utf8.count > maxTextSize,
                 "the template produces more than \(maxTextSize) bytes"
             )
@@ -103,7 +103,7 @@ extension AddressTemplate {
             case .addresses(let addresses):
                 return AnyCollection(addresses.map(Value.address))
             case .number(let count):
-                try refuse(
+                try reject(
                     if: variableCount > 1,
                     "can't use \(count) to iterate over more than one variable"
                 )
@@ -162,7 +162,7 @@ extension AddressTemplate {
                         dot: dot
                     )
                 } else {
-                    try refuse(
+                    try reject(
                         if: command.count > 1 || piped != nil,
                         "can't give argument to non-function"
                     )

@@ -87,9 +87,9 @@ extension AddressTemplate {
                 position += 1
             }
 
-            try refuse(if: position == text.count, "unclosed comment")
+            try reject(if: position == text.count, "unclosed comment")
             position += 2
-            try refuse(if: !atEnd(), "comment ends before closing delimiter")
+            try reject(if: !atEnd(), "comment ends before closing delimiter")
             try closeAction()
         }
 
@@ -100,7 +100,7 @@ extension AddressTemplate {
 
             for (word, node) in [("break", Node.break), ("continue", Node.continue)] where take(keyword: word) {
                 try closeAction()
-                try refuse(if: openRanges == 0, "{{\(word)}} outside {{range}}")
+                try reject(if: openRanges == 0, "{{\(word)}} outside {{range}}")
                 return node
             }
 
@@ -125,7 +125,7 @@ extension AddressTemplate {
                 openRanges -= 1
             }
 
-            try refuse(if: terminator == .endOfFile, "unexpected EOF")
+            try reject(if: terminator == .endOfFile, "unexpected EOF")
             let otherwise = terminator == .else ? try readElse(of: keyword, depth: depth) : []
             return .control(keyword, pipeline, body: body, otherwise: otherwise)
         }
@@ -139,13 +139,13 @@ extension AddressTemplate {
 
             try closeAction()
             let (nodes, terminator) = try readList(depth: depth)
-            try refuse(if: terminator == .endOfFile, "unexpected EOF")
-            try refuse(if: terminator == .else, "expected end; found {{else}}")
+            try reject(if: terminator == .endOfFile, "unexpected EOF")
+            try reject(if: terminator == .else, "expected end; found {{else}}")
             return nodes
         }
 
         private mutating func closeAction() throws(FormatError) {
-            try refuse(if: !atEnd(), "unclosed action")
+            try reject(if: !atEnd(), "unclosed action")
             trimsNext = starts(with: "-")
             position += trimsNext ? 3 : 2
         }
@@ -163,16 +163,16 @@ extension AddressTemplate {
             of context: String,
             depth: Int
         ) throws(FormatError) -> Pipeline {
-            try refuse(if: depth >= Self.maxDepth, "max expression depth exceeded")
+            try reject(if: depth >= Self.maxDepth, "max expression depth exceeded")
             var pipeline = try readDeclaration(of: context)
             while true {
                 var command: [Operand] = []
                 while !atEnd(), !starts(with: "|"), !starts(with: ")") {
-                    try refuse(if: position == text.count, "unclosed action")
+                    try reject(if: position == text.count, "unclosed action")
                     command.append(try readOperand(depth: depth))
                 }
 
-                try refuse(if: command.isEmpty, "missing value for \(context)")
+                try reject(if: command.isEmpty, "missing value for \(context)")
                 pipeline.commands.append(command)
                 guard starts(with: "|") else { return pipeline }
                 position += 1
@@ -189,10 +189,10 @@ extension AddressTemplate {
             skipSpaces()
 
             if starts(with: ",") {
-                try refuse(if: context != Keyword.range.rawValue, "too many declarations in \(context)")
+                try reject(if: context != Keyword.range.rawValue, "too many declarations in \(context)")
                 position += 1
                 skipSpaces()
-                try refuse(if: !starts(with: "$"), "range can only initialize variables")
+                try reject(if: !starts(with: "$"), "range can only initialize variables")
                 names.append(readVariableName())
                 skipSpaces()
             }
@@ -205,7 +205,7 @@ extension AddressTemplate {
 
             position += isAssignment ? 1 : 2
             variables += names
-            try refuse(if: variables.count > Self.maxVariables, "too many variables")
+            try reject(if: variables.count > Self.maxVariables, "too many variables")
             return Pipeline(variables: names, isAssignment: isAssignment)
         }
 
@@ -234,12 +234,12 @@ extension AddressTemplate {
             case UInt8(ascii: "("):
                 position += 1
                 let inner = try readPipeline(of: "parenthesized pipeline", depth: depth + 1)
-                try refuse(if: !starts(with: ")"), "unclosed left paren")
+                try reject(if: !starts(with: ")"), "unclosed left paren")
                 position += 1
                 return .pipeline(inner)
             case UInt8(ascii: "$"):
                 let name = readVariableName()
-                try refuse(if: !variables.contains(name), "undefined variable \(GoQuote.quote(name))")
+                try reject(if: !variables.contains(name), "undefined variable \(GoQuote.quote(name))")
                 return .variable(name)
             case UInt8(ascii: "."):
                 if !isAtField {
@@ -256,11 +256,11 @@ extension AddressTemplate {
             position += 1
 
             while position < text.count, text[position] != UInt8(ascii: "\"") {
-                try refuse(if: text[position] == UInt8(ascii: "\n"), "unterminated quoted string")
+                try reject(if: text[position] == UInt8(ascii: "\n"), "unterminated quoted string")
                 position += text[position] == UInt8(ascii: "\\") ? 2 : 1
             }
 
-            try refuse(if: position >= text.count, "unterminated quoted string")
+            try reject(if: position >= text.count, "unterminated quoted string")
             position += 1
             guard let bytes = GoQuote.unquote(text[start..<position]) else {
                 throw FormatError("invalid syntax")
@@ -287,14 +287,14 @@ extension AddressTemplate {
 
             let word = readName()
             let character = String(decoding: [first], as: UTF8.self)
-            try refuse(if: word.isEmpty, "unexpected \(GoQuote.quote(character)) in command")
+            try reject(if: word.isEmpty, "unexpected \(GoQuote.quote(character)) in command")
 
             if let flag = Bool(word) {
                 return .literal(.bool(flag))
             }
 
             let isKnown = AddressFunctions.names.contains(word) || TemplateBuiltins.names.contains(word)
-            try refuse(if: !isKnown, "function \(GoQuote.quote(word)) not defined")
+            try reject(if: !isKnown, "function \(GoQuote.quote(word)) not defined")
             return .function(word)
         }
 

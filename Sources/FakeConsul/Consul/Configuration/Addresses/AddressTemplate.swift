@@ -14,16 +14,16 @@ enum AddressTemplate {
         do {
             nodes = try parser.parse()
         } catch {
-            let place = "template: sockaddr.Parse:\(parser.line)"
-            throw FormatError("unable to parse template \(quoted(text)): \(place): \(error.message)")
+            let location = "template: sockaddr.Parse:\(parser.line)"
+            throw FormatError("unable to parse template \(quoted(text)): \(location): \(error.message)")
         }
 
         var evaluator = Evaluator(interfaces: interfaces)
         do {
             return try evaluator.output(of: nodes)
         } catch {
-            let place = "template: sockaddr.Parse:1: executing \"sockaddr.Parse\""
-            throw FormatError("unable to execute sockaddr input \(quoted(text)): \(place): \(error.message)")
+            let location = "template: sockaddr.Parse:1: executing \"sockaddr.Parse\""
+            throw FormatError("unable to execute sockaddr input \(quoted(text)): \(location): \(error.message)")
         }
     }
 

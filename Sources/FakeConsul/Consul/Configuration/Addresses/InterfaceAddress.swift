@@ -28,8 +28,8 @@ struct NetworkInterfaces: Sendable {
     /// others (ipaddr.GetPrivateIPv4).
     var privateV4: [IPAddress] {
         let active = addresses.filter { $0.flags.contains(.up) }
-        let outward = active.filter { !$0.flags.contains(.loopback) }
-        return (outward.isEmpty ? active : outward).map(\.address).filter {
+        let nonLoopback = active.filter { !$0.flags.contains(.loopback) }
+        return (nonLoopback.isEmpty ? active : nonLoopback).map(\.address).filter {
             $0.v4 != nil && KnownNetworks.isPrivate($0)
         }
     }
@@ -118,7 +118,7 @@ extension InterfaceAddress {
         let kind = operation.lowercased()
         switch kind {
         case "address", "network":
-            try refuse(
+            try reject(
                 if: !value.hasPrefix("+") && !value.hasPrefix("-"),
                 "sign (+/-) is required for operation \(quoted)"
             )
@@ -144,7 +144,7 @@ extension InterfaceAddress {
             )
         case "mask":
             guard let size = UInt32(value) else { throw FormatError(unreadable) }
-            try refuse(
+            try reject(
                 if: size > 32,
                 "parameter for operation \(quoted) on ipv4 addresses must be between 0 and 32"
             )

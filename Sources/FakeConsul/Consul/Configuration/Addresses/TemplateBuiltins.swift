@@ -13,13 +13,13 @@ enum TemplateBuiltins {
         let count = arguments.count
         switch name {
         case "not", "len":
-            try refuse(if: count != 1, "wrong number of args for \(name): want 1 got \(count)")
+            try reject(if: count != 1, "wrong number of args for \(name): want 1 got \(count)")
         case "ne", "lt", "le", "gt", "ge":
-            try refuse(if: count != 2, "wrong number of args for \(name): want 2 got \(count)")
+            try reject(if: count != 2, "wrong number of args for \(name): want 2 got \(count)")
         case "print", "println":
             break
         default:
-            try refuse(if: count == 0, "wrong number of args for \(name): want at least 1 got 0")
+            try reject(if: count == 0, "wrong number of args for \(name): want at least 1 got 0")
         }
 
         do throws(FormatError) {
@@ -36,7 +36,7 @@ enum TemplateBuiltins {
         case "not":
             return .bool(!arguments[0].isTrue)
         case "eq":
-            try refuse(if: arguments.count == 1, "missing argument for comparison")
+            try reject(if: arguments.count == 1, "missing argument for comparison")
             for other in arguments.dropFirst() where try areEqual(arguments[0], other) {
                 return .bool(true)
             }
@@ -109,7 +109,7 @@ enum TemplateBuiltins {
         guard case .number(let number) = index else {
             throw FormatError("cannot index slice/array with type \(index.typeName)")
         }
-        try refuse(if: number < 0 || number > limit, "index out of range: \(number)")
+        try reject(if: number < 0 || number > limit, "index out of range: \(number)")
         return number
     }
 
@@ -126,14 +126,14 @@ enum TemplateBuiltins {
     }
 
     private static func slice(_ value: Value, _ indexes: [Value]) throws(FormatError) -> Value {
-        try refuse(if: indexes.count > 2, "too many slice indexes: \(indexes.count)")
+        try reject(if: indexes.count > 2, "too many slice indexes: \(indexes.count)")
         guard let count = try? length(of: value) else {
             throw FormatError("can't slice item of type \(value.typeName)")
         }
 
         let start = indexes.isEmpty ? 0 : try position(indexes[0], upTo: count)
         let end = indexes.count < 2 ? count : try position(indexes[1], upTo: count)
-        try refuse(if: start > end, "invalid slice index: \(start) > \(end)")
+        try reject(if: start > end, "invalid slice index: \(start) > \(end)")
 
         if case .addresses(let addresses) = value {
             return .addresses(Array(addresses[start..<end]))
@@ -191,7 +191,7 @@ enum TemplateBuiltins {
             try AddressTemplate.Evaluator.checkSize(of: text)
         }
 
-        try refuse(if: !values.isEmpty, "the format must have a matching %v, %s or %d for each value")
+        try reject(if: !values.isEmpty, "the format must have a matching %v, %s or %d for each value")
         return text
     }
 

@@ -10,7 +10,7 @@ package struct ClientConfigEntry {
     /// Returns the kinds that the client supports. They include Consul Enterprise's kinds, but not `bound-api-gateway`,
     /// which only Consul itself writes.
     package static func kinds(_ release: ConsulRelease) -> [String] {
-        ConfigKind.all(release).filter { $0 != .boundAPIGateway }.map(\.rawValue) + ConfigKind.ofEnterprise(release)
+        ConfigKind.all(release).filter { $0 != .boundAPIGateway }.map(\.rawValue) + ConfigKind.enterpriseKinds(release)
     }
 
     /// Parses an entry from the contents of an HCL or JSON file.
@@ -25,19 +25,19 @@ package struct ClientConfigEntry {
         var unused: [String] = []
         // HCL turns every block into a list with one element.
         let options = LooseObjectReader.Options(readsIntegers: isHCL, release: release)
-        try self.init(FreeForm.unwrappingSingletons(.array([document])), options, &unused)
-        let refusals =
+        try self.init(OpaqueConfig.unwrappingSingletons(.array([document])), options, &unused)
+        let errors =
             unused
             .filter { $0.lowercased() != "kind" }
             .map { "invalid config key \(GoQuote.quote($0))" }
 
-        try refuse(if: !refusals.isEmpty, GoMultiError.text(refusals))
+        try reject(if: !errors.isEmpty, GoMultiError.text(errors))
     }
 
     /// Reads an entry from an agent's response. Unknown fields are ignored.
-    package init(answer: JSONValue, _ release: ConsulRelease) throws(FormatError) {
+    package init(response: JSONValue, _ release: ConsulRelease) throws(FormatError) {
         var unused: [String] = []
-        try self.init(answer, LooseObjectReader.Options(release: release), &unused)
+        try self.init(response, LooseObjectReader.Options(release: release), &unused)
     }
 
     private init(
@@ -47,12 +47,12 @@ package struct ClientConfigEntry {
     ) throws(FormatError) {
         let kind = try ConfigEntry.kindName(of: document, options)
         let hasSchema = ConfigKind(rawValue: kind) != nil || kind == "rate-limit"
-        try refuse(
+        try reject(
             if: !hasSchema || !Self.kinds(options.release).contains(kind),
             "invalid config entry kind: \(kind)"
         )
 
-        let schema = ConfigSchema[kind].ofClient
+        let schema = ConfigSchema[kind].clientVariant
         let read = try LooseObjectReader.read(
             document,
             options: options,
@@ -75,7 +75,7 @@ package struct ClientConfigEntry {
 }
 
 extension ConfigSchema {
-    fileprivate var ofClient: ConfigSchema {
+    fileprivate var clientVariant: ConfigSchema {
         var rest = fields.filter { $0.rule != .hidden }
         if name.hasSuffix("ConfigEntry") {
             rest += ["CreateIndex", "ModifyIndex"].map { ConfigField(name: $0, type: .uint(bytes: 8)) }
@@ -109,7 +109,7 @@ extension ConfigSchema {
             (ordered + rest).map {
                 ConfigField(
                     name: $0.name,
-                    type: $0.type.ofClient,
+                    type: $0.type.clientVariant,
                     rule: $0.rule,
                     aliases: $0.aliases,
                     since: $0.since
@@ -126,13 +126,13 @@ extension ConfigSchema {
 }
 
 extension ConfigType {
-    fileprivate var ofClient: ConfigType {
+    fileprivate var clientVariant: ConfigType {
         switch self {
-        case .list(let type): .list(type.ofClient)
-        case .map(let type): .map(type.ofClient)
-        case .mapByService(let type): .mapByService(type.ofClient)
-        case .pointer(let type): .pointer(type.ofClient)
-        case .structure(let schema): .structure(schema.ofClient)
+        case .list(let type): .list(type.clientVariant)
+        case .map(let type): .map(type.clientVariant)
+        case .mapByService(let type): .mapByService(type.clientVariant)
+        case .pointer(let type): .pointer(type.clientVariant)
+        case .structure(let schema): .structure(schema.clientVariant)
         default: self
         }
     }

@@ -155,7 +155,7 @@ extension JSONValue {
         return try JSONObjectReader.read(
             document,
             shape,
-            refusesUnknown: false,
+            rejectsUnknown: false,
             release: .newest
         ) { object in
             let value = fields(&object)
@@ -195,23 +195,23 @@ struct DefinitionReader {
     let report: ConfigurationReport
     let release: ConsulRelease
     /// The errors that are reported only if the rest of the configuration is valid.
-    private(set) var refusals: [String] = []
+    private(set) var errors: [String] = []
 
     /// Validates a service. Returns it in the form of a registration, with keys in snake case.
     mutating func service(_ tree: ConfigurationTree) -> JSONValue {
         let name = tree.string("name") ?? ""
-        var checkRefusal: String?
+        var checkError: String?
         for check in tree.records("checks") + [tree.record("check")].compactMap({ $0 }) {
-            guard let refusal = CheckType(check, report).refusal, checkRefusal == nil else { continue }
-            checkRefusal =
-                "service \(GoQuote.quote(name)): check \(GoQuote.quote(check.string("name") ?? "")): \(refusal)"
+            guard let message = CheckType(check, report).validationError, checkError == nil else { continue }
+            checkError =
+                "service \(GoQuote.quote(name)): check \(GoQuote.quote(check.string("name") ?? "")): \(message)"
         }
 
-        let serviceRefusals = (try? ServiceDefinition(configured: tree.json))?.nodeService.refusals(release) ?? []
-        if let checkRefusal {
-            refusals.append(checkRefusal)
-        } else if !serviceRefusals.isEmpty {
-            refusals.append("service \(GoQuote.quote(name)): \(GoMultiError.text(serviceRefusals))")
+        let serviceErrors = (try? ServiceDefinition(configured: tree.json))?.nodeService.validationErrors(release) ?? []
+        if let checkError {
+            errors.append(checkError)
+        } else if !serviceErrors.isEmpty {
+            errors.append("service \(GoQuote.quote(name)): \(GoMultiError.text(serviceErrors))")
         }
 
         for port in tree.records("ports").compactMap({ $0.string("name") })
@@ -222,38 +222,38 @@ struct DefinitionReader {
             )
         }
 
-        examine(tree, name)
+        validate(tree, name)
         if let connect = tree.record("connect"), let sidecar = connect.record("sidecar_service") {
-            examineSidecar(sidecar)
+            validateSidecar(sidecar)
         }
 
         return tree.json
     }
 
     mutating func check(_ tree: ConfigurationTree) -> JSONValue {
-        if let refusal = CheckType(tree, report).refusal {
-            refusals.append("check \(GoQuote.quote(tree.string("name") ?? "")): \(refusal)")
+        if let message = CheckType(tree, report).validationError {
+            errors.append("check \(GoQuote.quote(tree.string("name") ?? "")): \(message)")
         }
         return tree.json
     }
 
-    private func examine(_ tree: ConfigurationTree, _ name: String) {
+    private func validate(_ tree: ConfigurationTree, _ name: String) {
         let kind = ServiceKind(tree.string("kind") ?? "")
-        if let refusal = Metadata.refusal(ofService: StringMap(tree.stringMap("meta") ?? [:]), kind: kind) {
-            report.fail("invalid meta for service \(name): \(refusal)")
+        if let message = Metadata.validationError(ofService: StringMap(tree.stringMap("meta") ?? [:]), kind: kind) {
+            report.fail("invalid meta for service \(name): \(message)")
         }
-        if let refusal = weightsRefusal(tree.table("weights")) {
-            report.fail("Invalid weight definition for service \(name): \(refusal)")
+        if let message = weightsError(tree.table("weights")) {
+            report.fail("Invalid weight definition for service \(name): \(message)")
         }
         if tree.has("port") || tree.has("address"), let path = tree.string("socket_path") {
             report.fail("service \(name) cannot have both socket path \(path) and address/port")
         }
         if let proxy = tree.record("proxy") {
-            examineProxy(proxy)
+            validateProxy(proxy)
         }
     }
 
-    private func weightsRefusal(_ weights: ConfigurationTree) -> String? {
+    private func weightsError(_ weights: ConfigurationTree) -> String? {
         let passing = weights.int("passing") ?? 1
         let warning = weights.int("warning") ?? 1
         if passing < 1 {
@@ -266,21 +266,21 @@ struct DefinitionReader {
         return max(passing, warning) > 65535 ? "DNS Weight must be between 0 and 65535" : nil
     }
 
-    private func examineProxy(_ proxy: ConfigurationTree) {
+    private func validateProxy(_ proxy: ConfigurationTree) {
         for upstream in proxy.records("upstreams") {
             if let mode = upstream.string("local_bind_socket_mode"), UInt32(mode, radix: 8) == nil {
                 report.fail("local_bind_socket_mode: invalid mode: \(mode)")
             }
-            examineGatewayMode(upstream)
+            validateGatewayMode(upstream)
         }
 
-        examineGatewayMode(proxy)
+        validateGatewayMode(proxy)
         if let mode = proxy.string("mode"), !["", "direct", "transparent"].contains(mode) {
             report.fail("Invalid Proxy Mode: \(GoQuote.quote(mode))")
         }
     }
 
-    private func examineGatewayMode(_ tree: ConfigurationTree) {
+    private func validateGatewayMode(_ tree: ConfigurationTree) {
         guard let mode = tree.table("mesh_gateway").string("mode"),
             !["", "none", "local", "remote"].contains(mode)
         else {
@@ -289,8 +289,8 @@ struct DefinitionReader {
         report.fail("Invalid Mesh Gateway Mode: \(GoQuote.quote(mode))")
     }
 
-    private func examineSidecar(_ sidecar: ConfigurationTree) {
-        examine(sidecar, sidecar.string("name") ?? "")
+    private func validateSidecar(_ sidecar: ConfigurationTree) {
+        validate(sidecar, sidecar.string("name") ?? "")
         if !(sidecar.string("id") ?? "").isEmpty {
             report.fail("sidecar_service can't specify an ID")
         }

@@ -26,7 +26,7 @@ package struct AgentFlags: Sendable {
         return flags
     }
 
-    package init(parsing arguments: [String]) throws(FlagSet.Refusal) {
+    package init(parsing arguments: [String]) throws(FlagSet.ParseError) {
         var rest: [String] = []
         try self.init(parsing: arguments, rest: &rest)
         if !rest.isEmpty {
@@ -34,7 +34,7 @@ package struct AgentFlags: Sendable {
         }
     }
 
-    package init(parsing arguments: [String], rest: inout [String]) throws(FlagSet.Refusal) {
+    package init(parsing arguments: [String], rest: inout [String]) throws(FlagSet.ParseError) {
         let table = Self.table
         rest = try FlagSet(table.map(\.flag)).parse(arguments) { name, value in
             guard let entry = table.first(where: { $0.flag.name == name }) else { return }
@@ -126,17 +126,17 @@ extension AgentFlags {
         let setting: [String]
 
         /// - Parameter spec: the target, followed by the setting's path unless the flag is named after it.
-        fileprivate init(_ name: String, _ words: String) {
-            let words = words.split(separator: " ").map(String.init)
-            guard let target = Target(rawValue: words[0]) else {
-                preconditionFailure("no target \(words[0])")
+        fileprivate init(_ name: String, _ spec: String) {
+            let spec = spec.split(separator: " ").map(String.init)
+            guard let target = Target(rawValue: spec[0]) else {
+                preconditionFailure("no target \(spec[0])")
             }
 
             let isOurs = name.hasPrefix("sim-")
             flag = FlagSet.Flag(name, isSwitch: target == .dev || target == .bool, "")
             self.target = target
             let own = String(name.map { $0 == "-" ? "_" : $0 })
-            let path = words.count > 1 ? words[1] : (isOurs ? "simulation." + own.dropFirst(4) : own)
+            let path = spec.count > 1 ? spec[1] : (isOurs ? "simulation." + own.dropFirst(4) : own)
             self.setting = path.split(separator: ".").map(String.init)
         }
     }

@@ -11,7 +11,7 @@ package struct FlagSet: Sendable {
         /// parses itself have the name `bool`, and report a detailed error for an invalid value.
         let placeholder: String
         /// The default value in Go's format; empty to print none.
-        let standard: String
+        let defaultValue: String
         /// True if the value is `key=value`.
         let isPair: Bool
 
@@ -20,7 +20,7 @@ package struct FlagSet: Sendable {
             isSwitch: Bool = false,
             isPair: Bool = false,
             placeholder: String = "value",
-            standard: String = "",
+            defaultValue: String = "",
             _ help: String
         ) {
             self.name = name
@@ -28,7 +28,7 @@ package struct FlagSet: Sendable {
             self.isSwitch = isSwitch
             self.isPair = isPair
             self.placeholder = placeholder
-            self.standard = standard
+            self.defaultValue = defaultValue
         }
 
         /// The name of the value, empty for a switch, and the help text without backquotes (Go's `UnquoteUsage`).
@@ -42,7 +42,7 @@ package struct FlagSet: Sendable {
     }
 
     /// A command-line error, with Go's message.
-    package enum Refusal: Error, Equatable {
+    package enum ParseError: Error, Equatable {
         case help
         case invalid(String)
         case extra([String])
@@ -61,7 +61,7 @@ package struct FlagSet: Sendable {
     package func parse(
         _ arguments: [String],
         set: (_ name: String, _ value: String) throws -> Void
-    ) throws(Refusal) -> [String] {
+    ) throws(ParseError) -> [String] {
         var rest = arguments[...]
         while let argument = rest.first {
             guard argument.utf8.count > 1, argument.hasPrefix("-") else { break }
@@ -85,7 +85,7 @@ package struct FlagSet: Sendable {
         return Array(rest)
     }
 
-    private static func split(_ argument: String) throws(Refusal) -> (name: String, value: String?) {
+    private static func split(_ argument: String) throws(ParseError) -> (name: String, value: String?) {
         let body = argument.dropFirst(argument.hasPrefix("--") ? 2 : 1)
         guard let first = body.first,
             first != "-",
@@ -102,7 +102,7 @@ package struct FlagSet: Sendable {
         _ given: String?,
         _ rest: inout ArraySlice<String>,
         _ set: (String, String) throws -> Void
-    ) throws(Refusal) {
+    ) throws(ParseError) {
         guard let value = given ?? (flag.isSwitch ? "true" : rest.popFirst()) else {
             throw .invalid("flag needs an argument: -\(flag.name)")
         }
@@ -118,21 +118,21 @@ package struct FlagSet: Sendable {
 
     /// Returns Go's output for an error: the message, then all flags. Returns an empty string for a help flag, because
     /// the caller prints the help.
-    package func explanation(of refusal: Refusal) -> String {
-        guard case .invalid(let message) = refusal else { return "" }
+    package func explanation(of error: ParseError) -> String {
+        guard case .invalid(let message) = error else { return "" }
         return message + "\nUsage:\n" + defaults
     }
 
     /// Returns the suffix for an unknown-flag error, such as `; did you mean -sim-servers?`, or nil if no flag is
     /// similar.
-    package func hint(for refusal: Refusal) -> String? {
-        guard case .invalid(let message) = refusal,
+    package func hint(for error: ParseError) -> String? {
+        guard case .invalid(let message) = error,
             message.hasPrefix(Self.unknownFlag)
         else {
             return nil
         }
 
-        return NearestWord.hint(
+        return SpellingSuggestion.hint(
             for: "-" + message.dropFirst(Self.unknownFlag.count),
             among: flags.map { "-" + $0.name }
         )
@@ -146,12 +146,12 @@ package struct FlagSet: Sendable {
             .map { flag in
                 let (name, help) = flag.unquoted
                 let head = "  -\(flag.name)" + (name.isEmpty ? "" : " " + name)
-                let standard = flag.standard.isEmpty ? "" : " (default \(flag.standard))"
+                let defaultValue = flag.defaultValue.isEmpty ? "" : " (default \(flag.defaultValue))"
 
                 // A short flag has its help on the same line.
                 let gap = head.utf8.count <= 4 ? "\t" : "\n    \t"
                 let lines = help.split(separator: "\n", omittingEmptySubsequences: false).joined(separator: "\n    \t")
-                return head + gap + lines + standard + "\n"
+                return head + gap + lines + defaultValue + "\n"
             }
             .joined()
     }
@@ -160,7 +160,7 @@ package struct FlagSet: Sendable {
     package func check(_ value: String, of name: String) throws(FormatError) {
         guard let flag = flags.first(where: { $0.name == name }) else { return }
 
-        try refuse(
+        try reject(
             if: flag.isPair && !value.utf8.contains(UInt8(ascii: "=")),
             "Missing \"=\" value in argument: \(value)"
         )
@@ -169,7 +169,7 @@ package struct FlagSet: Sendable {
             _ = try GoNumber.bool(value)
         }
 
-        let isFine =
+        let isValid =
             switch flag.placeholder {
             case _ where flag.isSwitch: Self.bool(value) != nil
             case "int": Int(value) != nil
@@ -178,7 +178,7 @@ package struct FlagSet: Sendable {
             default: true
             }
 
-        try refuse(if: !isFine, "parse error")
+        try reject(if: !isValid, "parse error")
     }
 
     /// Parses a Boolean value like Go; nil if it is invalid.
@@ -251,9 +251,9 @@ package enum Invocation: Equatable {
             return
         }
 
-        let asksForHelp = considered.contains(where: Self.isHelp)
+        let isHelpRequested = considered.contains(where: Self.isHelp)
         guard let start else {
-            self = asksForHelp ? .help("") : .unknown
+            self = isHelpRequested ? .help("") : .unknown
             return
         }
         guard let name = Self.longestName(in: considered[start...], commands) else {
@@ -261,7 +261,7 @@ package enum Invocation: Equatable {
             return
         }
 
-        if asksForHelp {
+        if isHelpRequested {
             self = .help(name)
         } else if leading.contains(where: { $0.hasPrefix("-") }) {
             self = .misplacedFlags(before: name)

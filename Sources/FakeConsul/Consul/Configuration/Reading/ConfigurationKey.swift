@@ -16,45 +16,45 @@ struct ConfigurationKey<Part>: @unchecked Sendable {
     private(set) var field: ConfigurationField
     fileprivate let read: (StanzaReader, inout Part) -> Void
 
-    static func bool(_ name: String, _ target: Target<Bool>, _ unread: Unread? = nil) -> Self {
-        key(name, .bool, target, unread) { $0.read(name, into: &$1) }
+    static func bool(_ name: String, _ target: Target<Bool>, _ ignoreReason: IgnoreReason? = nil) -> Self {
+        key(name, .bool, target, ignoreReason) { $0.read(name, into: &$1) }
     }
 
-    static func int(_ name: String, _ target: Target<Int>, _ unread: Unread? = nil) -> Self {
-        key(name, .int, target, unread) { $0.read(name, into: &$1) }
+    static func int(_ name: String, _ target: Target<Int>, _ ignoreReason: IgnoreReason? = nil) -> Self {
+        key(name, .int, target, ignoreReason) { $0.read(name, into: &$1) }
     }
 
     static func uint(_ name: String, _ target: Target<Int>) -> Self {
         key(name, .uint, target, nil) { $0.read(name, into: &$1) }
     }
 
-    static func string(_ name: String, _ target: Target<String>, _ unread: Unread? = nil) -> Self {
-        key(name, .string, target, unread) { $0.read(name, into: &$1) }
+    static func string(_ name: String, _ target: Target<String>, _ ignoreReason: IgnoreReason? = nil) -> Self {
+        key(name, .string, target, ignoreReason) { $0.read(name, into: &$1) }
     }
 
-    static func strings(_ name: String, _ target: Target<[String]>, _ unread: Unread? = nil) -> Self {
-        key(name, .strings, target, unread) { $0.read(name, into: &$1) }
+    static func strings(_ name: String, _ target: Target<[String]>, _ ignoreReason: IgnoreReason? = nil) -> Self {
+        key(name, .strings, target, ignoreReason) { $0.read(name, into: &$1) }
     }
 
-    static func map(_ name: String, _ target: Target<[String: String]>, _ unread: Unread? = nil) -> Self {
-        key(name, .stringMap, target, unread) { $0.read(name, into: &$1) }
+    static func map(_ name: String, _ target: Target<[String: String]>, _ ignoreReason: IgnoreReason? = nil) -> Self {
+        key(name, .stringMap, target, ignoreReason) { $0.read(name, into: &$1) }
     }
 
-    static func rate(_ name: String, _ target: Target<RateLimit>, _ unread: Unread? = nil) -> Self {
-        key(name, .float, target, unread) { $0.read(name, into: &$1) }
+    static func rate(_ name: String, _ target: Target<RateLimit>, _ ignoreReason: IgnoreReason? = nil) -> Self {
+        key(name, .float, target, ignoreReason) { $0.read(name, into: &$1) }
     }
 
     /// - Parameter messageName: the key's name in messages, if Consul does not use its path.
     static func duration(
         _ name: String,
         _ target: Target<Duration>,
-        _ unread: Unread? = nil,
+        _ ignoreReason: IgnoreReason? = nil,
         as messageName: String? = nil,
-        atLeast least: Duration? = nil
+        atLeast minimum: Duration? = nil
     ) -> Self {
-        key(name, .string, target, unread) { stanza, setting in
-            if let least {
-                stanza.read(name, atLeast: least, into: &setting)
+        key(name, .string, target, ignoreReason) { stanza, setting in
+            if let minimum {
+                stanza.read(name, atLeast: minimum, into: &setting)
             } else {
                 stanza.read(name, as: messageName, into: &setting)
             }
@@ -62,11 +62,13 @@ struct ConfigurationKey<Part>: @unchecked Sendable {
     }
 
     /// Declares a port: 0 for any free port, -1 to disable it. In Consul, 0 also disables it.
-    static func port(_ name: String, _ target: Target<Int>, _ unread: Unread? = nil) -> Self {
-        Self(field: ConfigurationField(name: name, kind: .int, target: target, unread: unread)) { stanza, part in
+    static func port(_ name: String, _ target: Target<Int>, _ ignoreReason: IgnoreReason? = nil) -> Self {
+        Self(field: ConfigurationField(name: name, kind: .int, target: target, ignoreReason: ignoreReason)) {
+            stanza,
+            part in
             stanza.read(name, port: &part[keyPath: target])
             if part[keyPath: target] > 0 {
-                stanza.report.noteUnread(stanza.prefix + name, unread)
+                stanza.report.recordIgnored(stanza.prefix + name, ignoreReason)
             }
         }
     }
@@ -93,21 +95,21 @@ struct ConfigurationKey<Part>: @unchecked Sendable {
         _ name: String,
         _ kind: ConfigurationField.Kind,
         _ target: PartialKeyPath<Part>,
-        _ unread: Unread? = nil,
+        _ ignoreReason: IgnoreReason? = nil,
         read: @escaping (StanzaReader, inout Part) -> Void = { _, _ in }
     ) -> Self {
-        Self(field: ConfigurationField(name: name, kind: kind, target: target, unread: unread)) {
+        Self(field: ConfigurationField(name: name, kind: kind, target: target, ignoreReason: ignoreReason)) {
             read($0, &$1)
-            if unread != nil {
-                $0.report.noteUnread($0.prefix + name, unread)
+            if ignoreReason != nil {
+                $0.report.recordIgnored($0.prefix + name, ignoreReason)
             }
         }
     }
 
-    static func unread(
+    static func ignored(
         _ name: String,
         _ kind: ConfigurationField.Kind,
-        _ reason: Unread,
+        _ reason: IgnoreReason,
         aliases: String...
     ) -> Self {
         Self(
@@ -115,9 +117,9 @@ struct ConfigurationKey<Part>: @unchecked Sendable {
                 name: name,
                 kind: kind,
                 aliases: aliases,
-                unread: reason
+                ignoreReason: reason
             )
-        ) { stanza, _ in stanza.report.noteUnread(stanza.prefix + name, reason) }
+        ) { stanza, _ in stanza.report.recordIgnored(stanza.prefix + name, reason) }
     }
 
     /// Limits the key to releases that have the change. Other releases reject it as unknown.
@@ -131,14 +133,16 @@ struct ConfigurationKey<Part>: @unchecked Sendable {
         _ name: String,
         _ kind: ConfigurationField.Kind,
         _ target: Target<Value>,
-        _ unread: Unread?,
+        _ ignoreReason: IgnoreReason?,
         _ read: @escaping (StanzaReader, inout Value) -> Void
     ) -> Self {
-        Self(field: ConfigurationField(name: name, kind: kind, target: target, unread: unread)) { stanza, part in
+        Self(field: ConfigurationField(name: name, kind: kind, target: target, ignoreReason: ignoreReason)) {
+            stanza,
+            part in
             let before = part[keyPath: target]
             read(stanza, &part[keyPath: target])
             if part[keyPath: target] != before {
-                stanza.report.noteUnread(stanza.prefix + name, unread)
+                stanza.report.recordIgnored(stanza.prefix + name, ignoreReason)
             }
         }
     }
@@ -157,20 +161,20 @@ extension StanzaReader {
 }
 
 /// The reason why a key has no effect on a simulated agent.
-enum Unread: Sendable, Equatable {
+enum IgnoreReason: Sendable, Equatable {
     /// Consul Community Edition also ignores the key, sets its value itself, or uses it only in its own tests.
     case asInConsul
     /// The key is a deprecated name. `applyDeprecatedKeys` moves its value to the new key.
     case renamed
     /// A simulated agent always behaves as the key's usual value specifies.
-    case needless(String)
+    case unnecessary(String)
     /// The feature that the key configures is not simulated, so agents log a warning.
-    case missing(String)
+    case notSimulated(String)
 }
 
 extension ConfigurationReport {
-    fileprivate func noteUnread(_ path: String, _ reason: Unread?) {
-        if case .missing? = reason {
+    fileprivate func recordIgnored(_ path: String, _ reason: IgnoreReason?) {
+        if case .notSimulated? = reason {
             withoutEffect.append(path)
         }
     }
@@ -244,11 +248,11 @@ struct StanzaReader {
         }
     }
 
-    func read(_ key: String, atLeast least: Duration, into setting: inout Duration) {
+    func read(_ key: String, atLeast minimum: Duration, into setting: inout Duration) {
         guard let text = tree.string(key) else { return }
         setting = duration(text, prefix + key)
-        if setting < least {
-            report.fail("\(prefix)\(key): duration '\(text)' cannot be less than: \(GoDuration.format(least))")
+        if setting < minimum {
+            report.fail("\(prefix)\(key): duration '\(text)' cannot be less than: \(GoDuration.format(minimum))")
         }
     }
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
 /// Throws a configuration error with the message if the condition is true.
-func refuse(if isWrong: Bool, _ message: @autoclosure () -> String) throws(FormatError) {
-    if isWrong {
+func reject(if condition: Bool, _ message: @autoclosure () -> String) throws(FormatError) {
+    if condition {
         throw FormatError(message())
     }
 }
@@ -35,13 +35,13 @@ final class ConfigurationReport {
     }
 
     /// Adds a warning about something that a simulated agent accepts, but a real one rejects.
-    func warnOfRefusal(_ reason: String) {
-        warn(Self.refusal(reason))
+    func warnThatConsulRejects(_ reason: String) {
+        warn(Self.rejectionWarning(reason))
     }
 
     static let noEffect = "No effect on a simulated agent, see docs/compatibility.md: "
 
-    static func refusal(_ reason: String) -> String {
+    static func rejectionWarning(_ reason: String) -> String {
         "A real Consul refuses this configuration: " + reason
     }
 
@@ -50,6 +50,6 @@ final class ConfigurationReport {
     }
 
     func check() throws(FormatError) {
-        try refuse(if: !errors.isEmpty, GoMultiError.text(errors))
+        try reject(if: !errors.isEmpty, GoMultiError.text(errors))
     }
 }

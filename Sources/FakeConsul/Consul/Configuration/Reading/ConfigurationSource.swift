@@ -51,8 +51,8 @@ struct ConfigurationSource: Sendable {
 
             let document = JSONValue.object(try members())
             var (tree, unused) = try LooseObjectReader.read(document, options: options) { $0.tree(of: .root) }
-            try refuseUnknown(unused, report)
-            tree.warnOfKeysWithoutEffect(report)
+            try rejectUnknown(unused, report)
+            tree.warnAboutIgnoredKeys(report)
             tree.applyDeprecatedKeys(report)
             tree.gatherDefinitions()
             return tree
@@ -73,8 +73,8 @@ struct ConfigurationSource: Sendable {
         }
     }
 
-    private func refuseUnknown(_ keys: [String], _ report: ConfigurationReport) throws(FormatError) {
-        var refused: [String] = []
+    private func rejectUnknown(_ keys: [String], _ report: ConfigurationReport) throws(FormatError) {
+        var errors: [String] = []
         // Consul lists them in random order.
         for key in keys.sorted() {
             if key == "acl_enforce_version_8" {
@@ -82,11 +82,11 @@ struct ConfigurationSource: Sendable {
             } else if key.hasPrefix("audit.sink[") && key.hasSuffix("].name") {
                 report.warn("config key audit.sink[].name is deprecated and should be removed")
             } else {
-                refused.append("invalid config key " + key)
+                errors.append("invalid config key " + key)
             }
         }
 
-        try refuse(if: !refused.isEmpty, GoMultiError.text(refused))
+        try reject(if: !errors.isEmpty, GoMultiError.text(errors))
     }
 }
 
@@ -103,18 +103,18 @@ extension ConfigurationTree {
     /// Warns about keys that have no effect: Consul Enterprise keys, with Consul's messages
     /// (agent/config/builder_ce.go), and two keys that deployment guides recommend although no version of Consul has
     /// them.
-    func warnOfKeysWithoutEffect(_ report: ConfigurationReport) {
+    func warnAboutIgnoredKeys(_ report: ConfigurationReport) {
         for key in enterpriseKeys {
             report.warn("\(GoQuote.quote(key)) is a Consul Enterprise configuration and will have no effect")
         }
 
         if table("limits").has("http_max_conns_per_client_tls") {
             let key = "limits.http_max_conns_per_client_tls"
-            report.warnOfRefusal("it does not know the key \"\(key)\". Here the key has no effect.")
+            report.warnThatConsulRejects("it does not know the key \"\(key)\". Here the key has no effect.")
         }
 
         if table("audit").has("file_path") {
-            report.warnOfRefusal(
+            report.warnThatConsulRejects(
                 "it does not know the key \"audit.file_path\". Here the key is the path of an audit.sink."
             )
         }

@@ -235,7 +235,7 @@ extension LooseObjectReader {
     }
 
     private mutating func value(
-        at place: Place,
+        at place: LocatedValue,
         as kind: ConfigurationField.Kind
     ) -> ConfigurationTree.Value? {
         switch kind {
@@ -257,7 +257,7 @@ extension LooseObjectReader {
 
     private mutating func map<Member>(
         of field: ConfigurationField,
-        _ decode: (inout Self, Place) -> Member?
+        _ decode: (inout Self, LocatedValue) -> Member?
     ) -> [String: Member]? {
         // HCL turns repeated blocks into a list. Consul rejects that, but `instances` is our own stanza.
         let canRepeat = field.name == "instances"
@@ -271,15 +271,15 @@ extension LooseObjectReader {
         return result
     }
 
-    private mutating func text(_ place: Place) -> String {
+    private mutating func text(_ place: LocatedValue) -> String {
         Self.unwrapped(place).flatMap { $0.value.isNull ? nil : string($0, "string") } ?? ""
     }
 
-    private mutating func texts(_ places: [Place]) -> [String] {
+    private mutating func texts(_ places: [LocatedValue]) -> [String] {
         places.map { text($0) }
     }
 
-    private mutating func object(_ place: Place) -> [(name: String, value: JSONValue)] {
-        members(place).map { ($0.name, FreeForm.unwrappingSingletons($0.value)) }
+    private mutating func object(_ place: LocatedValue) -> [(name: String, value: JSONValue)] {
+        members(place).map { ($0.name, OpaqueConfig.unwrappingSingletons($0.value)) }
     }
 }

@@ -32,7 +32,7 @@ struct ConfigurationField {
     var aliases: [String] = []
     /// The setting that the key fills; nil if the key is part of a service or check definition, or has no effect.
     var target: AnyKeyPath?
-    var unread: Unread?
+    var ignoreReason: IgnoreReason?
     var since: Change?
 
     /// The kind of a value. It also determines how the values of several sources are merged.

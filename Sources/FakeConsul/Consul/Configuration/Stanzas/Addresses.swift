@@ -105,8 +105,8 @@ extension AgentConfiguration {
                 dns = 0
             }
 
-            try refuse(if: server < 0, "server-port must be greater than zero")
-            try refuse(if: serfLAN < 0, "serf-lan-port must be greater than zero")
+            try reject(if: server < 0, "server-port must be greater than zero")
+            try reject(if: serfLAN < 0, "serf-lan-port must be greater than zero")
             try Self.read(stanza, "proxy", into: &proxy)
             try Self.read(stanza, "sidecar", into: &sidecar)
             try Self.read(stanza, "expose", into: &expose)
@@ -117,16 +117,16 @@ extension AgentConfiguration {
             _ name: String,
             into range: inout ClosedRange<Int>
         ) throws(FormatError) {
-            var least = range.lowerBound
-            var most = range.upperBound
-            stanza.read("\(name)_min_port", port: &least)
-            stanza.read("\(name)_max_port", port: &most)
-            try refuse(
-                if: least > most,
+            var minimum = range.lowerBound
+            var maximum = range.upperBound
+            stanza.read("\(name)_min_port", port: &minimum)
+            stanza.read("\(name)_max_port", port: &maximum)
+            try reject(
+                if: minimum > maximum,
                 "\(name)_min_port must be less than \(name)_max_port. To disable, set both to zero."
             )
 
-            range = least...most
+            range = minimum...maximum
         }
     }
 }
@@ -153,14 +153,14 @@ extension AgentConfiguration.Addresses {
         if let text = tree.string("bind_addr") {
             let earlier = expander.report.errors.count
             let targets = expander.targets("bind_addr", text)
-            let refusals = expander.report.errors[earlier...]
-            try refuse(
-                if: release.has(.validationTexts) && !refusals.isEmpty,
-                GoMultiError.text(Array(refusals))
+            let errors = expander.report.errors[earlier...]
+            try reject(
+                if: release.has(.validationTexts) && !errors.isEmpty,
+                GoMultiError.text(Array(errors))
             )
 
-            try refuse(if: targets.isEmpty, "bind_addr cannot be empty")
-            try refuse(
+            try reject(if: targets.isEmpty, "bind_addr cannot be empty")
+            try reject(
                 if: targets.count > 1,
                 "bind_addr cannot contain multiple addresses. Use 'addresses.{dns,http,https}' instead."
             )
@@ -186,7 +186,7 @@ extension AgentConfiguration.Addresses {
 
         for (key, name) in [("advertise_addr", "Advertise"), ("advertise_addr_wan", "Advertise WAN")] {
             let isAny = ["0.0.0.0", "::", "[::]"].contains(tree.string(key) ?? "")
-            try refuse(if: isAny, "\(name) address cannot be 0.0.0.0, :: or [::]")
+            try reject(if: isAny, "\(name) address cannot be 0.0.0.0, :: or [::]")
         }
 
         advertiseLAN = address("advertise_addr") ?? bind
@@ -208,7 +208,7 @@ extension AgentConfiguration.Addresses {
             for (family, isV4) in [("ipv4", true), ("ipv6", false)] {
                 let own = (plain.v4 != nil) == isV4 ? plain : nil
                 guard let tag = address("\(key)_\(family)") ?? own else { continue }
-                try refuse(if: (tag.v4 != nil) != isV4, "\(key)_\(family) must be an \(family) address")
+                try reject(if: (tag.v4 != nil) != isV4, "\(key)_\(family) must be an \(family) address")
                 tagged["\(name)_\(family)"] = tag.description
             }
         }
@@ -220,8 +220,8 @@ extension AgentConfiguration.Addresses {
     ) throws(FormatError) -> IPAddress {
         let (kind, found) =
             any.v4 != nil ? ("private IPv4", interfaces.privateV4) : ("public IPv6", interfaces.publicV6)
-        try refuse(if: found.isEmpty, "No \(kind) address found")
-        try refuse(
+        try reject(if: found.isEmpty, "No \(kind) address found")
+        try reject(
             if: found.count > 1,
             "Multiple \(kind) addresses found. Please configure one with 'bind' and/or 'advertise'."
         )

@@ -39,7 +39,7 @@ extension AgentConfiguration {
         .duration("session_ttl_min", \.agent.sessionTTLMin),
         .bool("use_streaming_backend", \.agent.useStreamingBackend),
         .table("xds", \.agent),
-        .unread("cloud", .record(.cloud), .missing("There is no link to HashiCorp's cloud")),
+        .ignored("cloud", .record(.cloud), .notSimulated("There is no link to HashiCorp's cloud")),
     ]
 
     struct Checks: Sendable, Equatable {
@@ -119,7 +119,9 @@ extension AgentConfiguration {
             var criticalDays = 7, warningDays = 30, infoDays = 90
             var excludesRenewable = false
 
-            private static let noWarnings = Unread.missing("The log has no warnings of certificates that end soon")
+            private static let noWarnings = IgnoreReason.notSimulated(
+                "The log has no warnings of certificates that end soon"
+            )
 
             static let keys: [ConfigurationKey<Self>] = [
                 .bool("enabled", \.isEnabled),
@@ -143,7 +145,7 @@ extension AgentConfiguration {
                 .bool(
                     "retry_failed_connection",
                     \.retryFailedConnection,
-                    .needless("Metrics are always sent again")
+                    .unnecessary("Metrics are always sent again")
                 ),
                 .string("dogstatsd_addr", \.dogstatsdAddress),
                 .strings("dogstatsd_tags", \.dogstatsdTags),
@@ -178,7 +180,7 @@ extension AgentConfiguration {
                 "check_tags",
                 "submission_interval",
                 "submission_url",
-            ].map { .unread("circonus_" + $0, .string, .missing("No metrics go to Circonus")) }
+            ].map { .ignored("circonus_" + $0, .string, .notSimulated("No metrics go to Circonus")) }
         }
 
         mutating func readFilter(_ stanza: StanzaReader) {

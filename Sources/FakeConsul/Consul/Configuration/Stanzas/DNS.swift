@@ -60,7 +60,7 @@ extension AgentConfiguration {
             .bool("use_cache", \.useCache),
             .duration("cache_max_age", \.cacheMaxAge),
             .custom("soa", .record(Stanza(SOA.self)), \.soa) { $0.stanza("soa").read(into: &$1.soa) },
-            .unread("prefer_namespace", .bool, .asInConsul),
+            .ignored("prefer_namespace", .bool, .asInConsul),
         ]
 
         private mutating func readServiceTTLs(_ stanza: StanzaReader) {

@@ -18,9 +18,9 @@ struct InstanceSettings: Sendable, Equatable {
     /// The service definition that is registered with agents. `{address}` is a placeholder for the instance's address.
     var definition = JSONValue.null
 
-    static let mostInstances = 4_000
+    static let maxInstances = 4_000
     /// The size of the port range for instances that share an address, with headroom for a deployment's new instances.
-    var spread: Int { count * 2 + 100 }
+    var portRangeSize: Int { count * 2 + 100 }
 
     static let stanza = Stanza {
         [
@@ -58,9 +58,9 @@ extension AgentConfiguration.Simulation {
         _ definitions: inout DefinitionReader
     ) throws(FormatError) {
         let stanza = root.tree.table("simulation")
-        var found: [InstanceSettings] = []
+        var groups: [InstanceSettings] = []
         for (name, tree) in stanza.recordMap("instances") {
-            found.append(try InstanceSettings(name, tree, root.report, &definitions))
+            groups.append(try InstanceSettings(name, tree, root.report, &definitions))
         }
 
         var counted: Set<String> = []
@@ -70,13 +70,13 @@ extension AgentConfiguration.Simulation {
                 throw FormatError("instances: must name services with their numbers, such as web=5,db=2, not \(part)")
             }
 
-            try refuse(
+            try reject(
                 if: !counted.insert(sides[0]).inserted,
                 "instances: \(sides[0]) has two numbers, so leave one out"
             )
 
-            if !found.contains(where: { $0.service == sides[0] }) {
-                found.append(
+            if !groups.contains(where: { $0.service == sides[0] }) {
+                groups.append(
                     try InstanceSettings(
                         sides[0],
                         ConfigurationTree(),
@@ -86,33 +86,33 @@ extension AgentConfiguration.Simulation {
                 )
             }
 
-            for index in found.indices where found[index].service == sides[0] {
-                found[index].count = count
+            for index in groups.indices where groups[index].service == sides[0] {
+                groups[index].count = count
             }
         }
 
-        for group in found {
-            let most = InstanceSettings.mostInstances
-            try refuse(
-                if: !(1...most).contains(group.count),
-                "instances \(GoQuote.quote(group.service)): count must be from 1 to \(most), not \(group.count)"
+        for group in groups {
+            let maximum = InstanceSettings.maxInstances
+            try reject(
+                if: !(1...maximum).contains(group.count),
+                "instances \(GoQuote.quote(group.service)): count must be from 1 to \(maximum), not \(group.count)"
             )
         }
 
-        let total = found.reduce(0) { $0 + $1.count }
-        for group in found where group.address != nil {
-            try refuse(
-                if: group.port + group.spread > 65_535,
+        let total = groups.reduce(0) { $0 + $1.count }
+        for group in groups where group.address != nil {
+            try reject(
+                if: group.port + group.portRangeSize > 65_535,
                 "instances \(GoQuote.quote(group.service)): there are not enough ports above \(group.port)"
             )
         }
 
-        try refuse(
-            if: total > InstanceSettings.mostInstances,
+        try reject(
+            if: total > InstanceSettings.maxInstances,
             "instances: there can be at most 4000, not \(total)"
         )
 
-        instances = found
+        instances = groups
     }
 }
 
@@ -144,7 +144,7 @@ extension AgentConfiguration {
 extension InstanceSettings {
     /// Creates the default settings for a service that is not in the configuration.
     init(_ service: String) {
-        var definitions = DefinitionReader(report: ConfigurationReport(), release: .standard)
+        var definitions = DefinitionReader(report: ConfigurationReport(), release: .defaultRelease)
         self.service = service
         definition = definitions.service(completed(ConfigurationTree()))
     }
@@ -165,22 +165,22 @@ extension InstanceSettings {
         reader.read("body", into: &body)
         reader.read("starts_in", into: &startsIn)
         reader.read("delay", into: &delay)
-        let isTaken = Selector.words.contains { $0.word == service }
-        try refuse(if: isTaken, name + "the name means other agents, so choose another one")
-        try refuse(if: !(1...65_535).contains(port), name + "port must be from 1 to 65535, not \(port)")
-        try refuse(
+        let isTaken = Selector.keywords.contains { $0.word == service }
+        try reject(if: isTaken, name + "the name means other agents, so choose another one")
+        try reject(if: !(1...65_535).contains(port), name + "port must be from 1 to 65535, not \(port)")
+        try reject(
             if: !(200...599).contains(status),
             name + "status must be from 200 to 599, not \(status)"
         )
 
-        try refuse(
+        try reject(
             if: startsIn < .zero || delay < .zero,
             name + "starts_in and delay must not be below 0s"
         )
 
         if let text = tree.string("address") {
             address = IPAddress(text)
-            try refuse(
+            try reject(
                 if: address == nil,
                 name + "address must be an IP address, not \(GoQuote.quote(text))"
             )
@@ -188,9 +188,9 @@ extension InstanceSettings {
 
         if !forward.isEmpty {
             let parts = forward.split(separator: ":", omittingEmptySubsequences: false)
-            let isFine = parts.count == 2 && UInt16(parts[1]) ?? 0 > 0
-            try refuse(
-                if: !isFine,
+            let isValid = parts.count == 2 && UInt16(parts[1]) ?? 0 > 0
+            try reject(
+                if: !isValid,
                 name + "forward must be host:port, such as 127.0.0.1:9000, not \(forward)"
             )
         }

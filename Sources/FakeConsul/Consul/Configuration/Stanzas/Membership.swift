@@ -59,10 +59,10 @@ region: tree.string("region") ?? "",
 zone: tree.string("zone") ?? ""
 )
         },
-.unread("read_replica", .bool, .asInConsul, aliases: "non_voting_server"),
+.ignored("read_replica", .bool, .asInConsul, aliases: "non_voting_server"),
 .custom("segment", .string, \.identity.hasSegments),
 .custom("segments", .records(.segment), \.identity.hasSegments),
-.unread("partition", .string, .asInConsul),
+.ignored("partition", .string, .asInConsul),
 ]
 
     struct Join: Sendable, Equatable {
@@ -86,17 +86,17 @@ zone: tree.string("zone") ?? ""
         private func networks(_ root: StanzaReader, _ key: String) throws(FormatError) -> [IPNetwork]? {
             guard let texts = root.tree.strings(key) else { return nil }
 
-            var refused: [String] = []
+            var errors: [String] = []
             var networks: [IPNetwork] = []
             for text in texts {
                 if let network = IPNetwork(text.trimmingWhitespace()) {
                     networks.append(network)
                 } else {
-                    refused.append("invalid cidr: \(text)")
+                    errors.append("invalid cidr: \(text)")
                 }
             }
 
-            try refuse(if: !refused.isEmpty, "\(key): " + GoMultiError.text(refused))
+            try reject(if: !errors.isEmpty, "\(key): " + GoMultiError.text(errors))
             return networks
         }
     }
@@ -157,13 +157,13 @@ zone: tree.string("zone") ?? ""
             .duration(
                 "probe_timeout",
                 \.probeTimeout,
-                .needless("A failed probe takes the whole `probe_interval`")
+                .unnecessary("A failed probe takes the whole `probe_interval`")
             ),
             .int("suspicion_mult", \.suspicionMultiplier),
             .int(
                 "retransmit_mult",
                 \.retransmitMultiplier,
-                .needless("Every piece of gossip arrives in the end")
+                .unnecessary("Every piece of gossip arrives in the end")
             ),
         ]
     }

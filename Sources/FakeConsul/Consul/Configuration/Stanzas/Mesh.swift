@@ -23,31 +23,31 @@ extension AgentConfiguration {
             .custom("ca_config", .object, \.caConfig) {
                 $1.caConfig = renamed($0.tree.object("ca_config") ?? [])
             },
-            .unread("test_ca_leaf_root_change_spread", .string, .asInConsul),
+            .ignored("test_ca_leaf_root_change_spread", .string, .asInConsul),
             .string("virtual_ip_cidr_v4", \.virtualRangeV4).since(.virtualRanges),
             .string(
                 "virtual_ip_cidr_v6",
                 \.virtualRangeV6,
-                .missing("Virtual addresses are always IPv4")
+                .notSimulated("Virtual addresses are always IPv4")
             ).since(.virtualRanges),
         ]
 
         func checkVirtualRanges() throws(FormatError) {
             for (version, bits, text) in [(4, 32, virtualRangeV4), (6, 128, virtualRangeV6)] where !text.isEmpty {
-                let refusal = "invalid virtual_ip_cidr_v\(version): "
+                let prefix = "invalid virtual_ip_cidr_v\(version): "
                 guard let range = IPNetwork(text) else {
-                    throw FormatError(refusal + "invalid CIDR address: \(text)")
+                    throw FormatError(prefix + "invalid CIDR address: \(text)")
                 }
 
-                let subject = refusal + "cidr \(GoQuote.quote(text)) must "
+                let subject = prefix + "cidr \(GoQuote.quote(text)) must "
                 // Consul's message has the number of bits instead of the IP version.
-                try refuse(if: range.isV4 != (version == 4), subject + "be IPv\(bits)")
-                try refuse(if: bits - range.prefixLength < 2, subject + "allow at least four addresses")
+                try reject(if: range.isV4 != (version == 4), subject + "be IPv\(bits)")
+                try reject(if: bits - range.prefixLength < 2, subject + "allow at least four addresses")
             }
         }
 
         func checkFederation() throws(FormatError) {
-            try refuse(
+            try reject(
                 if: meshGatewayWANFederation && !isEnabled,
                 "'connect.enable_mesh_gateway_wan_federation=true' requires 'connect.enabled=true'"
             )
@@ -63,7 +63,7 @@ extension AgentConfiguration {
                     throw FormatError("cluster_id was supplied but was not a string")
                 }
 
-                try refuse(
+                try reject(
                     if: !UUIDText.isValid(text),
                     "cluster_id was supplied but was not a valid UUID"
                 )
@@ -76,7 +76,7 @@ extension AgentConfiguration {
             case "consul":
                 _ = try CAProviderSettings.forConsul(config)
             default:
-                try CAProviderSettings.forForeignProvider(CAConfiguration(provider: caProvider, config: config))
+                try CAProviderSettings.forExternalProvider(CAConfiguration(provider: caProvider, config: config))
             }
         }
 
@@ -177,12 +177,12 @@ extension AgentConfiguration {
     }
 }
 
-extension Unread {
-    fileprivate static let noGateways = missing("There are no mesh gateways")
+extension IgnoreReason {
+    fileprivate static let noGateways = notSimulated("There are no mesh gateways")
 }
 
-extension Unread {
-    fileprivate static let onlyCertificates = missing(
+extension IgnoreReason {
+    fileprivate static let onlyCertificates = notSimulated(
         "`auto_config` only provides a certificate. Servers neither check the intro token nor send settings"
     )
 }

@@ -100,9 +100,9 @@ return
             .uint("kv_max_value_size", \.kvMaxValueSize),
             .uint("txn_max_req_len", \.txnMaxRequestLength),
             .table("request_limits", \.requests),
-            .unread("grpc_max_conns_per_client", .int, .noGRPC).since(.connectionLimit),
+            .ignored("grpc_max_conns_per_client", .int, .noGRPC).since(.connectionLimit),
             // No version of Consul has this key, but deployment guides do. Their configurations should work here.
-            .unread("http_max_conns_per_client_tls", .int, .asInConsul),
+            .ignored("http_max_conns_per_client_tls", .int, .asInConsul),
         ]
     }
 
@@ -131,7 +131,7 @@ return
         ]
 
         func check() throws(FormatError) {
-            try refuse(
+            try reject(
                 if: entryFetchMaxBurst <= 0,
                 "cache.entry_fetch_max_burst must be strictly positive, was: \(entryFetchMaxBurst)"
             )

@@ -26,7 +26,7 @@ extension AgentConfiguration {
             .bool("enable_token_replication", \.enableTokenReplication),
             .bool("enable_token_persistence", \.enableTokenPersistence),
             .table("tokens", \.tokens),
-            .unread("msp_disable_bootstrap", .bool, .asInConsul),
+            .ignored("msp_disable_bootstrap", .bool, .asInConsul),
         ]
     }
 
@@ -48,7 +48,7 @@ extension AgentConfiguration {
 
         static let keys: [ConfigurationKey<Self>] = [
             .bool("enabled", \.isEnabled),
-            .unread("rpc_enabled", .bool, .asInConsul),
+            .ignored("rpc_enabled", .bool, .asInConsul),
             .custom("sink", .recordMap(Stanza(Sink.self)), \.sinks) { $1.readSinks($0) },
             // No version of Consul has this key, but deployment guides do. Their configurations should work here.
             .custom("file_path", .string, \.sinks) { stanza, audit in
@@ -89,7 +89,7 @@ extension AgentConfiguration {
         var grpc = Listener()
         /// The expiry time of the agent's internal RPC certificate, in seconds since the Unix epoch. Nil if there is
         /// none.
-        var certificateEnd: Int64?
+        var certificateExpiry: Int64?
 
         /// The settings of one kind of connection, including those inherited from `tls.defaults`.
         struct Listener: Sendable, Equatable {
@@ -110,7 +110,7 @@ extension AgentConfiguration {
             .custom("defaults", .table(Stanza(Listener.self)), \.https),
             .custom("internal_rpc", .table(Stanza(Listener.self)), \.internalRPC),
             .custom("https", .table(Stanza(Listener.self)), \.https),
-            .custom("grpc", .table(Stanza(Listener.self)), \.grpc, .needless(Unread.noGRPCWords)),
+            .custom("grpc", .table(Stanza(Listener.self)), \.grpc, .unnecessary(IgnoreReason.noGRPCMessage)),
         ]
 
         mutating func read(_ stanza: StanzaReader, _ release: ConsulRelease) throws(FormatError) {
@@ -118,7 +118,7 @@ extension AgentConfiguration {
             let internalRPC = stanza.tree.table("internal_rpc")
             let https = stanza.tree.table("https")
             let grpc = stanza.tree.table("grpc")
-            try refuse(
+            try reject(
                 if: grpc.has("verify_outgoing"),
                 "verify_outgoing is not valid in the tls.grpc stanza"
             )
@@ -177,9 +177,9 @@ struct AgentTokens: Sendable, Equatable, ConfigurationPart {
         .string("agent", \.agent),
         .string("config_file_service_registration", \.configFileRegistration),
         .string("dns", \.forDNS).since(.dnsToken),
-        .unread("master", .string, .renamed),
-        .unread("agent_master", .string, .renamed),
-        .unread(
+        .ignored("master", .string, .renamed),
+        .ignored("agent_master", .string, .renamed),
+        .ignored(
             "managed_service_provider",
             .records(Stanza { [.strings("accessor_id", "secret_id")] }),
             .asInConsul
@@ -203,7 +203,7 @@ return
         },
 .custom("type", .string, \.path),
 .custom("format", .string, \.path),
-.unread("delivery_guarantee", .string, .needless("Events are always written as well as possible")),
+.ignored("delivery_guarantee", .string, .unnecessary("Events are always written as well as possible")),
 ]
 
     /// Returns nil, with a warning, if the sink is not supported.
@@ -224,8 +224,8 @@ return
     }
 }
 
-extension Unread {
-    fileprivate static let notEncrypted = missing("Gossip is not encrypted: there are no sockets between agents")
+extension IgnoreReason {
+    fileprivate static let notEncrypted = notSimulated("Gossip is not encrypted: there are no sockets between agents")
 }
 
 extension AgentConfiguration.TLS.Listener: ConfigurationPart {

@@ -110,14 +110,14 @@ extension AgentConfiguration {
 
             static let keys: [ConfigurationKey<Self>] = [
                 .string("backend", \.backend),
-                .unread("disable_log_cache", .bool, .ownLogStore),
+                .ignored("disable_log_cache", .bool, .ownLogStore),
                 .custom(
                     "verification",
                     .table(Stanza { [.bools("enabled"), .strings("interval")] }),
                     \.verificationInterval,
                     .ownLogStore
                 ) { $0.stanza("verification").read("interval", into: &$1.verificationInterval) },
-                .unread("boltdb", .table(Stanza { [.bools("no_freelist_sync")] }), .ownLogStore),
+                .ignored("boltdb", .table(Stanza { [.bools("no_freelist_sync")] }), .ownLogStore),
                 .custom(
                     "wal",
                     .table(Stanza { [.ints("segment_size_mb")] }),
@@ -138,12 +138,12 @@ extension AgentConfiguration {
         .int("raft_trailing_logs", \.raft.trailingLogs),
         .table("raft_logstore", \.raft.logStore),
         .bool("raft_prevote_disabled", \.raft.disablePreVote).since(.preVote),
-        .unread("raft_boltdb", .record(Stanza { [.bools("NoFreelistSync")] }), .renamed),
+        .ignored("raft_boltdb", .record(Stanza { [.bools("NoFreelistSync")] }), .renamed),
     ]
 }
 
-extension Unread {
-    fileprivate static let alwaysStreams = needless("Servers always stream, as they do by default")
+extension IgnoreReason {
+    fileprivate static let alwaysStreams = unnecessary("Servers always stream, as they do by default")
 }
 
 extension Stanza {
@@ -151,8 +151,8 @@ extension Stanza {
     fileprivate static let peering = Stanza { [.bools("enabled", "test_allow_peer_registrations")] }
 }
 
-extension Unread {
-    fileprivate static let ownLogStore = missing(
+extension IgnoreReason {
+    fileprivate static let ownLogStore = notSimulated(
         "Data directories have [a format of our own](clusters.md#data-directories)"
     )
 }

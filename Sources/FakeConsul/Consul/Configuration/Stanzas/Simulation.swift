@@ -7,7 +7,7 @@ extension AgentConfiguration {
         var readyFile = ""
         /// The random seed; nil for a new one at every start.
         var seed: UInt64?
-        var release = ConsulRelease.standard
+        var release = ConsulRelease.defaultRelease
         /// Per-agent overrides of `release`, by agent name.
         var agentReleases: [String: ConsulRelease] = [:]
         /// The agents of the cluster; nil for a single agent.
@@ -57,7 +57,7 @@ return
                     let sides = pair.split(separator: "=").map { String($0).trimmingWhitespace() }
                     guard sides.count == 2,
 let release = ConsulRelease(sides[1]) else {
-let form = sides.count == 2 ? ConsulRelease.form : "like s1=2.0,c1=2.0"
+let form = sides.count == 2 ? ConsulRelease.expectedFormat : "like s1=2.0,c1=2.0"
                         let text = GoQuote.quote(sides.count == 2 ? sides[1] : String(pair))
                         return stanza.report.fail("simulation.agent_versions: must be \(form), not \(text)")
 }
@@ -116,8 +116,8 @@ let form = sides.count == 2 ? ConsulRelease.form : "like s1=2.0,c1=2.0"
             guard simulation.isCluster, simulation.shape?.hasAgent(name) == true else {
                 throw FormatError("simulation.agent_versions: the cluster has no agent \(GoQuote.quote(name))")
             }
-            if let refusal = refusal(by: release) {
-                throw FormatError("\(name) with Consul \(release): \(refusal)")
+            if let message = validationError(by: release) {
+                throw FormatError("\(name) with Consul \(release): \(message)")
             }
         }
     }
@@ -125,12 +125,12 @@ let form = sides.count == 2 ? ConsulRelease.form : "like s1=2.0,c1=2.0"
     /// Replaces the `-dev` timings with the production defaults. With the short `-dev` timings, a cluster would recover
     /// too quickly for a fault to be observable.
     mutating func useProductionTimings() {
-        let deployed = AgentConfiguration()
-        raft = deployed.raft
-        performance = deployed.performance
-        autopilot = deployed.autopilot
-        gossipLAN = deployed.gossipLAN
-        gossipWAN = deployed.gossipWAN
+        let production = AgentConfiguration()
+        raft = production.raft
+        performance = production.performance
+        autopilot = production.autopilot
+        gossipLAN = production.gossipLAN
+        gossipWAN = production.gossipWAN
     }
 }
 
@@ -169,9 +169,9 @@ struct ClusterShape: Sendable, Equatable {
 
     /// Returns true if an agent has this name, such as `s1` or `c2.dc2`.
     func hasAgent(_ name: String) -> Bool {
-        datacenters.enumerated().contains { place, datacenter in
+        datacenters.enumerated().contains { index, datacenter in
             let number = Int(name.dropFirst().prefix { $0 != "." }) ?? 0
-            let suffix = place == 0 ? "" : "." + datacenter.name
+            let suffix = index == 0 ? "" : "." + datacenter.name
             return [("s", datacenter.servers), ("c", datacenter.clients)].contains { letter, count in
                 name == "\(letter)\(number)\(suffix)" && number > 0 && number <= count
             }
@@ -188,7 +188,7 @@ extension ClusterShape {
         let shape: ClusterShape
 
         if let given = stanza["datacenters"] {
-            try refuse(
+            try reject(
                 if: servers != nil,
                 "simulation.servers cannot be combined with simulation.datacenters, which has the number of "
                     + "servers of each datacenter"
@@ -220,7 +220,7 @@ extension ClusterShape {
         default: throw Self.malformed
         }
 
-        try refuse(if: datacenters.isEmpty, "simulation.datacenters must name at least one datacenter")
+        try reject(if: datacenters.isEmpty, "simulation.datacenters must name at least one datacenter")
         guard let clients else { return }
 
         if datacenters.contains(where: { $0.clients != 0 }) {
@@ -284,17 +284,17 @@ extension ClusterShape {
         for datacenter in datacenters {
             try AgentConfiguration.checkBasicName("datacenter", datacenter.name)
             let name = GoQuote.quote(datacenter.name)
-            try refuse(
+            try reject(
                 if: !names.insert(datacenter.name).inserted,
                 "simulation.datacenters names \(name) twice"
             )
 
-            try refuse(
+            try reject(
                 if: datacenter.servers < 1,
                 "simulation: datacenter \(name) must have at least 1 server, not \(datacenter.servers)"
             )
 
-            try refuse(
+            try reject(
                 if: datacenter.clients < 0,
                 "simulation: datacenter \(name) must have at least 0 clients, not \(datacenter.clients)"
             )
@@ -302,7 +302,7 @@ extension ClusterShape {
             for number in [datacenter.servers, datacenter.clients] {
                 // Clamps the number first, so that the sum cannot overflow.
                 count += min(number, Self.maxAgentCount + 1)
-                try refuse(
+                try reject(
                     if: count > Self.maxAgentCount,
                     "simulation: must have at most \(Self.maxAgentCount) agents"
                 )
@@ -318,7 +318,7 @@ extension ClusterShape {
     }
 
     private func checkServerMode(_ root: ConfigurationTree) throws(FormatError) {
-        try refuse(
+        try reject(
             if: root.bool("server") == false,
             "simulation: a cluster needs servers, so server cannot be false"
         )

@@ -63,10 +63,10 @@ extension AgentConfiguration {
                 metricsProxy.pathAllowlist = ["/api/v1/query", "/api/v1/query_range"]
             }
 
-            warnOfDeprecatedKeys(root)
+            warnAboutDeprecatedKeys(root)
         }
 
-        private func warnOfDeprecatedKeys(_ root: StanzaReader) {
+        private func warnAboutDeprecatedKeys(_ root: StanzaReader) {
             for (old, new) in [("ui", "enabled"), ("ui_dir", "dir"), ("ui_content_path", "content_path")]
             where root.tree.has(old) {
                 root.report.warn("The '\(old)' field is deprecated. Use the 'ui_config.\(new)' field instead.")
@@ -99,8 +99,8 @@ extension AgentConfiguration {
     ]
 }
 
-extension Unread {
-    fileprivate static let ownUI = missing(
+extension IgnoreReason {
+    fileprivate static let ownUI = notSimulated(
         "`/ui/` has [a page of our own](page.md#look-into-consul), without charts and links"
     )
 }
@@ -117,7 +117,7 @@ extension AgentConfiguration.UI {
             throw FormatError("ui-content-path can only contain alphanumeric, -, _, or /. received: \(path)")
         }
 
-        try refuse(if: isVersionPath, "ui-content-path cannot have 'v[0-9]'. received: \(path)")
+        try reject(if: isVersionPath, "ui-content-path cannot have 'v[0-9]'. received: \(path)")
         try AgentConfiguration.checkBasicName(
             "ui_config.metrics_provider",
             metricsProvider,
@@ -125,7 +125,7 @@ extension AgentConfiguration.UI {
         )
 
         try checkProviderOptions()
-        try refuse(
+        try reject(
             if: !metricsProxy.baseURL.isEmpty && !Self.isWebURL(metricsProxy.baseURL),
             "ui_config.metrics_proxy.base_url must be a valid http or https URL. received: "
                 + GoQuote.quote(metricsProxy.baseURL)

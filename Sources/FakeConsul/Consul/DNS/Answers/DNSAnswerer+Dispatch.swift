@@ -8,56 +8,56 @@ extension DNSAnswerer {
 
     /// Adds the records for a question to the reply. `isGlobal` becomes false if the answer depends on the client.
     mutating func dispatch(
-        _ asked: DNSQuery,
+        _ query: DNSQuery,
         into reply: inout DNSMessage,
         depth: Int,
         isGlobal: inout Bool
-    ) throws(DNSStop) {
-        let labels = DNSName(trimmed(asked.name.lowercased())).labels
-        guard let (kind, parts, suffixes) = Self.split(labels, type: asked.type), !parts.isEmpty else {
+    ) throws(DNSLookupError) {
+        let labels = DNSName(trimmed(query.name.lowercased())).labels
+        guard let (kind, parts, suffixes) = Self.split(labels, type: query.type), !parts.isEmpty else {
             throw .nameNotFound
         }
 
         if kind == "query" {
-            try preparedQuery(parts, suffixes, asked, into: &reply, depth: depth, isGlobal: &isGlobal)
+            try preparedQuery(parts, suffixes, query, into: &reply, depth: depth, isGlobal: &isGlobal)
             return
         }
 
         if kind == "addr" {
-            return try address(parts, asked, into: &reply)
+            return try address(parts, query, into: &reply)
         }
 
-        guard let place = DNSLocality(suffixes, settings.release) else { throw .nameNotFound }
+        guard let locality = DNSLocality(suffixes, settings.release) else { throw .nameNotFound }
 
-        let datacenter = place.datacenter(orElse: settings.datacenter)
+        let datacenter = locality.datacenter(orElse: settings.datacenter)
         switch kind {
         case "node":
             try node(
                 parts.joined(separator: "."),
-                datacenter: place.peer.isEmpty ? datacenter : "",
-                peer: place.peer,
-                asked,
+                datacenter: locality.peer.isEmpty ? datacenter : "",
+                peer: locality.peer,
+                query,
                 into: &reply,
                 depth: depth
             )
         case "virtual":
-            let peer = place.peer.isEmpty ? place.peerOrDatacenter : place.peer
-            try virtual(parts[parts.count - 1], peer: peer, asked, into: &reply)
+            let peer = locality.peer.isEmpty ? locality.peerOrDatacenter : locality.peer
+            try virtual(parts[parts.count - 1], peer: peer, query, into: &reply)
         case "connect", "ingress":
             let lookup = DNSServiceLookup(
                 service: parts[parts.count - 1],
                 datacenter: datacenter,
                 kind: kind == "connect" ? .connect : .ingress
             )
-            try service(lookup, port: "", asked, into: &reply, depth: depth)
+            try service(lookup, port: "", query, into: &reply, depth: depth)
         default:
             var lookup = DNSServiceLookup(
                 service: "",
-                datacenter: place.peer.isEmpty ? datacenter : "",
-                peer: place.peer
+                datacenter: locality.peer.isEmpty ? datacenter : "",
+                peer: locality.peer
             )
             (lookup.service, lookup.tag) = serviceAndTag(parts)
-            try service(lookup, port: place.port, asked, into: &reply, depth: depth)
+            try service(lookup, port: locality.port, query, into: &reply, depth: depth)
         }
     }
 
@@ -111,9 +111,9 @@ extension DNSAnswerer {
     /// Answers `0a000001.addr` with the address that the label encodes.
     private func address(
         _ parts: [String],
-        _ asked: DNSQuery,
+        _ query: DNSQuery,
         into reply: inout DNSMessage
-    ) throws(DNSStop) {
+    ) throws(DNSLookupError) {
         guard parts.count == 1 else { throw .nameNotFound }
 
         let size = parts[0].utf8.count / 2
@@ -129,16 +129,16 @@ extension DNSAnswerer {
             throw .nameNotFound
         }
 
-        var record = DNSRecord(ownName(of: asked), address: address, ttl: settings.nodeTTL)
+        var record = DNSRecord(ownName(of: query), address: address, ttl: settings.nodeTTL)
         if size == 16 {
             record.type = .aaaa
         }
 
-        add(record, asked, into: &reply)
+        add(record, query, into: &reply)
     }
 
-    private func add(_ record: DNSRecord, _ asked: DNSQuery, into reply: inout DNSMessage) {
-        if asked.type == record.type || asked.type == .any {
+    private func add(_ record: DNSRecord, _ query: DNSQuery, into reply: inout DNSMessage) {
+        if query.type == record.type || query.type == .any {
             reply.answers.append(record)
         } else {
             reply.additionals.append(record)
@@ -148,46 +148,46 @@ extension DNSAnswerer {
     private mutating func virtual(
         _ service: String,
         peer: String,
-        _ asked: DNSQuery,
+        _ query: DNSQuery,
         into reply: inout DNSMessage
-    ) throws(DNSStop) {
+    ) throws(DNSLookupError) {
         guard case .address(let address) = try find(.virtualIP(service: service, peer: peer)) else {
             return
         }
 
-        let record = DNSRecord(ownName(of: asked), address: address, ttl: settings.nodeTTL)
+        let record = DNSRecord(ownName(of: query), address: address, ttl: settings.nodeTTL)
         if settings.release.has(.virtualAddresses) {
-            add(record, asked, into: &reply)
+            add(record, query, into: &reply)
         } else {
             reply.answers.append(record)
         }
     }
 
-    private func ownName(of asked: DNSQuery) -> DNSName {
-        DNSName(trimmed(asked.name.lowercased()) + asked.domain)
+    private func ownName(of query: DNSQuery) -> DNSName {
+        DNSName(trimmed(query.name.lowercased()) + query.domain)
     }
 
     private mutating func node(
         _ name: String,
         datacenter: String,
         peer: String,
-        _ asked: DNSQuery,
+        _ query: DNSQuery,
         into reply: inout DNSMessage,
         depth: Int
-    ) throws(DNSStop) {
-        guard [.any, .a, .aaaa, .txt].contains(asked.type) else { return }
+    ) throws(DNSLookupError) {
+        guard [.any, .a, .aaaa, .txt].contains(query.type) else { return }
         guard case .node(let node) = try find(.node(name: name, datacenter: datacenter, peer: peer)) else {
             throw .nameNotFound
         }
 
-        if asked.type != .txt {
-            reply.answers += records(of: node, type: asked.type, named: asked.name, depth: depth)
+        if query.type != .txt {
+            reply.answers += records(of: node, type: query.type, named: query.name, depth: depth)
         }
 
-        let isAnswer = asked.type == .txt || asked.type == .any
+        let isAnswer = query.type == .txt || query.type == .any
         guard settings.dns.nodeMetaTXT || isAnswer else { return }
 
-        let meta = metadata(of: node, named: asked.question.name, ttl: settings.nodeTTL)
+        let meta = metadata(of: node, named: query.question.name, ttl: settings.nodeTTL)
         if isAnswer {
             reply.answers += meta
         } else {

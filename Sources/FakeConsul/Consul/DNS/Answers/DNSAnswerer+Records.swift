@@ -2,7 +2,7 @@
 
 /// The records of nodes and instances, and the resolution of CNAMEs (`consul agent/dns.go makeRecordFrom...`).
 extension DNSAnswerer {
-    struct Made {
+    struct Records {
         var answers: [DNSRecord] = []
         var additionals: [DNSRecord] = []
     }
@@ -17,7 +17,7 @@ extension DNSAnswerer {
             return record(address, type: type, name, settings.nodeTTL)
         }
 
-        let target = DNSText.complete(node.address)
+        let target = DNSText.fullyQualified(node.address)
         let alias = DNSRecord(name, .cname, ttl: settings.nodeTTL, .name(DNSName(target)))
         return [alias] + resolve(target, depth: depth)
     }
@@ -46,120 +46,120 @@ extension DNSAnswerer {
 
     mutating func records(
         of instance: InstanceHealth,
-        _ subject: DNSRecordContext,
-        _ asked: DNSQuery
-    ) -> Made {
+        _ context: DNSRecordContext,
+        _ query: DNSQuery
+    ) -> Records {
         let node = instance.node.value
         let serviceText = DNSTranslation(
             settings,
-            datacenter: subject.datacenter,
-            type: asked.type
+            datacenter: context.datacenter,
+            type: query.type
         ).address(of: instance.service)
 
-        let nodeText = DNSTranslation(settings, datacenter: node.datacenter, type: asked.type).address(of: node)
+        let nodeText = DNSTranslation(settings, datacenter: node.datacenter, type: query.type).address(of: node)
         let nodeAddress = IPAddress(nodeText)
         if serviceText.isEmpty {
             if nodeText.isEmpty {
-                return Made()
+                return Records()
             }
 
-            guard let nodeAddress else { return records(ofName: nodeText, instance, subject, asked) }
+            guard let nodeAddress else { return records(ofName: nodeText, instance, context, query) }
             // The node's DNS name resolves to its own address, not to a tagged one such as the WAN address.
             let isOwn = node.address.hasSameBytes(as: nodeText)
-            return records(of: nodeAddress, isNodes: isOwn, instance, subject, asked)
+            return records(of: nodeAddress, isNodeAddress: isOwn, instance, context, query)
         }
 
         if let address = IPAddress(serviceText) {
-            if settings.sharesSRVTargets && asked.type == .srv && subject.peer.isEmpty {
-                let target = DNSName("\(instance.service.name).service.\(subject.datacenter).\(asked.domain)")
-                return Made(
-                    answers: [serviceRecord(to: target, instance, subject, asked)],
-                    additionals: [DNSRecord(target, address: address, ttl: subject.ttl)]
+            if settings.sharesSRVTargets && query.type == .srv && context.peer.isEmpty {
+                let target = DNSName("\(instance.service.name).service.\(context.datacenter).\(query.domain)")
+                return Records(
+                    answers: [serviceRecord(to: target, instance, context, query)],
+                    additionals: [DNSRecord(target, address: address, ttl: context.ttl)]
                 )
             }
 
-            return records(of: address, isNodes: false, instance, subject, asked)
+            return records(of: address, isNodeAddress: false, instance, context, query)
         }
 
         // If a service's address is its own DNS name, a CNAME would refer to itself.
-        if let nodeAddress, DNSText.complete(serviceText).hasSameBytes(as: asked.name) {
-            return records(of: nodeAddress, isNodes: true, instance, subject, asked)
+        if let nodeAddress, DNSText.fullyQualified(serviceText).hasSameBytes(as: query.name) {
+            return records(of: nodeAddress, isNodeAddress: true, instance, context, query)
         }
 
-        return records(ofName: serviceText, instance, subject, asked)
+        return records(ofName: serviceText, instance, context, query)
     }
 
     private func records(
         of address: IPAddress,
-        isNodes: Bool,
+        isNodeAddress: Bool,
         _ instance: InstanceHealth,
-        _ subject: DNSRecordContext,
-        _ asked: DNSQuery
-    ) -> Made {
-        guard asked.type == .srv else {
-            return Made(answers: record(address, type: asked.type, asked.question.name, subject.ttl))
+        _ context: DNSRecordContext,
+        _ query: DNSQuery
+    ) -> Records {
+        guard query.type == .srv else {
+            return Records(answers: record(address, type: query.type, query.question.name, context.ttl))
         }
 
         let target = DNSName(
-            isNodes
-                ? subject.nodeName(instance.node.value.name, domain: asked.domain)
-                : subject.addressName(address, domain: asked.domain)
+            isNodeAddress
+                ? context.nodeName(instance.node.value.name, domain: query.domain)
+                : context.addressName(address, domain: query.domain)
         )
 
-        return Made(
-            answers: [serviceRecord(to: target, instance, subject, asked)],
-            additionals: [DNSRecord(target, address: address, ttl: subject.ttl)]
+        return Records(
+            answers: [serviceRecord(to: target, instance, context, query)],
+            additionals: [DNSRecord(target, address: address, ttl: context.ttl)]
         )
     }
 
     private mutating func records(
         ofName name: String,
         _ instance: InstanceHealth,
-        _ subject: DNSRecordContext,
-        _ asked: DNSQuery
-    ) -> Made {
-        let target = DNSText.complete(name)
+        _ context: DNSRecordContext,
+        _ query: DNSQuery
+    ) -> Records {
+        let target = DNSText.fullyQualified(name)
         var more: [DNSRecord] = []
-        for var record in resolve(target, depth: subject.depth) where [.cname, .a, .aaaa].contains(record.type) {
-            record.ttl = subject.ttl
+        for var record in resolve(target, depth: context.depth) where [.cname, .a, .aaaa].contains(record.type) {
+            record.ttl = context.ttl
             more.append(record)
-            if more.count == Self.maxTargetRecords && !asked.hasEDNS {
+            if more.count == Self.maxTargetRecords && !query.hasEDNS {
                 break
             }
         }
 
-        if asked.type == .srv {
-            return Made(
-                answers: [serviceRecord(to: DNSName(target), instance, subject, asked)],
+        if query.type == .srv {
+            return Records(
+                answers: [serviceRecord(to: DNSName(target), instance, context, query)],
                 additionals: more
             )
         }
 
-        let alias = DNSRecord(asked.question.name, .cname, ttl: subject.ttl, .name(DNSName(target)))
-        return Made(answers: [alias] + more)
+        let alias = DNSRecord(query.question.name, .cname, ttl: context.ttl, .name(DNSName(target)))
+        return Records(answers: [alias] + more)
     }
 
     private func serviceRecord(
         to target: DNSName,
         _ instance: InstanceHealth,
-        _ subject: DNSRecordContext,
-        _ asked: DNSQuery
+        _ context: DNSRecordContext,
+        _ query: DNSQuery
     ) -> DNSRecord {
-        let translation = DNSTranslation(settings, datacenter: subject.datacenter, type: .any)
-        let port = translation.port(of: instance.service, named: subject.port) ?? 0
+        let translation = DNSTranslation(settings, datacenter: context.datacenter, type: .any)
+        let port = translation.port(of: instance.service, named: context.port) ?? 0
         let service = DNSService(
             weight: UInt16(truncatingIfNeeded: instance.dnsWeight),
             port: UInt16(truncatingIfNeeded: port),
             target: target
         )
 
-        return DNSRecord(asked.question.name, .srv, ttl: subject.ttl, .service(service))
+        return DNSRecord(query.question.name, .srv, ttl: context.ttl, .service(service))
     }
 
     // MARK: CNAME resolution
 
     private mutating func resolve(_ name: String, depth: Int) -> [DNSRecord] {
-        if settings.isOwn(name.lowercased()) {
+        if settings.isInZone(name.lowercased()) {
             guard depth > 0 else { return [] }
 
             var reply = DNSMessage()
@@ -167,15 +167,15 @@ extension DNSAnswerer {
             let question = DNSQuestion(name: DNSName(name), type: .any)
 
             // Records that were found before an error are kept.
-            let asked = DNSQuery(
+            let query = DNSQuery(
                 question: question,
                 name: name,
                 domain: responseDomain(of: name),
                 hasEDNS: false
             )
 
-            try? dispatch(asked, into: &reply, depth: depth - 1, isGlobal: &isGlobal)
-            return spend(reply.answers.count) ? reply.answers : []
+            try? dispatch(query, into: &reply, depth: depth - 1, isGlobal: &isGlobal)
+            return consumeBudget(reply.answers.count) ? reply.answers : []
         }
 
         guard !settings.recursors.isEmpty,
@@ -184,7 +184,7 @@ extension DNSAnswerer {
             return []
         }
 
-        return spend(records.count) ? records : []
+        return consumeBudget(records.count) ? records : []
     }
 }
 

@@ -3,7 +3,7 @@
 /// Services and prepared queries (`consul agent/dns.go serviceLookup`, `preparedQueryLookup`).
 extension DNSAnswerer {
     /// Returns the instances without a critical check; with `only_passing`, those whose checks all pass.
-    mutating func healthy(_ lookup: DNSServiceLookup) throws(DNSStop) -> [InstanceHealth] {
+    mutating func healthy(_ lookup: DNSServiceLookup) throws(DNSLookupError) -> [InstanceHealth] {
         guard case .instances(let all) = try find(.service(lookup)) else { return [] }
 
         if all.allSatisfy(\.isPassing) {
@@ -22,17 +22,17 @@ extension DNSAnswerer {
     mutating func service(
         _ lookup: DNSServiceLookup,
         port: String,
-        _ asked: DNSQuery,
+        _ query: DNSQuery,
         into reply: inout DNSMessage,
         depth: Int
-    ) throws(DNSStop) {
+    ) throws(DNSLookupError) {
         var found = try healthy(lookup)
         if found.isEmpty {
             throw .nameNotFound
         }
 
         random.shuffle(&found)
-        let subject = DNSRecordContext(
+        let context = DNSRecordContext(
             datacenter: lookup.datacenter,
             peer: lookup.peer,
             port: port,
@@ -40,18 +40,18 @@ extension DNSAnswerer {
             depth: depth
         )
 
-        try add(found, of: subject, asked, into: &reply)
+        try add(found, of: context, query, into: &reply)
     }
 
     /// Answers `NAME.query`, where the name may contain dots, or `_NAME._PROTO.query` as in RFC 2782.
     mutating func preparedQuery(
         _ parts: [String],
         _ suffixes: [String],
-        _ asked: DNSQuery,
+        _ query: DNSQuery,
         into reply: inout DNSMessage,
         depth: Int,
         isGlobal: inout Bool
-    ) throws(DNSStop) {
+    ) throws(DNSLookupError) {
         guard suffixes.count <= 1 else { throw .nameNotFound }
 
         isGlobal = false
@@ -77,20 +77,20 @@ extension DNSAnswerer {
             ? settings.ttl(ofService: result.service)
             : DNSSettings.ttl((try? GoDuration.parse(result.ttl)) ?? .zero)
 
-        let subject = DNSRecordContext(datacenter: result.datacenter, peer: "", ttl: ttl, depth: depth)
-        try add(result.instances, of: subject, asked, into: &reply)
+        let context = DNSRecordContext(datacenter: result.datacenter, peer: "", ttl: ttl, depth: depth)
+        try add(result.instances, of: context, query, into: &reply)
     }
 
     private mutating func add(
         _ instances: [InstanceHealth],
-        of subject: DNSRecordContext,
-        _ asked: DNSQuery,
+        of context: DNSRecordContext,
+        _ query: DNSQuery,
         into reply: inout DNSMessage
-    ) throws(DNSStop) {
-        if asked.type == .srv {
-            try addServices(instances, of: subject, asked, into: &reply)
+    ) throws(DNSLookupError) {
+        if query.type == .srv {
+            try addServices(instances, of: context, query, into: &reply)
         } else {
-            addAddresses(instances, of: subject, asked, into: &reply)
+            addAddresses(instances, of: context, query, into: &reply)
         }
 
         if reply.answers.isEmpty {
@@ -101,66 +101,66 @@ extension DNSAnswerer {
     /// Adds SRV records. Like Consul, it keeps the records added so far if an instance lacks the named port.
     private mutating func addServices(
         _ instances: [InstanceHealth],
-        of subject: DNSRecordContext,
-        _ asked: DNSQuery,
+        of context: DNSRecordContext,
+        _ query: DNSQuery,
         into reply: inout DNSMessage
-    ) throws(DNSStop) {
-        struct Place: Hashable {
+    ) throws(DNSLookupError) {
+        struct Target: Hashable {
             let node, address: String
             let port: Int
         }
 
-        var handled: Set<Place> = []
-        let translation = DNSTranslation(settings, datacenter: subject.datacenter, type: .any)
+        var handled: Set<Target> = []
+        let translation = DNSTranslation(settings, datacenter: context.datacenter, type: .any)
         for instance in instances {
             let node = instance.node.value
-            guard let port = translation.port(of: instance.service, named: subject.port) else {
+            guard let port = translation.port(of: instance.service, named: context.port) else {
                 throw .nameNotFound
             }
 
-            let place = Place(
+            let target = Target(
                 node: node.name,
                 address: translation.address(of: instance.service),
                 port: port
             )
 
-            guard handled.insert(place).inserted else { continue }
+            guard handled.insert(target).inserted else { continue }
 
-            let made = records(of: instance, subject, asked)
-            guard spend(made.answers.count + made.additionals.count) else { return }
+            let generated = records(of: instance, context, query)
+            guard consumeBudget(generated.answers.count + generated.additionals.count) else { return }
 
-            reply.answers += made.answers
-            reply.additionals += made.additionals
+            reply.answers += generated.answers
+            reply.additionals += generated.additionals
             guard settings.dns.nodeMetaTXT else { continue }
 
-            let name = DNSName(subject.nodeName(node.name, domain: asked.domain))
-            reply.additionals += metadata(of: node, named: name, ttl: subject.ttl)
+            let name = DNSName(context.nodeName(node.name, domain: query.domain))
+            reply.additionals += metadata(of: node, named: name, ttl: context.ttl)
         }
     }
 
     /// Adds A, AAAA or CNAME records. A CNAME is only used if there are no addresses, and then only the first one.
     private mutating func addAddresses(
         _ instances: [InstanceHealth],
-        of subject: DNSRecordContext,
-        _ asked: DNSQuery,
+        of context: DNSRecordContext,
+        _ query: DNSQuery,
         into reply: inout DNSMessage
     ) {
         var handled: Set<DNSRecord> = []
         var names: [DNSRecord] = []
         var count = 0
         for instance in instances {
-            let made = records(of: instance, subject, asked).answers
-            guard spend(made.count) else { break }
-            guard let first = made.first, handled.insert(first).inserted else { continue }
+            let generated = records(of: instance, context, query).answers
+            guard consumeBudget(generated.count) else { break }
+            guard let first = generated.first, handled.insert(first).inserted else { continue }
 
             if first.type == .cname {
                 if names.isEmpty {
-                    names = made
+                    names = generated
                 }
                 continue
             }
 
-            reply.answers += made
+            reply.answers += generated
             count += 1
 
             if count == settings.dns.aRecordLimit {

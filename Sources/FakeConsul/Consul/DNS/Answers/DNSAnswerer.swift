@@ -13,39 +13,39 @@ struct DNSAnswerer {
     let client: String
     /// The agent's time in seconds since 1970, which is the zone's serial number.
     let clock: Int64
-    let findings: [DNSLookup: DNSFinding]
+    let results: [DNSLookup: DNSLookupResult]
     var random: SeededRandom
     private(set) var missing: [DNSLookup] = []
     /// The number of records that may still be generated. Without a limit, names that refer to each other could produce
     /// any number.
-    private(set) var budget = Self.mostRecords
+    private(set) var budget = Self.maxRecords
 
     /// The maximum number of CNAMEs that are followed within the zone.
-    static let deepest = 3
-    private static let mostRecords = 20_000
+    static let maxDepth = 3
+    private static let maxRecords = 20_000
 
     /// Returns the result of a lookup. If there is none yet, records the lookup as missing and throws `.pending`.
-    mutating func find(_ lookup: DNSLookup) throws(DNSStop) -> DNSFinding {
-        guard let finding = findings[lookup] else {
+    mutating func find(_ lookup: DNSLookup) throws(DNSLookupError) -> DNSLookupResult {
+        guard let result = results[lookup] else {
             if !missing.contains(lookup) {
                 missing.append(lookup)
             }
             throw .pending
         }
 
-        if case .failure(let error) = finding {
+        if case .failure(let error) = result {
             throw .failed(error)
         }
 
-        return finding
+        return result
     }
 
-    mutating func spend(_ count: Int) -> Bool {
+    mutating func consumeBudget(_ count: Int) -> Bool {
         budget -= count
         return budget >= 0
     }
 
-    var draft: DNSMessage {
+    var baseReply: DNSMessage {
         var reply = DNSMessage(answering: request)
         reply.flags.insert(.authoritative)
         if !settings.recursors.isEmpty {
@@ -55,7 +55,7 @@ struct DNSAnswerer {
     }
 
     func empty(_ code: DNSResponseCode) -> DNSMessage {
-        var reply = draft
+        var reply = baseReply
         reply.code = code
         reply.authorities = [soa]
         Self.addOptions(to: &reply, answering: request, isGlobal: true)
@@ -66,9 +66,9 @@ struct DNSAnswerer {
 
     /// Returns the response, or nil if lookups are missing.
     mutating func answerInZone() -> DNSMessage? {
-        var reply = draft
+        var reply = baseReply
         var isGlobal = true
-        do throws(DNSStop) {
+        do throws(DNSLookupError) {
             switch question.type {
             case .soa:
                 let servers = try nameservers()
@@ -82,13 +82,13 @@ struct DNSAnswerer {
             case .axfr:
                 reply.code = .notImplemented
             default:
-                let asked = DNSQuery(
+                let query = DNSQuery(
                     question: question,
                     name: name,
                     domain: responseDomain(of: name),
                     hasEDNS: request.options != nil
                 )
-                try dispatch(asked, into: &reply, depth: Self.deepest, isGlobal: &isGlobal)
+                try dispatch(query, into: &reply, depth: Self.maxDepth, isGlobal: &isGlobal)
             }
         } catch .pending {
             return nil
@@ -147,9 +147,9 @@ struct DNSAnswerer {
         return DNSRecord(DNSName(domain), .soa, ttl: zone.minTTL, .authority(zone))
     }
 
-    private mutating func nameservers() throws(DNSStop) -> (records: [DNSRecord], glue: [DNSRecord]) {
+    private mutating func nameservers() throws(DNSLookupError) -> (records: [DNSRecord], glue: [DNSRecord]) {
         var found: [InstanceHealth]
-        do throws(DNSStop) {
+        do throws(DNSLookupError) {
             found = try healthy(DNSServiceLookup(service: "consul", datacenter: settings.datacenter))
         } catch .pending {
             throw .pending
@@ -160,13 +160,13 @@ struct DNSAnswerer {
         random.shuffle(&found)
         let domain = responseDomain(of: name)
         var (records, glue): ([DNSRecord], [DNSRecord]) = ([], [])
-        for instance in found where DNSText.isFit(instance.node.value.name) {
+        for instance in found where DNSText.isValidHostName(instance.node.value.name) {
             let node = instance.node.value
             let server = "\(node.name).node.\(node.datacenter).\(domain)".lowercased()
             records.append(DNSRecord(DNSName(domain), .ns, ttl: settings.nodeTTL, .name(DNSName(server))))
-            glue += self.records(of: node, type: .any, named: server, depth: Self.deepest)
+            glue += self.records(of: node, type: .any, named: server, depth: Self.maxDepth)
 
-            if records.count >= Self.mostServers {
+            if records.count >= Self.maxNameservers {
                 break
             }
         }
@@ -174,7 +174,7 @@ struct DNSAnswerer {
         return (records, glue)
     }
 
-    private static let mostServers = 3
+    private static let maxNameservers = 3
 
     /// Returns the zone of a name, keeping the name's letter case. If both of the agent's zones match, the longer one
     /// applies.
@@ -202,18 +202,18 @@ struct DNSAnswerer {
     }
 
     mutating func answerReverse() -> ReverseAnswer {
-        var reply = draft
+        var reply = baseReply
         if question.type == .soa {
             reply.authorities = [soa]
         }
 
         let reverseName = name.lowercased()
-        do throws(DNSStop) {
+        do throws(DNSLookupError) {
             var target: String?
-            if case .named(let node, let datacenter)? = try known(.nodeAt(reverseName: reverseName)) {
+            if case .named(let node, let datacenter)? = try findIgnoringFailure(.nodeAt(reverseName: reverseName)) {
                 target = "\(node).node.\(datacenter).\(settings.domain)"
             } else if let address = DNSReverse.address(of: reverseName),
-                case .named(let service, let datacenter)? = try known(.serviceAt(address: address))
+                case .named(let service, let datacenter)? = try findIgnoringFailure(.serviceAt(address: address))
             {
                 target = "\(service).service.\(datacenter).\(settings.domain)"
             }
@@ -235,8 +235,8 @@ struct DNSAnswerer {
     }
 
     /// Returns the result of a lookup, or nil if it failed. Consul then continues as if nothing was found.
-    private mutating func known(_ lookup: DNSLookup) throws(DNSStop) -> DNSFinding? {
-        do throws(DNSStop) {
+    private mutating func findIgnoringFailure(_ lookup: DNSLookup) throws(DNSLookupError) -> DNSLookupResult? {
+        do throws(DNSLookupError) {
             return try find(lookup)
         } catch .pending {
             throw .pending

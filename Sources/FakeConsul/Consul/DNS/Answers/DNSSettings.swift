@@ -52,7 +52,7 @@ struct DNSSettings: Sendable {
         return prefixTTLs.first { service.hasPrefix($0.prefix) }?.ttl ?? 0
     }
 
-    func isOwn(_ name: String) -> Bool {
+    func isInZone(_ name: String) -> Bool {
         name.hasSuffix("." + domain) || name.hasSuffix("." + alternateDomain)
     }
 
@@ -61,7 +61,7 @@ struct DNSSettings: Sendable {
     }
 
     private static func domain(_ text: String) -> String {
-        DNSText.complete(text.lowercased())
+        DNSText.fullyQualified(text.lowercased())
     }
 
     private static func recursor(_ text: String) -> String {

@@ -9,11 +9,11 @@ struct DNSTrimming {
     let type: DNSType
 
     /// The maximum size in bytes, and number of answers, over UDP for a client without EDNS.
-    static let plainSize = 512
+    static let defaultUDPSize = 512
     private static let maxAnswersWithoutEDNS = 8
-    private static let largestDatagram = 65535 - 68
-    private static let udpHeader = 8
-    private static let largestTCPMessage = 65523
+    private static let maxDatagramSize = 65535 - 68
+    private static let udpHeaderSize = 8
+    private static let maxTCPMessageSize = 65523
 
     func trim(_ reply: inout DNSMessage) {
         let trimmed = isTCP ? trimForTCP(&reply) : trimForUDP(&reply)
@@ -23,31 +23,31 @@ struct DNSTrimming {
     }
 
     private func trimForTCP(_ reply: inout DNSMessage) -> Bool {
-        let most = type == .srv ? 1024 : 4096
+        let limit = type == .srv ? 1024 : 4096
         let targets = reply.additionals.isEmpty ? nil : Targets(reply.additionals)
-        if reply.answers.count > most {
-            reply.answers.removeLast(reply.answers.count - most)
+        if reply.answers.count > limit {
+            reply.answers.removeLast(reply.answers.count - limit)
         }
 
-        let size = Self.largestTCPMessage
+        let size = Self.maxTCPMessageSize
         return shorten(&reply, to: size, measuring: size, compresses: settings.compresses, targets)
     }
 
     private func trimForUDP(_ reply: inout DNSMessage) -> Bool {
         let count = reply.answers.count
-        let size = min(max(Self.plainSize, payloadSize ?? 0), Self.largestDatagram)
+        let size = min(max(Self.defaultUDPSize, payloadSize ?? 0), Self.maxDatagramSize)
         let targets = reply.additionals.isEmpty ? nil : Targets(reply.additionals)
 
         // If answers were removed for a client without EDNS, the size is measured without compression.
         var compresses = settings.compresses
-        let most = min(Self.maxAnswersWithoutEDNS, settings.dns.udpAnswerLimit)
-        if size == Self.plainSize, count > most {
+        let limit = min(Self.maxAnswersWithoutEDNS, settings.dns.udpAnswerLimit)
+        if size == Self.defaultUDPSize, count > limit {
             compresses = false
-            reply.answers.removeLast(count - most)
+            reply.answers.removeLast(count - limit)
             targets?.removeUnneededAdditionals(in: &reply)
         }
 
-        _ = shorten(&reply, to: size - Self.udpHeader, measuring: size, compresses: compresses, targets)
+        _ = shorten(&reply, to: size - Self.udpHeaderSize, measuring: size, compresses: compresses, targets)
         return reply.answers.count < count
     }
 
@@ -70,7 +70,7 @@ struct DNSTrimming {
             reply.authorities = []
 
             if DNSEncoder.length(of: reply, compresses: compresses) - size > 100 {
-                let fitting = mostAnswers(of: reply, within: size, compresses: compresses, targets)
+                let fitting = maxAnswers(of: reply, within: size, compresses: compresses, targets)
                 reply.answers.removeLast(reply.answers.count - fitting)
             } else {
                 reply.answers.removeLast()
@@ -83,7 +83,7 @@ struct DNSTrimming {
     }
 
     /// Returns the number of answers that fit, found by binary search (`dnsBinaryTruncate`).
-    private func mostAnswers(
+    private func maxAnswers(
         of reply: DNSMessage,
         within size: Int,
         compresses: Bool,

@@ -182,13 +182,13 @@ struct DNSDecoder {
 
     /// The maximum length of a name in bytes, and the maximum number of compression pointers in it, which is bounded by
     /// the number of labels.
-    private static let longestName = 255
+    private static let maxNameLength = 255
     private static let maxCompressionPointers = 126
 
     private mutating func name(within end: Int) throws(FormatError) -> DNSName {
         var wire: [UInt8] = []
         var position = offset
-        var references = 0
+        var pointerCount = 0
         while true {
             guard position < end else { throw FormatError("a name is cut off") }
 
@@ -197,13 +197,13 @@ struct DNSDecoder {
 
             switch length & 0xc0 {
             case 0 where length == 0:
-                if references == 0 {
+                if pointerCount == 0 {
                     offset = position
                 }
                 return DNSName(wire: wire + [0])
             case 0:
                 guard length <= end - position else { throw FormatError("a label is cut off") }
-                guard wire.count + length + 1 < Self.longestName else {
+                guard wire.count + length + 1 < Self.maxNameLength else {
                     throw FormatError("a name is too long")
                 }
                 wire.append(UInt8(length))
@@ -211,11 +211,11 @@ struct DNSDecoder {
                 position += length
             case 0xc0:
                 guard position < end else { throw FormatError("a reference is cut off") }
-                if references == 0 {
+                if pointerCount == 0 {
                     offset = position + 1
                 }
-                references += 1
-                guard references <= Self.maxCompressionPointers else {
+                pointerCount += 1
+                guard pointerCount <= Self.maxCompressionPointers else {
                     throw FormatError("too many references in a name")
                 }
                 position = (length ^ 0xc0) << 8 | Int(bytes[position])

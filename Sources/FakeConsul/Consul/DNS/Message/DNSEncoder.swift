@@ -5,12 +5,12 @@
 struct DNSEncoder {
     private(set) var bytes: [UInt8] = []
     /// False if a name is invalid, or if a TXT string or a record is too long.
-    private(set) var isSound = true
+    private(set) var isValid = true
     private let compresses: Bool
-    private var known: [ArraySlice<UInt8>: UInt16] = [:]
+    private var nameOffsets: [ArraySlice<UInt8>: UInt16] = [:]
 
     /// A compression pointer has 14 bits.
-    private static let reach = 1 << 14
+    private static let pointerLimit = 1 << 14
 
     private init(compresses: Bool) {
         self.compresses = compresses
@@ -19,7 +19,7 @@ struct DNSEncoder {
     static func encode(_ message: DNSMessage, compresses: Bool) -> [UInt8]? {
         var encoder = DNSEncoder(compresses: compresses)
         encoder.write(message)
-        return encoder.isSound && encoder.bytes.count <= 65535 ? encoder.bytes : nil
+        return encoder.isValid && encoder.bytes.count <= 65535 ? encoder.bytes : nil
     }
 
     static func length(of message: DNSMessage, compresses: Bool) -> Int {
@@ -64,7 +64,7 @@ struct DNSEncoder {
         let length = bytes.count - start - 2
 
         if length > 65535 {
-            isSound = false
+            isValid = false
         }
 
         bytes[start] = UInt8(truncatingIfNeeded: length >> 8)
@@ -91,7 +91,7 @@ struct DNSEncoder {
         case .texts(let texts):
             for text in texts {
                 if text.count > 255 {
-                    isSound = false
+                    isValid = false
                 }
                 bytes.append(UInt8(clamping: text.count))
                 bytes += text
@@ -126,8 +126,8 @@ struct DNSEncoder {
     }
 
     private mutating func name(_ name: DNSName, allowsPointer: Bool) {
-        if !name.isSound {
-            isSound = false
+        if !name.isValid {
+            isValid = false
         }
 
         guard compresses else {
@@ -138,15 +138,15 @@ struct DNSEncoder {
         let base = bytes.count
         for start in name.labelStarts {
             let rest = name.wire[start...]
-            if let place = known[rest] {
+            if let offset = nameOffsets[rest] {
                 guard allowsPointer else { continue }
                 bytes += name.wire[..<start]
-                uint16(0xc000 | place)
+                uint16(0xc000 | offset)
                 return
             }
 
-            if base + start < Self.reach {
-                known[rest] = UInt16(base + start)
+            if base + start < Self.pointerLimit {
+                nameOffsets[rest] = UInt16(base + start)
             }
         }
 

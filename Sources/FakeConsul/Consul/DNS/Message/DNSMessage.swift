@@ -29,7 +29,7 @@ struct DNSMessage: Hashable, Sendable {
 
     init() {}
 
-    init(id: UInt16, asking name: DNSName, _ type: DNSType) {
+    init(id: UInt16, querying name: DNSName, _ type: DNSType) {
         self.id = id
         flags = .recursionDesired
         questions = [DNSQuestion(name: name, type: type)]

@@ -7,34 +7,34 @@
 struct DNSName: Hashable, Sendable {
     let wire: [UInt8]
     /// False if the name cannot be sent, because a label is empty or longer than 63 bytes.
-    let isSound: Bool
+    let isValid: Bool
 
     static let root = DNSName(wire: [0])
 
-    init(wire: [UInt8], isSound: Bool = true) {
+    init(wire: [UInt8], isValid: Bool = true) {
         self.wire = wire
-        self.isSound = isSound
+        self.isValid = isValid
     }
 
     init(_ text: String) {
         var wire: [UInt8] = []
-        var isSound = true
+        var isValid = true
         var label: [UInt8] = []
         for (byte, isEscaped) in DNSEscapes.bytes(of: text) {
             if byte != UInt8(ascii: ".") || isEscaped {
                 label.append(byte)
             } else {
-                isSound = Self.append(label, to: &wire) && isSound
+                isValid = Self.append(label, to: &wire) && isValid
                 label = []
             }
         }
 
         if !label.isEmpty {
-            isSound = Self.append(label, to: &wire) && isSound
+            isValid = Self.append(label, to: &wire) && isValid
         }
 
         self.wire = wire + [0]
-        self.isSound = isSound || text == "."
+        self.isValid = isValid || text == "."
     }
 
     var isRoot: Bool { wire.count == 1 }
@@ -73,19 +73,19 @@ struct DNSName: Hashable, Sendable {
     /// below 65, the code of `A`.
     var lowercased: DNSName {
         guard wire.contains(where: { (0x41...0x5a).contains($0) }) else { return self }
-        return DNSName(wire: wire.map { (0x41...0x5a).contains($0) ? $0 | 0x20 : $0 }, isSound: isSound)
+        return DNSName(wire: wire.map { (0x41...0x5a).contains($0) ? $0 | 0x20 : $0 }, isValid: isValid)
     }
 
     private static func append(_ label: [UInt8], to wire: inout [UInt8]) -> Bool {
         if label.isEmpty {
             return false
         }
-        wire.append(UInt8(min(label.count, longestLabel)))
-        wire += label.prefix(longestLabel)
-        return label.count <= longestLabel
+        wire.append(UInt8(min(label.count, maxLabelLength)))
+        wire += label.prefix(maxLabelLength)
+        return label.count <= maxLabelLength
     }
 
-    private static let longestLabel = 63
+    private static let maxLabelLength = 63
 
     /// The offsets of the labels. The suffix at each offset is itself a valid name.
     var labelStarts: [Int] {
@@ -161,7 +161,7 @@ enum DNSEscapes {
 }
 
 enum DNSText {
-    static func complete(_ name: String) -> String {
+    static func fullyQualified(_ name: String) -> String {
         guard name.utf8.last == UInt8(ascii: ".") else { return name + "." }
         // After an odd number of backslashes, the dot is escaped and does not end the name.
         let backslashes = name.utf8.dropLast().reversed().prefix { $0 == UInt8(ascii: "\\") }.count
@@ -170,7 +170,7 @@ enum DNSText {
 
     /// Returns true if the name has only host name characters. Otherwise, a server with this node name gets no NS
     /// record (`consul agent/dns InvalidNameRe`).
-    static func isFit(_ name: String) -> Bool {
+    static func isValidHostName(_ name: String) -> Bool {
         name.utf8.allSatisfy(AgentConfiguration.isHostNameByte)
     }
 

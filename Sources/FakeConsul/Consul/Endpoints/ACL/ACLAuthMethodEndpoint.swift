@@ -29,20 +29,20 @@ enum ACLAuthMethodEndpoint: Endpoint {
         try call.requireACLs()
         // Empty for a new auth method.
         let name = call.tailText
-        try call.refuseNamespaces()
-        var asked: ACLAuthMethod = try call.decodeACL("AuthMethod decoding failed")
+        try call.rejectNamespaces()
+        var requested: ACLAuthMethod = try call.decodeACL("AuthMethod decoding failed")
 
         if !name.isEmpty {
-            guard asked.name.isEmpty || asked.name == name else {
+            guard requested.name.isEmpty || requested.name == name else {
                 throw .badRequest("AuthMethod Name in URL and payload do not match")
             }
-            asked.name = name
+            requested.name = name
         }
 
         try call.requireLocalTokens()
-        let method = asked
+        let method = requested
         return call.aclWrite("authmethod", in: call.datacenter) { (view) throws(ConsulError) in
-            let method = try checked(method, view)
+            let method = try validated(method, view)
             let invalid = { ConsulError.internal("Invalid Auth Method: " + $0) }
             if let source = try attempt(AuthMethodKind(method, view.agent.identity.release), invalid).remoteSource {
                 guard let response = view.fetched[source.request] else { return .fetch(source.request) }
@@ -58,7 +58,7 @@ enum ACLAuthMethodEndpoint: Endpoint {
     }
 
     /// Returns the method if it passes Consul's validation (`AuthMethodSet`). Its `Config` is validated separately.
-    private static func checked(
+    private static func validated(
         _ method: ACLAuthMethod,
         _ view: LeaderView
     ) throws(ConsulError) -> ACLAuthMethod {
@@ -68,11 +68,11 @@ enum ACLAuthMethodEndpoint: Endpoint {
         }
 
         var method = method
-        if let known = view.store.acl.authMethod(named: method.name) {
+        if let existing = view.store.acl.authMethod(named: method.name) {
             if method.type.isEmpty {
-                method.type = known.type
+                method.type = existing.type
             }
-            guard method.type == known.type else {
+            guard method.type == existing.type else {
                 throw .internal("the Type field of an Auth Method is immutable")
             }
         }
@@ -115,14 +115,14 @@ enum ACLAuthMethodEndpoint: Endpoint {
     private static func validate(maxTokenTTL ttl: Duration) throws(ConsulError) {
         guard ttl != .zero else { return }
 
-        let least = ACLTokenWriter.leastTTL
-        let most = ACLTokenWriter.mostTTL
-        let asked = GoDuration.format(ttl)
-        if ttl > most {
-            throw .internal("MaxTokenTTL \(asked) cannot be more than \(GoDuration.format(most))")
+        let minimum = ACLTokenWriter.minTTL
+        let maximum = ACLTokenWriter.maxTTL
+        let requested = GoDuration.format(ttl)
+        if ttl > maximum {
+            throw .internal("MaxTokenTTL \(requested) cannot be more than \(GoDuration.format(maximum))")
         }
-        if ttl < least {
-            throw .internal("MaxTokenTTL \(asked) cannot be less than \(GoDuration.format(least))")
+        if ttl < minimum {
+            throw .internal("MaxTokenTTL \(requested) cannot be less than \(GoDuration.format(minimum))")
         }
     }
 
@@ -131,7 +131,7 @@ enum ACLAuthMethodEndpoint: Endpoint {
         case "local", "":
             break
         case "global":
-            try refuse(
+            try reject(
                 if: !isPrimary,
                 .internal("Invalid Auth Method: TokenLocality 'global' can only be used in the primary datacenter")
             )
@@ -172,17 +172,17 @@ enum ACLBindingRuleEndpoint: Endpoint {
         try call.requireACLs()
         // Empty for a new rule.
         let id = call.tailText
-        try call.refuseNamespaces()
-        var asked: ACLBindingRule = try call.decodeACL("BindingRule decoding failed")
-        guard asked.id.isEmpty || asked.id == id else {
+        try call.rejectNamespaces()
+        var requested: ACLBindingRule = try call.decodeACL("BindingRule decoding failed")
+        guard requested.id.isEmpty || requested.id == id else {
             throw .badRequest("BindingRule ID in URL and payload do not match")
         }
 
-        asked.id = id
+        requested.id = id
         try call.requireLocalTokens()
-        let rule = asked
+        let rule = requested
         return call.aclWrite("bindingrule", in: call.datacenter) { (view) throws(ConsulError) in
-            var rule = try identified(rule, in: view.store.acl)
+            var rule = try resolvingExisting(rule, in: view.store.acl)
             if rule.id.isEmpty {
                 rule.id = view.newID { $0.acl.bindingRules[.uuid($1)] != nil || ACLUUID.isReserved($1) }
             }
@@ -204,23 +204,23 @@ enum ACLBindingRuleEndpoint: Endpoint {
         }
     }
 
-    private static func identified(
+    private static func resolvingExisting(
         _ rule: ACLBindingRule,
         in acl: ACLTables
     ) throws(ConsulError) -> ACLBindingRule {
         var rule = rule
         guard !rule.id.isEmpty else { return rule }
         guard UUIDText.isValid(rule.id) else { throw .internal("Binding Rule ID invalid UUID") }
-        guard let known = acl.bindingRules[.uuid(rule.id)] else {
+        guard let existing = acl.bindingRules[.uuid(rule.id)] else {
             throw .internal("cannot find binding rule \(rule.id)")
         }
 
         if rule.authMethod.isEmpty {
-            rule.authMethod = known.authMethod
+            rule.authMethod = existing.authMethod
         }
 
-        try refuse(
-            if: rule.authMethod != known.authMethod,
+        try reject(
+            if: rule.authMethod != existing.authMethod,
             .internal("the AuthMethod field of an Binding Rule is immutable")
         )
 
@@ -251,17 +251,17 @@ enum ACLBindingRuleEndpoint: Endpoint {
         }
 
         let kind = GoQuote.quote(rule.bindType)
-        let refusal = "Invalid Binding Rule: "
+        let prefix = "Invalid Binding Rule: "
         let isNewer = release.has(.templatedPolicies)
         guard let type = ACLBindingRule.BindType(rule.bindType, release) else {
-            let place = isNewer ? "invalid BindName or BindVars: invalid Binding Rule: " : ""
-            throw .internal("\(refusal)\(place)unknown BindType \(kind)")
+            let context = isNewer ? "invalid BindName or BindVars: invalid Binding Rule: " : ""
+            throw .internal("\(prefix)\(context)unknown BindType \(kind)")
         }
 
         let sample = StringMap(blank.variables.keys.map { (key: $0, value: "fake") })
-        let place = isNewer ? "invalid BindName or BindVars: failed to validate bindType \(kind): " : ""
-        _ = try attempt(rule.filled(as: type, with: sample, release, atLogin: false)) {
-            .internal(refusal + place + $0)
+        let context = isNewer ? "invalid BindName or BindVars: failed to validate bindType \(kind): " : ""
+        _ = try attempt(rule.interpolated(as: type, with: sample, release, atLogin: false)) {
+            .internal(prefix + context + $0)
         }
     }
 

@@ -8,21 +8,21 @@ enum ACLAuthorizeEndpoint: Endpoint {
 
     private static func authorize(_ call: Call) throws(ConsulError) -> Operation {
         try call.requireACLs()
-        let questions = try call.decodeACL("Failed to decode request body") { body throws(JSONError) in
+        let requests = try call.decodeACL("Failed to decode request body") { body throws(JSONError) in
             try JSONObjectReader.readList(
                 JSONParser.parse(body),
                 type: "[]structs.ACLAuthorizationRequest",
                 of: .plain("structs.ACLAuthorizationRequest")
-            ) { ACLQuestion(&$0) }
+            ) { ACLAuthorizationRequest(&$0) }
         }
 
-        try refuse(
-            if: questions.count > limit,
+        try reject(
+            if: requests.count > limit,
             .badRequest("Refusing to process more than \(limit) authorizations at once")
         )
 
-        if questions.isEmpty {
-            return .reply(.json([ACLQuestion]()))
+        if requests.isEmpty {
+            return .reply(.json([ACLAuthorizationRequest]()))
         }
 
         guard call.datacenter != call.agent.identity.datacenter else {
@@ -30,8 +30,8 @@ enum ACLAuthorizeEndpoint: Endpoint {
                 let authorizer = try view.authorizer()
                 do throws(ConsulError) {
                     return .json(
-                        try questions.map { question throws(ConsulError) in
-                            try question.asked(of: authorizer)
+                        try requests.map { request throws(ConsulError) in
+                            try request.evaluated(by: authorizer)
                         }
                     )
                 } catch {
@@ -41,18 +41,18 @@ enum ACLAuthorizeEndpoint: Endpoint {
         }
 
         let options = QueryOptions(datacenter: call.datacenter, token: call.token, consistency: .stale)
-        return .read(Read(options: options, isPlain: true)) { (view) throws(ConsulError) in
+        return .read(Read(options: options, omitsIndexHeaders: true)) { (view) throws(ConsulError) in
             let authorizer = try view.authorizer()
             return .json(
-                try questions.map { (question) throws(ConsulError) in
-                    try question.asked(of: authorizer)
+                try requests.map { (request) throws(ConsulError) in
+                    try request.evaluated(by: authorizer)
                 }
             )
         }
     }
 }
 
-struct ACLQuestion: Sendable, JSONWritable {
+struct ACLAuthorizationRequest: Sendable, JSONWritable {
     let kind: String
     let segment: String
     let access: String
@@ -74,21 +74,21 @@ struct ACLQuestion: Sendable, JSONWritable {
     }
 
     /// Returns this request with the authorizer's decision filled in (`consul acl/authorizer.go Enforce`).
-    func asked(of authorizer: Authorizer) throws(ConsulError) -> ACLQuestion {
+    func evaluated(by authorizer: Authorizer) throws(ConsulError) -> ACLAuthorizationRequest {
         guard let resource else {
             throw .internal("Invalid ACL resource requested: \(GoQuote.quote(kind))")
         }
 
         let isPrefix = kind == "key" && access.equalsIgnoringASCIICase("write-prefix")
-        guard let asked = isPrefix ? .write : ACLAccess(rawValue: access.lowercased()),
-            asked != .list || kind == "key"
+        guard let evaluated = isPrefix ? .write : ACLAccess(rawValue: access.lowercased()),
+            evaluated != .list || kind == "key"
         else {
             throw .internal("Invalid access level for \(kind) resource: \(access)")
         }
 
-        var answer = self
-        answer.isAllowed = authorizer.allows(asked, isPrefix ? .keyPrefix(KVKey(segment)) : resource)
-        return answer
+        var result = self
+        result.isAllowed = authorizer.allows(evaluated, isPrefix ? .keyPrefix(KVKey(segment)) : resource)
+        return result
     }
 
     private var resource: ACLResource? {

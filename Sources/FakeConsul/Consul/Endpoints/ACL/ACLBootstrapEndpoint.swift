@@ -15,7 +15,7 @@ enum ACLBootstrapEndpoint: Endpoint {
 
             let resetIndex = try view.previousBootstrapIndex()
             let accessor = view.store.acl.newTokenID(&view.random)
-            let secret = try secret.isEmpty ? view.store.acl.newTokenID(&view.random) : checked(secret, view)
+            let secret = try secret.isEmpty ? view.store.acl.newTokenID(&view.random) : validated(secret, view)
             let token = ACLToken.management(
                 accessor: accessor,
                 secret: secret,
@@ -35,7 +35,7 @@ enum ACLBootstrapEndpoint: Endpoint {
             }
         }
 
-        write.rewords = { error in
+        write.mapError = { error in
             error.message.contains("ACL bootstrap no longer allowed")
                 ? ConsulError(.forbidden, "Permission denied: " + error.message)
                 : error
@@ -50,7 +50,7 @@ enum ACLBootstrapEndpoint: Endpoint {
         }
     }
 
-    private static func checked(_ secret: String, _ view: LeaderView) throws(ConsulError) -> String {
+    private static func validated(_ secret: String, _ view: LeaderView) throws(ConsulError) -> String {
         _ = try attempt(UUIDText.parse(secret))
         guard view.store.acl.isFree(tokenID: secret) else {
             throw .internal("Provided token cannot be used because a token with that secret already exists.")
@@ -60,14 +60,14 @@ enum ACLBootstrapEndpoint: Endpoint {
 
     private static func replication(_ call: Call) throws(ConsulError) -> Operation {
         try call.requireACLs()
-        let asked = try call.queryOptions()
+        let requested = try call.queryOptions()
         let options = QueryOptions(
-            datacenter: asked.datacenter,
-            token: asked.token,
+            datacenter: requested.datacenter,
+            token: requested.token,
             consistency: .consistent
         )
 
-        return .read(Read(options: options, isPlain: true)) { view in
+        return .read(Read(options: options, omitsIndexHeaders: true)) { view in
             .json(view.server.leadership?.aclReplicator?.status ?? ACLReplicationStatus())
         }
     }
@@ -79,15 +79,15 @@ extension LeaderView {
     fileprivate func previousBootstrapIndex() throws(ConsulError) -> UInt64 {
         guard let bootstrapped = store.acl.bootstrapIndex else { return 0 }
 
-        let asked = cluster.takeBootstrapReset(of: agent, matching: bootstrapped)
-        guard let asked, asked != 0 else {
+        let requested = cluster.takeBootstrapReset(of: agent, matching: bootstrapped)
+        guard let requested, requested != 0 else {
             throw .internal("ACL bootstrap no longer allowed (reset index: \(bootstrapped))")
         }
-        guard asked == bootstrapped else {
-            throw .internal("Invalid bootstrap reset index (specified \(asked), reset index: \(bootstrapped))")
+        guard requested == bootstrapped else {
+            throw .internal("Invalid bootstrap reset index (specified \(requested), reset index: \(bootstrapped))")
         }
 
-        return asked
+        return requested
     }
 }
 
@@ -98,14 +98,14 @@ enum AgentTokenEndpoint: Endpoint {
     private static func set(_ call: Call) throws(ConsulError) -> Operation {
         try call.requireACLs()
         let body = call.request.body
-        let fault = call.request.bodyFault
+        let fault = call.request.bodyError
         let target = call.tailText
         return .work(as: call.token) { (view, done) throws(ConsulError) in
             let agent = view.agent
             try view.authorizer().require(.write, .agent(agent.identity.nodeName))
 
             if let fault {
-                throw Call.undecodable(fault.goText)
+                throw Call.undecodable(fault.goMessage)
             }
 
             let shape = JSONStruct.plain("api.AgentToken")

@@ -6,8 +6,8 @@ enum ACLLoginEndpoint: Endpoint {
 
     private static func login(_ call: Call) throws(ConsulError) -> Operation {
         try call.requireACLs()
-        try call.refuseNamespaces()
-        let asked = try call.decodeACL("Failed to decode request body") { body throws(JSONError) in
+        try call.rejectNamespaces()
+        let requested = try call.decodeACL("Failed to decode request body") { body throws(JSONError) in
             try JSONObjectReader.read(body, .plain("structs.ACLLoginParams")) { object in
                 (
                     authMethod: object.string("AuthMethod"),
@@ -21,14 +21,14 @@ enum ACLLoginEndpoint: Endpoint {
         // A login uses no ACL token, not even the agent's default.
         return .write(Write(datacenter: call.datacenter, token: "", metric: MetricsKey(.aclLogin))) {
             (view) throws(ConsulError) in
-            guard let method = view.store.acl.authMethod(named: asked.authMethod) else {
-                let name = GoQuote.quote(asked.authMethod)
+            guard let method = view.store.acl.authMethod(named: requested.authMethod) else {
+                let name = GoQuote.quote(requested.authMethod)
                 throw ConsulError(.forbidden, "ACL not found: auth method \(name) not found")
             }
 
             let agent = view.agent.identity
             let identity: VerifiedIdentity
-            switch try view.identity(of: asked.bearerToken, by: method) {
+            switch try view.identity(of: requested.bearerToken, by: method) {
             case .done(let verified): identity = verified
             case .needs(let request): return .fetch(request)
             }
@@ -40,7 +40,7 @@ enum ACLLoginEndpoint: Endpoint {
             )
 
             var token = try binder.token(for: identity, by: method)
-            token.description = description(asked.meta)
+            token.description = description(requested.meta)
 
             if agent.release.has(.tokenNames), !method.tokenNameFormat.isEmpty {
                 let claims = agent.release.has(.claimsInNames) ? identity.variables : StringMap()
@@ -55,11 +55,11 @@ enum ACLLoginEndpoint: Endpoint {
     private static func store(_ token: ACLToken, in store: StateStore) -> Prepared {
         let command = ACLCommand(tokens: [token], options: .login)
         return .propose(.acl(command)) { (result) throws(ConsulError) in
-            if case .refused(StateRefusal.tokenWithoutPrivileges.message) = result {
+            if case .rejected(StateError.tokenWithoutPrivileges.message) = result {
                 // A role was deleted during the login.
                 throw .permissionDenied
             }
-            try result.throwRefusal(command.failurePrefix)
+            try result.throwIfRejected(command.failurePrefix)
             return .json(store.acl.token(secret: token.secretID) ?? token)
         }
     }
@@ -77,26 +77,26 @@ enum ACLLoginEndpoint: Endpoint {
         let token = call.token
         guard !token.isEmpty else { throw ConsulError(.unauthorized, "Supplied token does not exist") }
         try call.requireLocalTokens()
-        return .write(ending(token, datacenter: call.datacenter))
+        return .write(logoutWrite(token, datacenter: call.datacenter))
     }
 
-    private static func ending(_ token: String, datacenter: String) -> Write {
+    private static func logoutWrite(_ token: String, datacenter: String) -> Write {
         Write(
             datacenter: datacenter,
             token: token,
             metric: MetricsKey(.aclLogout)
         ) { (view) throws(ConsulError) in
-            guard let known = view.store.acl.tokens[KVKey(token)] else { throw .aclNotFound }
-            guard !known.authMethod.isEmpty else {
+            guard let existing = view.store.acl.tokens[KVKey(token)] else { throw .aclNotFound }
+            guard !existing.authMethod.isEmpty else {
                 throw ConsulError(.forbidden, "Permission denied: token wasn't created via login")
             }
 
-            if let primary = view.otherPrimary, !known.isLocal {
-                return .forwarded(ending(token, datacenter: primary))
+            if let primary = view.otherPrimary, !existing.isLocal {
+                return .forwarded(logoutWrite(token, datacenter: primary))
             }
 
-            try view.tokenWriter.requireWritable(known)
-            return .change(ACLCommand(deleted: [known.accessorID])) { .bool(true) }
+            try view.tokenWriter.requireWritable(existing)
+            return .change(ACLCommand(deleted: [existing.accessorID])) { .bool(true) }
         }
     }
 }
@@ -114,7 +114,7 @@ struct ACLBinder {
             // Stored rules have a valid type.
             guard let type = ACLBindingRule.BindType(rawValue: rule.bindType) else { continue }
             bind(
-                try attempt(rule.filled(as: type, with: identity.variables, release, atLogin: true)),
+                try attempt(rule.interpolated(as: type, with: identity.variables, release, atLogin: true)),
                 type,
                 to: &token
             )
@@ -157,7 +157,7 @@ extension ACLAuthMethod {
         variables["auth_method_type"] = type
         variables["auth_method_name"] = name
         return try attempt(
-            BindNameTemplate.filled(tokenNameFormat, with: variables, keepsCase: true),
+            BindNameTemplate.interpolate(tokenNameFormat, with: variables, keepsCase: true),
             failure: "failed to generate ACL token name"
         )
     }
@@ -168,7 +168,7 @@ extension ACLBindingRule {
     ///
     /// - Parameter atLogin: false when validating a new rule. Older releases then use different error messages.
     /// - Throws: Consul's error if the name or the variables are invalid for the bind type.
-    func filled(
+    func interpolated(
         as type: BindType,
         with variables: StringMap,
         _ release: ConsulRelease,
@@ -182,13 +182,13 @@ extension ACLBindingRule {
 
         let isNewer = release.has(.templatedPolicies)
         let kind = GoQuote.quote(bindType)
-        let refusal = atLogin ? "cannot compute \(kind) bind name for bind target" : "invalid BindName"
+        let message = atLogin ? "cannot compute \(kind) bind name for bind target" : "invalid BindName"
         rule.bindName = try attempt(
-            BindNameTemplate.filled(bindName, with: variables),
-            failure: isNewer ? "error interpreting template" : refusal
+            BindNameTemplate.interpolate(bindName, with: variables),
+            failure: isNewer ? "error interpreting template" : message
         )
 
-        guard type.takes(rule.bindName) else {
+        guard type.accepts(rule.bindName) else {
             let name = GoQuote.quote(rule.bindName)
             let older = atLogin ? "computed \(kind) bind name for bind target is invalid: \(name)" : "invalid BindName"
             throw FormatError(isNewer ? "invalid bind name: \(name)" : older)
@@ -207,7 +207,7 @@ extension ACLBindingRule {
         var filled = bindVars
         if let name = bindVars?.name {
             filled?.name = try attempt(
-                BindNameTemplate.filled(name, with: variables),
+                BindNameTemplate.interpolate(name, with: variables),
                 failure: "failed to interpret templated policy variables"
             )
         }
@@ -234,7 +234,7 @@ extension ACLBindingRule.BindType {
         }
     }
 
-    fileprivate func takes(_ name: String) -> Bool {
+    fileprivate func accepts(_ name: String) -> Bool {
         switch self {
         case .service, .node: ACLNames.isIdentity(name)
         case .role: ACLNames.isRole(name)

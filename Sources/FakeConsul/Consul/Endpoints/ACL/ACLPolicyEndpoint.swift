@@ -29,16 +29,16 @@ enum ACLPolicyEndpoint: Endpoint {
     }
 
     private static func readByName(_ call: Call) throws(ConsulError) -> Operation {
-        _ = try call.aclName(orRefuse: "Missing policy Name")
+        _ = try call.aclName(orReject: "Missing policy Name")
         // Consul decodes the name a second time.
         guard let name = PercentEncoding.decodeQueryPart(call.tail) else {
-            throw .internal("invalid URL escape \(GoQuote.quote(brokenEscape(in: call.tail)))")
+            throw .internal("invalid URL escape \(GoQuote.quote(invalidEscape(in: call.tail)))")
         }
         return try call.aclRecord(.policy, in: \.policies) { acl, _ in acl.policy(named: name) }
     }
 
     /// Returns the first invalid escape, at most three bytes long, as Go reports it.
-    private static func brokenEscape(in text: [UInt8]) -> String {
+    private static func invalidEscape(in text: [UInt8]) -> String {
         var position = 0
         while position < text.count {
             guard text[position] == UInt8(ascii: "%") else {
@@ -78,13 +78,13 @@ enum ACLPolicyEndpoint: Endpoint {
     }
 
     private static func decode(_ call: Call) throws(ConsulError) -> ACLPolicy {
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         return try call.decodeACL("Policy decoding failed")
     }
 
     private static func set(_ policy: ACLPolicy, _ call: Call) -> Operation {
         call.aclWrite("policy", in: call.primaryDatacenter) { (view) throws(ConsulError) in
-            var policy = try checked(policy, in: view.store.acl, view.agent.identity.release)
+            var policy = try validated(policy, in: view.store.acl, view.agent.identity.release)
             if policy.id.isEmpty {
                 policy.id = view.newID { $0.acl.policy(withID: $1) != nil || ACLUUID.isReserved($1) }
             }
@@ -98,7 +98,7 @@ enum ACLPolicyEndpoint: Endpoint {
     }
 
     /// Returns the policy if it is valid (`PolicySet`).
-    private static func checked(
+    private static func validated(
         _ policy: ACLPolicy,
         in acl: ACLTables,
         _ release: ConsulRelease
@@ -116,20 +116,20 @@ enum ACLPolicyEndpoint: Endpoint {
     }
 
     private static func checkIdentity(of policy: ACLPolicy, in acl: ACLTables) throws(ConsulError) {
-        let namesake = acl.policy(named: policy.name)
+        let sameName = acl.policy(named: policy.name)
         let name = GoQuote.quote(policy.name)
         if policy.id.isEmpty {
-            guard namesake == nil else {
+            guard sameName == nil else {
                 throw .internal("Invalid Policy: A Policy with Name \(name) already exists")
             }
             return
         }
 
-        guard let known = acl.policy(withID: policy.id) else {
+        guard let existing = acl.policy(withID: policy.id) else {
             throw .internal("cannot find policy \(policy.id)")
         }
 
-        if known.name != policy.name && namesake != nil {
+        if existing.name != policy.name && sameName != nil {
             throw .internal("Invalid Policy: A policy with name \(name) already exists")
         }
 
@@ -138,7 +138,7 @@ enum ACLPolicyEndpoint: Endpoint {
         if policy.datacenters != nil {
             throw .internal("Changing the Datacenters of the \(builtin) policy is not permitted")
         }
-        if policy.rules != known.rules {
+        if policy.rules != existing.rules {
             throw .internal("Changing the Rules for the builtin \(builtin) policy is not permitted")
         }
     }
@@ -164,7 +164,7 @@ enum ACLTemplatedPolicyEndpoint: Endpoint {
 
     private static func list(_ call: Call) throws(ConsulError) -> Operation {
         try call.requireACLs()
-        return try answer(call) {
+        return try respond(call) {
             .json { json in
                 json.object { json in
                     for template in ACLTemplate.all {
@@ -177,8 +177,8 @@ enum ACLTemplatedPolicyEndpoint: Endpoint {
     }
 
     private static func read(_ call: Call) throws(ConsulError) -> Operation {
-        let name = try call.aclName(orRefuse: "Missing templated policy Name")
-        return try answer(call) { () throws(ConsulError) in
+        let name = try call.aclName(orReject: "Missing templated policy Name")
+        return try respond(call) { () throws(ConsulError) in
             guard let template = ACLTemplate.named(name) else {
                 throw .badRequest("Invalid templated policy Name: \(name)")
             }
@@ -187,8 +187,8 @@ enum ACLTemplatedPolicyEndpoint: Endpoint {
     }
 
     private static func preview(_ call: Call) throws(ConsulError) -> Operation {
-        let name = try call.aclName(orRefuse: "Missing templated policy Name")
-        return try answer(call) { () throws(ConsulError) in
+        let name = try call.aclName(orReject: "Missing templated policy Name")
+        return try respond(call) { () throws(ConsulError) in
             let quoted = GoQuote.quote(name)
             guard let template = ACLTemplate.named(name) else {
                 throw .badRequest("templated policy \(quoted) does not exist")
@@ -202,11 +202,11 @@ enum ACLTemplatedPolicyEndpoint: Endpoint {
         }
     }
 
-    private static func answer(
+    private static func respond(
         _ call: Call,
         _ reply: @escaping () throws(ConsulError) -> Reply
     ) throws(ConsulError) -> Operation {
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         return .agent(as: call.token) { (view) throws(ConsulError) in
             try view.authorizer().require(.read, .acl)
             return try reply()

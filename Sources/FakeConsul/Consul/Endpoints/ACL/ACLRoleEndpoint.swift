@@ -28,14 +28,14 @@ enum ACLRoleEndpoint: Endpoint {
         try call.requireACLs()
         // Empty for a new role.
         let id = call.tailText
-        try call.refuseNamespaces()
-        var asked: ACLRole = try call.decodeACL("Role decoding failed")
-        guard asked.id.isEmpty || asked.id == id else {
+        try call.rejectNamespaces()
+        var requested: ACLRole = try call.decodeACL("Role decoding failed")
+        guard requested.id.isEmpty || requested.id == id else {
             throw .badRequest("Role ID in URL and payload do not match")
         }
 
-        asked.id = id
-        let role = asked
+        requested.id = id
+        let role = requested
         return call.aclWrite("role", in: call.primaryDatacenter) { (view) throws(ConsulError) in
             try checkIdentity(of: role, in: view.store.acl)
             var role = role
@@ -59,20 +59,20 @@ enum ACLRoleEndpoint: Endpoint {
             throw .internal("Invalid Role: invalid Name. Only alphanumeric characters, '-' and '_' are allowed")
         }
 
-        let namesake = acl.roles[role.key]
+        let sameName = acl.roles[role.key]
         if role.id.isEmpty {
-            guard namesake == nil else {
+            guard sameName == nil else {
                 throw .internal("Invalid Role: A Role with Name \(GoQuote.quote(role.name)) already exists")
             }
             return
         }
 
         guard UUIDText.isValid(role.id) else { throw .internal("Role ID invalid UUID") }
-        guard let known = acl.role(withID: role.id) else {
+        guard let existing = acl.role(withID: role.id) else {
             throw .internal("cannot find role \(role.id)")
         }
 
-        if known.name != role.name && namesake != nil {
+        if existing.name != role.name && sameName != nil {
             throw .internal("Invalid Role: A role with name \(GoQuote.quote(role.name)) already exists")
         }
     }
@@ -84,9 +84,9 @@ enum ACLRoleEndpoint: Endpoint {
             named: { acl.policy(named: $0)?.id }
         )
 
-        role.serviceIdentities = try ACLServiceIdentity.checked(role.serviceIdentities, on: "role")
-        role.nodeIdentities = try ACLNodeIdentity.checked(role.nodeIdentities, on: "role")
-        role.templatedPolicies = try ACLTemplatedPolicy.checked(role.templatedPolicies, on: .role)
+        role.serviceIdentities = try ACLServiceIdentity.validated(role.serviceIdentities, on: "role")
+        role.nodeIdentities = try ACLNodeIdentity.validated(role.nodeIdentities, on: "role")
+        role.templatedPolicies = try ACLTemplatedPolicy.validated(role.templatedPolicies, on: .role)
     }
 
     private static func delete(_ call: Call) throws(ConsulError) -> Operation {
@@ -97,7 +97,7 @@ enum ACLRoleEndpoint: Endpoint {
 }
 
 extension ACLServiceIdentity {
-    static func checked(
+    static func validated(
         _ identities: [ACLServiceIdentity],
         on owner: String,
         isLocal: Bool = false
@@ -112,7 +112,7 @@ extension ACLServiceIdentity {
                 throw .internal("Service identity \(name) cannot specify a list of datacenters on a local token")
             }
 
-            try refuse(
+            try reject(
                 if: !ACLNames.isIdentity(identity.serviceName),
                 .internal(
                     "Service identity \(name) has an invalid name. "
@@ -126,7 +126,7 @@ extension ACLServiceIdentity {
 }
 
 extension ACLNodeIdentity {
-    static func checked(
+    static func validated(
         _ identities: [ACLNodeIdentity],
         on owner: String
     ) throws(ConsulError) -> [ACLNodeIdentity] {
@@ -138,7 +138,7 @@ extension ACLNodeIdentity {
                 throw .internal("Node identity is missing the datacenter field on this \(owner)")
             }
 
-            try refuse(
+            try reject(
                 if: !ACLNames.isIdentity(identity.nodeName),
                 .internal(
                     "Node identity has an invalid name. "
@@ -156,11 +156,11 @@ extension ACLTemplatedPolicy {
         case token, role
     }
 
-    static func checked(
+    static func validated(
         _ policies: [ACLTemplatedPolicy],
         on owner: Owner
     ) throws(ConsulError) -> [ACLTemplatedPolicy] {
-        var checked = policies
+        var validated = policies
         for (index, policy) in policies.enumerated() {
             let name = GoQuote.quote(policy.templateName)
             guard !policy.templateName.isEmpty else {
@@ -174,18 +174,18 @@ extension ACLTemplatedPolicy {
                 )
             }
 
-            let refusal =
+            let message =
                 owner == .token
                 ? "validation error for templated policy \(name)"
                 : "encountered role with invalid templated policy"
 
-            try attempt(template.validate(policy.variables)) { .internal("\(refusal): \($0)") }
+            try attempt(template.validate(policy.variables)) { .internal("\(message): \($0)") }
             // Roles keep an ID that the client sent.
             if owner == .token || policy.templateID.isEmpty {
-                checked[index].templateID = template.id
+                validated[index].templateID = template.id
             }
         }
 
-        return deduplicated(checked)
+        return deduplicated(validated)
     }
 }

@@ -24,24 +24,24 @@ enum ACLTokenEndpoint: Endpoint {
 
         let datacenter = call.tokenDatacenter(options.datacenter)
         // If the primary datacenter serves the request in place of this one, its local tokens are omitted.
-        filter.isGlobalOnly = !call.keepsLocalTokens && options.datacenter != datacenter
+        filter.isGlobalOnly = !call.hasLocalTokens && options.datacenter != datacenter
         return call.aclRead(datacenter: datacenter, options) { [filter] (view) throws(ConsulError) in
             view.watch.insert(.table(.aclTokens))
             let authorizer = try view.initialAuthorizer()
             let now = view.now
             let tokens = try view.store.acl.tokens(filter, view.store.release).filter { !$0.isExpired(at: now) }
-            return .json(tokens.map { $0.shown(to: authorizer) }, index: view.store.acl.tokens.index)
+            return .json(tokens.map { $0.redacted(for: authorizer) }, index: view.store.acl.tokens.index)
         }
     }
 
     private static func read(_ call: Call) throws(ConsulError) -> Operation {
-        let id = try call.aclName(orRefuse: "Missing token AccessorID")
+        let id = try call.aclName(orReject: "Missing token AccessorID")
         let options = try call.aclReadOptions()
         let isExpanded = call.query.has("expanded")
         return call.aclRead(datacenter: call.tokenDatacenter(options.datacenter), options) {
             (view) throws(ConsulError) in
             let found = try existing(try view.store.acl.token(accessor: id), in: &view)
-            let shown = found.shown(to: try view.initialAuthorizer())
+            let shown = found.redacted(for: try view.initialAuthorizer())
             let index = view.store.acl.tokens.index
             guard isExpanded else { return .json(shown, index: index) }
 
@@ -102,7 +102,7 @@ enum ACLTokenEndpoint: Endpoint {
         var options = try call.queryOptions()
         options.datacenter = call.tokenDatacenter(options.datacenter)
         let secret = options.token
-        return .read(Read(options: options, stampsErrors: true)) { (view) throws(ConsulError) in
+        return .read(Read(options: options, addsMetadataToErrors: true)) { (view) throws(ConsulError) in
             let token = try existing(view.store.acl.token(secret: secret), in: &view)
             return .json(token, index: view.store.acl.tokens.index)
         }
@@ -139,7 +139,7 @@ enum ACLTokenEndpoint: Endpoint {
             token.accessorID = call.tailText
         }
 
-        try refuse(
+        try reject(
             if: token.accessorID != call.tailText,
             .badRequest("Token Accessor ID in URL and payload do not match")
         )
@@ -148,7 +148,7 @@ enum ACLTokenEndpoint: Endpoint {
     }
 
     private static func decode(_ call: Call) throws(ConsulError) -> ACLToken {
-        try call.refuseNamespaces()
+        try call.rejectNamespaces()
         return try call.decodeACL("Token decoding failed")
     }
 
@@ -157,7 +157,7 @@ enum ACLTokenEndpoint: Endpoint {
         creates: Bool,
         _ call: Call
     ) throws(ConsulError) -> Operation {
-        if token.isLocal && !call.keepsLocalTokens {
+        if token.isLocal && !call.hasLocalTokens {
             throw .internal("Local tokens are disabled")
         }
 
@@ -179,14 +179,14 @@ enum ACLTokenEndpoint: Endpoint {
     }
 
     private static func clone(_ accessor: String, _ call: Call) throws(ConsulError) -> Operation {
-        let asked = try decode(call)
+        let requested = try decode(call)
         let datacenter = call.tokenDatacenter(call.agent.identity.datacenter)
-        return .write(cloning(accessor, asked, datacenter: datacenter, token: call.token))
+        return .write(cloning(accessor, requested, datacenter: datacenter, token: call.token))
     }
 
     private static func cloning(
         _ accessor: String,
-        _ asked: ACLToken,
+        _ requested: ACLToken,
         datacenter: String,
         token secret: String
     ) -> Write {
@@ -204,7 +204,7 @@ enum ACLTokenEndpoint: Endpoint {
                 throw ConsulError(.forbidden, "token is expired: ACL not found")
             }
             if let primary = view.otherPrimary, !token.isLocal {
-                return .forwarded(cloning(accessor, asked, datacenter: primary, token: secret))
+                return .forwarded(cloning(accessor, requested, datacenter: primary, token: secret))
             }
 
             guard token.authMethod.isEmpty else {
@@ -216,8 +216,8 @@ enum ACLTokenEndpoint: Endpoint {
             copy.accessorID = ""
             copy.secretID = ""
 
-            if !asked.description.isEmpty {
-                copy.description = asked.description
+            if !requested.description.isEmpty {
+                copy.description = requested.description
             }
 
             return store(try view.tokenWriter.created(copy, random: &view.random), in: view.store)
@@ -225,11 +225,11 @@ enum ACLTokenEndpoint: Endpoint {
     }
 
     private static func delete(_ call: Call) throws(ConsulError) -> Operation {
-        let id = try call.aclName(orRefuse: "Missing token AccessorID")
-        try call.refuseNamespaces()
+        let id = try call.aclName(orReject: "Missing token AccessorID")
+        try call.rejectNamespaces()
         let datacenter = call.tokenDatacenter(call.agent.identity.datacenter)
         var write = deletion(of: id, datacenter: datacenter, token: call.token)
-        write.rewords = Write.rewording("Cannot find token to delete")
+        write.mapError = Write.mappingNotFound("Cannot find token to delete")
         return .write(write)
     }
 
@@ -241,12 +241,12 @@ enum ACLTokenEndpoint: Endpoint {
                 throw .internal("Accessor ID is missing or an invalid UUID")
             }
 
-            try refuse(
+            try reject(
                 if: id == Authorizer.anonymousID,
                 .internal("Delete operation not permitted on the anonymous token")
             )
 
-            let token = view.store.acl.tokens[other: .uuid(id)]
+            let token = view.store.acl.tokens[secondary: .uuid(id)]
             if let token, token.secretID == view.token {
                 throw .internal("Deletion of the request's authorization token is not permitted")
             }
@@ -264,7 +264,7 @@ enum ACLTokenEndpoint: Endpoint {
 }
 
 extension ACLToken {
-    fileprivate func shown(to authorizer: Authorizer) -> ACLToken {
+    fileprivate func redacted(for authorizer: Authorizer) -> ACLToken {
         if authorizer.allows(.write, .acl) {
             return self
         }

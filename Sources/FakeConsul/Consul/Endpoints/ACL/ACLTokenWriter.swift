@@ -4,12 +4,12 @@
 struct ACLTokenWriter {
     let acl: ACLTables
     let now: Instant
-    let keepsTokens: Bool
+    let storesTokens: Bool
     let isPrimary: Bool
 
     /// The bounds of a token's expiration TTL. Consul's default maximum is the longest possible duration.
-    static let leastTTL = Duration.seconds(60)
-    static let mostTTL = Duration.nanoseconds(Int64.max)
+    static let minTTL = Duration.seconds(60)
+    static let maxTTL = Duration.nanoseconds(Int64.max)
 
     func created(
         _ token: ACLToken,
@@ -18,8 +18,8 @@ struct ACLTokenWriter {
     ) throws(ConsulError) -> ACLToken {
         try requireWritable(token)
         var token = token
-        token.accessorID = try free(token.accessorID, "AccessorID", &random)
-        token.secretID = try free(token.secretID, "SecretID", &random)
+        token.accessorID = try validatedID(token.accessorID, "AccessorID", &random)
+        token.secretID = try validatedID(token.secretID, "SecretID", &random)
         token.createTime = now
         try resolveExpiration(of: &token)
 
@@ -43,49 +43,49 @@ struct ACLTokenWriter {
             throw ConsulError(.forbidden, "Permission denied: Cannot modify root ACL")
         }
 
-        guard let known = acl.tokens[other: token.otherKey], !known.isExpired(at: now) else {
+        guard let existing = acl.tokens[secondary: token.secondaryKey], !existing.isExpired(at: now) else {
             throw .internal("Cannot find token \(GoQuote.quote(token.accessorID))")
         }
 
         var token = token
         if token.secretID.isEmpty {
-            token.secretID = known.secretID
+            token.secretID = existing.secretID
         }
 
-        guard token.secretID == known.secretID else {
+        guard token.secretID == existing.secretID else {
             throw .internal("Changing a token's SecretID is not permitted")
         }
-        guard token.isLocal == known.isLocal else {
+        guard token.isLocal == existing.isLocal else {
             throw .internal("Cannot toggle local mode of \(token.accessorID)")
         }
 
         if token.authMethod.isEmpty {
-            token.authMethod = known.authMethod
+            token.authMethod = existing.authMethod
         }
 
-        try refuse(
-            if: token.authMethod != known.authMethod,
+        try reject(
+            if: token.authMethod != existing.authMethod,
             .internal("Cannot change AuthMethod of \(token.accessorID)")
         )
 
         guard token.expirationTTL == .zero,
-            token.expirationTime == nil || token.expirationTime == known.expirationTime
+            token.expirationTime == nil || token.expirationTime == existing.expirationTime
         else {
             throw .internal("Cannot change expiration time of \(token.accessorID)")
         }
 
-        token.expirationTime = known.expirationTime
-        token.createTime = known.createTime
+        token.expirationTime = existing.expirationTime
+        token.createTime = existing.createTime
         return try normalized(token)
     }
 
     func requireWritable(_ token: ACLToken) throws(ConsulError) {
-        guard keepsTokens else { throw .internal("Cannot upsert tokens within this datacenter") }
+        guard storesTokens else { throw .internal("Cannot upsert tokens within this datacenter") }
         guard isPrimary || token.isLocal else { throw .cannotWriteGlobalToken }
     }
 
     /// Returns the ID if it is valid and unused, or generates one if it is empty.
-    private func free(
+    private func validatedID(
         _ id: String,
         _ field: String,
         _ random: inout SeededRandom
@@ -100,7 +100,7 @@ struct ACLTokenWriter {
         }
 
         guard UUIDText.isValid(id) else { throw .internal("Invalid Token: \(field) - not a valid UUID") }
-        guard acl.tokens[other: .uuid(id)] == nil, acl.tokens[KVKey(id)] == nil else {
+        guard acl.tokens[secondary: .uuid(id)] == nil, acl.tokens[KVKey(id)] == nil else {
             throw .internal("Invalid Token: \(field) is already in use")
         }
 
@@ -125,18 +125,18 @@ struct ACLTokenWriter {
 
         let (left, overflows) = expirationTime.nanoseconds.subtractingReportingOverflow(now.nanoseconds)
         let rest = Duration.nanoseconds(overflows ? .max : left)
-        if rest > Self.mostTTL {
-            throw Self.refusal("more", Self.mostTTL, rest)
+        if rest > Self.maxTTL {
+            throw Self.expirationError("more", Self.maxTTL, rest)
         }
-        if rest < Self.leastTTL {
-            throw Self.refusal("less", Self.leastTTL, rest)
+        if rest < Self.minTTL {
+            throw Self.expirationError("less", Self.minTTL, rest)
         }
     }
 
-    private static func refusal(_ word: String, _ bound: Duration, _ asked: Duration) -> ConsulError {
+    private static func expirationError(_ comparison: String, _ bound: Duration, _ requested: Duration) -> ConsulError {
         .internal(
-            "ExpirationTime cannot be \(word) than \(GoDuration.format(bound)) in the future "
-                + "(was \(GoDuration.format(asked)))"
+            "ExpirationTime cannot be \(comparison) than \(GoDuration.format(bound)) in the future "
+                + "(was \(GoDuration.format(requested)))"
         )
     }
 
@@ -155,14 +155,14 @@ struct ACLTokenWriter {
             try acl.policy(id: id) != nil
         }
 
-        token.serviceIdentities = try ACLServiceIdentity.checked(
+        token.serviceIdentities = try ACLServiceIdentity.validated(
             token.serviceIdentities,
             on: "token",
             isLocal: token.isLocal
         )
 
-        token.nodeIdentities = try ACLNodeIdentity.checked(token.nodeIdentities, on: "token")
-        token.templatedPolicies = try ACLTemplatedPolicy.checked(token.templatedPolicies, on: .token)
+        token.nodeIdentities = try ACLNodeIdentity.validated(token.nodeIdentities, on: "token")
+        token.templatedPolicies = try ACLTemplatedPolicy.validated(token.templatedPolicies, on: .token)
         return token.hashed
     }
 }
@@ -205,7 +205,7 @@ extension LeaderView {
         ACLTokenWriter(
             acl: store.acl,
             now: now,
-            keepsTokens: agent.keepsLocalTokens,
+            storesTokens: agent.hasLocalTokens,
             isPrimary: agent.requests.acl.isPrimary
         )
     }
@@ -216,7 +216,7 @@ extension ConsulError {
 }
 
 extension Agent {
-    var keepsLocalTokens: Bool {
+    var hasLocalTokens: Bool {
         requests.acl.isPrimary || (requests.acl.replicatesTokens && !self.tokens.replication.isEmpty)
     }
 }

@@ -9,22 +9,22 @@ extension Call {
     var primaryDatacenter: String { agent.primaryDatacenter }
 
     /// True if the agent's datacenter stores its own tokens (`LocalTokensEnabled`).
-    var keepsLocalTokens: Bool { agent.keepsLocalTokens }
+    var hasLocalTokens: Bool { agent.hasLocalTokens }
 
     /// Returns the datacenter for a request about tokens: the primary one if the agent's datacenter stores none.
-    func tokenDatacenter(_ asked: String) -> String {
-        keepsLocalTokens ? asked : primaryDatacenter
+    func tokenDatacenter(_ requested: String) -> String {
+        hasLocalTokens ? requested : primaryDatacenter
     }
 
     func requireLocalTokens() throws(ConsulError) {
-        guard keepsLocalTokens else {
+        guard hasLocalTokens else {
             throw .internal("Token replication is required for auth methods to function")
         }
     }
 
-    func aclName(orRefuse refusal: String) throws(ConsulError) -> String {
+    func aclName(orReject message: String) throws(ConsulError) -> String {
         try requireACLs()
-        return try name(orRefuse: refusal)
+        return try name(orReject: message)
     }
 
     func decodeACL<Value: GoStruct>(_ failure: String) throws(ConsulError) -> Value {
@@ -35,8 +35,8 @@ extension Call {
         _ failure: String,
         _ read: ([UInt8]) throws(JSONError) -> Value
     ) throws(ConsulError) -> Value {
-        if let fault = request.bodyFault {
-            throw .badRequest("\(failure): \(fault.goText)")
+        if let fault = request.bodyError {
+            throw .badRequest("\(failure): \(fault.goMessage)")
         }
         return try attempt(read(request.body)) { .badRequest("\(failure): \(Self.reworded($0))") }
     }
@@ -48,7 +48,7 @@ extension Call {
     ) -> Operation {
         var options = options
         options.datacenter = datacenter ?? options.datacenter
-        return .read(Read(options: options, stampsErrors: true)) { (view) throws(ConsulError) in
+        return .read(Read(options: options, addsMetadataToErrors: true)) { (view) throws(ConsulError) in
             try view.initialAuthorizer().require(.read, .acl)
             return try run(&view)
         }
@@ -74,7 +74,7 @@ extension Call {
         in path: KeyPath<ACLTables, RecordTable<Record>>,
         _ find: @escaping (ACLTables, String) throws(ConsulError) -> Record?
     ) throws(ConsulError) -> Operation {
-        let name = try aclName(orRefuse: "Missing \(kind.rawValue) \(key)")
+        let name = try aclName(orReject: "Missing \(kind.rawValue) \(key)")
         let options = try aclReadOptions()
         if kind.needsLocalTokens {
             try requireLocalTokens()
@@ -82,21 +82,21 @@ extension Call {
 
         return aclRead(options) { (view) throws(ConsulError) in
             let record = try find(view.store.acl, name)
-            view.watch.insert(record.map { WatchKey.record(kind.table, $0.otherKey) } ?? .table(kind.table))
+            view.watch.insert(record.map { WatchKey.record(kind.table, $0.secondaryKey) } ?? .table(kind.table))
             let index = view.store.acl[keyPath: path].index
             if let record {
                 return .json(record, index: index)
             }
 
             let text = "Requested \(kind.rawValue) does not exist: ACL not found"
-            return Reply(.notFound, body: .text(text), index: index, finding: .notFound).with(.late)
+            return Reply(.notFound, body: .text(text), index: index, changeStatus: .notFound).with(.late)
         }
     }
 
     func aclReadOptions() throws(ConsulError) -> QueryOptions {
         try requireACLs()
         let options = try queryOptions()
-        try refuseNamespaces()
+        try rejectNamespaces()
         return options
     }
 
@@ -118,8 +118,8 @@ extension Call {
         by key: String = "ID",
         _ command: @escaping (ACLTables, String) throws(ConsulError) -> ACLCommand?
     ) throws(ConsulError) -> Operation {
-        let name = try aclName(orRefuse: "Missing \(kind.rawValue) \(key)")
-        try refuseNamespaces()
+        let name = try aclName(orReject: "Missing \(kind.rawValue) \(key)")
+        try rejectNamespaces()
 
         if kind.needsLocalTokens {
             try requireLocalTokens()
@@ -138,7 +138,7 @@ extension Call {
 
         guard case .write(var write) = deletion else { return deletion }
 
-        write.rewords = Write.rewording("Cannot find \(kind.rawValue) to delete")
+        write.mapError = Write.mappingNotFound("Cannot find \(kind.rawValue) to delete")
         return .write(write)
     }
 }
@@ -166,7 +166,7 @@ enum ACLRecordKind: String {
 }
 
 extension Write {
-    static func rewording(_ notFound: String) -> (ConsulError) -> ConsulError {
+    static func mappingNotFound(_ notFound: String) -> (ConsulError) -> ConsulError {
         { error in error.message.contains("ACL not found") ? .notFound(notFound) : error }
     }
 }
@@ -177,7 +177,7 @@ extension Prepared {
         _ render: @escaping () throws(ConsulError) -> Reply
     ) -> Prepared {
         .propose(.acl(command)) { (result) throws(ConsulError) in
-            try result.throwRefusal(command.failurePrefix)
+            try result.throwIfRejected(command.failurePrefix)
             return try render()
         }
     }

@@ -32,12 +32,12 @@ struct ACLServiceIdentity: GoStruct, Sendable, Equatable {
     /// Merges identities with the same name, and sorts their datacenters. As in Consul, an identity for all datacenters
     /// adds nothing to a limited one (`ACLServiceIdentities.Deduplicate`).
     static func deduplicated(_ identities: [ACLServiceIdentity]) -> [ACLServiceIdentity] {
-        var places: [KVKey: Int] = [:]
+        var indexes: [KVKey: Int] = [:]
         var result: [ACLServiceIdentity] = []
         for identity in identities {
             let datacenters = (identity.datacenters ?? []).sorted { $0.precedesInBytes($1) }
-            guard let place = places[KVKey(identity.serviceName)] else {
-                places[KVKey(identity.serviceName)] = result.count
+            guard let index = indexes[KVKey(identity.serviceName)] else {
+                indexes[KVKey(identity.serviceName)] = result.count
                 result.append(
                     ACLServiceIdentity(
                         serviceName: identity.serviceName,
@@ -48,7 +48,7 @@ struct ACLServiceIdentity: GoStruct, Sendable, Equatable {
                 continue
             }
 
-            result[place].datacenters = ((result[place].datacenters ?? []) + datacenters).sortedWithoutDuplicates
+            result[index].datacenters = ((result[index].datacenters ?? []) + datacenters).sortedWithoutDuplicates
         }
 
         return result
@@ -136,15 +136,15 @@ struct ACLHash {
 protocol ACLHashed {
     var hash: [UInt8]? { get set }
 
-    func add(to sum: inout ACLHash)
+    func add(to hasher: inout ACLHash)
 }
 
 extension ACLHashed {
     var hashed: Self {
-        var sum = ACLHash()
-        add(to: &sum)
+        var hasher = ACLHash()
+        add(to: &hasher)
         var record = self
-        record.hash = sum.value
+        record.hash = hasher.value
         return record
     }
 

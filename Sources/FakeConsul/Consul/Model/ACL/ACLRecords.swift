@@ -40,14 +40,14 @@ struct ACLToken: Sendable, Equatable, ACLHashed {
         expirationTime.map { $0 < now } ?? false
     }
 
-    func add(to sum: inout ACLHash) {
-        sum.add(description)
-        sum.add(isLocal ? "local" : "global")
-        sum.add(policies)
-        sum.add(roles)
-        sum.add(serviceIdentities)
-        sum.add(nodeIdentities)
-        sum.add(templatedPolicies)
+    func add(to hasher: inout ACLHash) {
+        hasher.add(description)
+        hasher.add(isLocal ? "local" : "global")
+        hasher.add(policies)
+        hasher.add(roles)
+        hasher.add(serviceIdentities)
+        hasher.add(nodeIdentities)
+        hasher.add(templatedPolicies)
     }
 }
 
@@ -107,16 +107,16 @@ struct ACLPolicy: GoStruct, Sendable, Equatable, ACLHashed {
     var hash: [UInt8]?
     var indexes = RaftIndexes()
 
-    func add(to sum: inout ACLHash) {
-        sum.add(name)
-        sum.add(description)
-        sum.add(rules)
+    func add(to hasher: inout ACLHash) {
+        hasher.add(name)
+        hasher.add(description)
+        hasher.add(rules)
         for datacenter in datacenters ?? [] {
-            sum.add(datacenter)
+            hasher.add(datacenter)
         }
     }
 
-    func holds(in datacenter: String) -> Bool {
+    func applies(in datacenter: String) -> Bool {
         datacenters.map { $0.isEmpty || $0.contains(datacenter) } ?? true
     }
 
@@ -170,19 +170,19 @@ struct ACLPolicy: GoStruct, Sendable, Equatable, ACLHashed {
     /// Returns rules that grant one access level to everything. Clients can read this text, so it must equal Consul's.
     private static func globalRules(_ level: String) -> String {
         let prefixed: (String) -> String = { "\($0)_prefix \"\" {\n\tpolicy = \"\(level)\"\n}" }
-        let whole: (String) -> String = { "\($0) = \"\(level)\"" }
+        let global: (String) -> String = { "\($0) = \"\(level)\"" }
         let service = "service_prefix \"\" {\n\tpolicy = \"\(level)\"\n\tintentions = \"\(level)\"\n}"
         let parts = [
             "",
-            whole("acl"),
+            global("acl"),
             prefixed("agent"),
             prefixed("event"),
             prefixed("key"),
-            whole("keyring"),
+            global("keyring"),
             prefixed("node"),
-            whole("operator"),
-            whole("mesh"),
-            whole("peering"),
+            global("operator"),
+            global("mesh"),
+            global("peering"),
             prefixed("query"),
             service,
             prefixed("session"),
@@ -205,13 +205,13 @@ struct ACLRole: Sendable, Equatable, ACLHashed {
     var hash: [UInt8]?
     var indexes = RaftIndexes()
 
-    func add(to sum: inout ACLHash) {
-        sum.add(name)
-        sum.add(description)
-        sum.add(policies)
-        sum.add(serviceIdentities)
-        sum.add(nodeIdentities)
-        sum.add(templatedPolicies)
+    func add(to hasher: inout ACLHash) {
+        hasher.add(name)
+        hasher.add(description)
+        hasher.add(policies)
+        hasher.add(serviceIdentities)
+        hasher.add(nodeIdentities)
+        hasher.add(templatedPolicies)
     }
 }
 
@@ -267,12 +267,12 @@ extension ACLAuthMethod: GoStruct {
     static let shape = JSONStruct.aliased("structs.ACLAuthMethod", adding: ["MaxTokenTTL interface {}"])
 
     mutating func members(_ field: inout some FieldVisitor) {
-        head(&field)
+        visitStubFields(&field)
         field("Config", &config)
         field.indexes(&indexes)
     }
 
-    private mutating func head(_ field: inout some FieldVisitor) {
+    private mutating func visitStubFields(_ field: inout some FieldVisitor) {
         field("MaxTokenTTL", &maxTokenTTL, .omitEmpty)
         field("Name", &name)
         field("Type", &type)
@@ -295,7 +295,7 @@ extension ACLAuthMethod: GoStruct {
     func writeStub(to json: inout JSONWriter) {
         var copy = self
         json.object { json in
-            copy.head(&json)
+            copy.visitStubFields(&json)
             json.indexes(indexes)
         }
     }

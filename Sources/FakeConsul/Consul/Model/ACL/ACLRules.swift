@@ -14,7 +14,7 @@ struct ACLRules: Sendable, Equatable {
     }
 
     /// A kind of rule without a label: one value for the whole cluster.
-    enum Whole: String, CaseIterable, Sendable {
+    enum GlobalKind: String, CaseIterable, Sendable {
         case acl, keyring, `operator`, mesh, peering
     }
 
@@ -28,13 +28,13 @@ struct ACLRules: Sendable, Equatable {
         var intentions = ""
     }
 
-    private var wholes: [Whole: String] = [:]
+    private var globals: [GlobalKind: String] = [:]
     private var sections: [Section: [Rule]] = [:]
 
     /// The access level as the user wrote it; empty if it is missing.
-    subscript(whole: Whole) -> String {
-        get { wholes[whole] ?? "" }
-        set { wholes[whole] = newValue.isEmpty ? nil : newValue }
+    subscript(global: GlobalKind) -> String {
+        get { globals[global] ?? "" }
+        set { globals[global] = newValue.isEmpty ? nil : newValue }
     }
 
     subscript(section: Section) -> [Rule] {
@@ -66,7 +66,7 @@ enum ACLLevel: Sendable, Equatable {
 
     /// Returns the level that takes precedence if several policies have a rule for the same name
     /// (`takesPrecedenceOver`).
-    static func first(_ a: String, _ b: String) -> String {
+    static func takingPrecedence(_ a: String, _ b: String) -> String {
         ["deny", "write", "list", "read"].first { $0 == a || $0 == b } ?? a
     }
 }
@@ -96,8 +96,8 @@ extension ACLRules {
             }
         }
 
-        for whole in Whole.allCases where whole != .acl {
-            self[whole] = try document.string(whole.rawValue) ?? ""
+        for global in GlobalKind.allCases where global != .acl {
+            self[global] = try document.string(global.rawValue) ?? ""
         }
     }
 
@@ -119,15 +119,15 @@ extension ACLRules {
             }
         }
 
-        for whole in Whole.allCases where whole != .acl {
-            try validate(whole)
+        for global in GlobalKind.allCases where global != .acl {
+            try validate(global)
         }
     }
 
-    private func validate(_ whole: Whole) throws(FormatError) {
-        let policy = self[whole]
+    private func validate(_ global: GlobalKind) throws(FormatError) {
+        let policy = self[global]
         guard policy.isEmpty || Self.isValid(policy) else {
-            throw FormatError("Invalid \(whole.rawValue) policy: \(GoQuote.quote(policy))")
+            throw FormatError("Invalid \(global.rawValue) policy: \(GoQuote.quote(policy))")
         }
     }
 

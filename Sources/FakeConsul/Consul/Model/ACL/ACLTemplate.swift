@@ -55,19 +55,19 @@ struct ACLTemplate: JSONWritable, Sendable {
         }
 
         if id == Self.service.id, !ACLNames.isIdentity(name) {
-            throw Self.refusal(of: name, "service identity", " ")
+            throw Self.invalidNameError(of: name, "service identity", " ")
         }
 
         // Consul's message for node identities has two spaces here.
         if id == Self.node.id, !ACLNames.isIdentity(name) {
-            throw Self.refusal(of: name, "node identity", "  ")
+            throw Self.invalidNameError(of: name, "node identity", "  ")
         }
         if name.isEmpty {
             throw FormatError(GoMultiError.text(["name is required"]))
         }
     }
 
-    private static func refusal(of name: String, _ kind: String, _ gap: String) -> FormatError {
+    private static func invalidNameError(of name: String, _ kind: String, _ gap: String) -> FormatError {
         FormatError(
             "\(kind) \(GoQuote.quote(name))\(gap)has an invalid name. "
                 + "Only lowercase alphanumeric characters, '-' and '_' are allowed"
@@ -149,7 +149,7 @@ struct ACLTemplate: JSONWritable, Sendable {
 
 extension ACLServiceIdentity {
     /// Returns the policy that the identity stands for. Newer releases describe it by its template.
-    func policy(_ release: ConsulRelease = .standard) -> ACLPolicy {
+    func policy(_ release: ConsulRelease = .defaultRelease) -> ACLPolicy {
         let purpose = "for service identity \(GoQuote.quote(serviceName))"
         return ACLTemplate.service.policy(
             for: serviceName,
@@ -160,7 +160,7 @@ extension ACLServiceIdentity {
 }
 
 extension ACLNodeIdentity {
-    func policy(_ release: ConsulRelease = .standard) -> ACLPolicy {
+    func policy(_ release: ConsulRelease = .defaultRelease) -> ACLPolicy {
         let purpose = "for node identity \(GoQuote.quote(nodeName))"
         return ACLTemplate.node.policy(
             for: nodeName,

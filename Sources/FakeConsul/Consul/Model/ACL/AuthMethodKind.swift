@@ -137,7 +137,7 @@ struct AWSAuthMethod: Sendable {
         }
 
         for (name, url) in endpoints where !url.isEmpty {
-            if let reason = Self.refusal(of: url) {
+            if let reason = Self.validationError(of: url) {
                 throw FormatError("\(name) is invalid: \(reason)")
             }
         }
@@ -159,7 +159,7 @@ struct AWSAuthMethod: Sendable {
         }
     }
 
-    private static func refusal(of endpoint: String) -> String? {
+    private static func validationError(of endpoint: String) -> String? {
         do throws(FormatError) {
             let url = try ClientURL(parsing: endpoint)
             return url.scheme.isEmpty || url.host.isEmpty ? "url is invalid: \(GoQuote.quote(endpoint))" : nil
@@ -248,7 +248,7 @@ enum BindNameTemplate {
     /// Replaces the variables in a string with their values, lowercased by default.
     ///
     /// - Throws: HIL's error for invalid syntax or an unknown variable.
-    static func filled(
+    static func interpolate(
         _ text: String,
         with variables: StringMap,
         keepsCase: Bool = false

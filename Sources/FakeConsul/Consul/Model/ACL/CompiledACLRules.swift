@@ -2,7 +2,7 @@
 
 /// The rules of all policies of a token, compiled for fast checks (`consul acl/policy_authorizer.go`).
 struct CompiledACLRules: Sendable {
-    private let wholes: [ACLRules.Whole: ACLLevel]
+    private let globals: [ACLRules.GlobalKind: ACLLevel]
     private let agents, events, intentions, keys: ACLRuleTable
     private let nodes, queries, services, sessions: ACLRuleTable
 
@@ -20,12 +20,12 @@ struct CompiledACLRules: Sendable {
             return ACLRuleTable(exact: levels(section), prefixes: levels(prefixes))
         }
 
-        var wholes: [ACLRules.Whole: ACLLevel] = [:]
-        for whole in ACLRules.Whole.allCases {
-            wholes[whole] = ACLLevel(policies.map { $0[whole] }.reduce("", ACLLevel.first))
+        var globals: [ACLRules.GlobalKind: ACLLevel] = [:]
+        for global in ACLRules.GlobalKind.allCases {
+            globals[global] = ACLLevel(policies.map { $0[global] }.reduce("", ACLLevel.takingPrecedence))
         }
 
-        self.wholes = wholes
+        self.globals = globals
         agents = table(.agent, .agentPrefix)
         events = table(.event, .eventPrefix)
         intentions = table(.service, .servicePrefix) { $0.effectiveIntentions }
@@ -38,13 +38,13 @@ struct CompiledACLRules: Sendable {
 
     func decision(_ access: ACLAccess, _ resource: ACLResource) -> ACLDecision {
         switch resource {
-        case .acl: ACLDecision(wholes[.acl], access)
-        case .snapshot: ACLDecision(wholes[.acl], .write)
-        case .keyring: ACLDecision(wholes[.keyring], access)
-        case .operator: ACLDecision(wholes[.operator], access)
+        case .acl: ACLDecision(globals[.acl], access)
+        case .snapshot: ACLDecision(globals[.acl], .write)
+        case .keyring: ACLDecision(globals[.keyring], access)
+        case .operator: ACLDecision(globals[.operator], access)
         // Without rules of their own, mesh and peering follow the operator rule.
-        case .mesh: ACLDecision(wholes[.mesh] ?? wholes[.operator], access)
-        case .peering: ACLDecision(wholes[.peering] ?? wholes[.operator], access)
+        case .mesh: ACLDecision(globals[.mesh] ?? globals[.operator], access)
+        case .peering: ACLDecision(globals[.peering] ?? globals[.operator], access)
         default: namedDecision(access, resource)
         }
     }
@@ -62,7 +62,7 @@ struct CompiledACLRules: Sendable {
         case .key(let key):
             keys.decision(access, key)
         case .keyPrefix(let key):
-            access == .write ? keys.allAllowed(.write, beginning: key) : keys.decision(access, key)
+            access == .write ? keys.allAllowed(.write, under: key) : keys.decision(access, key)
         case .node(let name):
             nodes.decision(access, KVKey(name))
         case .allNodes:
@@ -74,7 +74,7 @@ struct CompiledACLRules: Sendable {
         case .allServices:
             services.allAllowed(access)
         case .servicePrefix(let prefix):
-            services.allAllowed(access, beginning: KVKey(prefix))
+            services.allAllowed(access, under: KVKey(prefix))
         case .anyService:
             services.anyAllowed(access)
         case .session(let name):
@@ -102,8 +102,8 @@ extension ACLRules {
         Dictionary(rules.map { (KVKey($0.name), $0) }) { known, rule in
             Rule(
                 name: known.name,
-                policy: ACLLevel.first(known.policy, rule.policy),
-                intentions: ACLLevel.first(known.intentions, rule.intentions)
+                policy: ACLLevel.takingPrecedence(known.policy, rule.policy),
+                intentions: ACLLevel.takingPrecedence(known.intentions, rule.intentions)
             )
         }
     }
@@ -188,7 +188,7 @@ struct ACLRuleTable: Sendable {
     }
 
     /// Returns `.allow` if the access is allowed for the prefix and no rule below it denies it (`KeyWritePrefix`).
-    func allAllowed(_ access: ACLAccess, beginning prefix: KVKey) -> ACLDecision {
+    func allAllowed(_ access: ACLAccess, under prefix: KVKey) -> ACLDecision {
         let base = ACLDecision(prefixLevel(of: prefix), access)
         if base == .deny {
             return .deny

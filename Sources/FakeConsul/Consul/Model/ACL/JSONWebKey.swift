@@ -17,7 +17,7 @@ struct JSONWebKey: Sendable, BinaryRecord {
         let list = try JSONObjectReader.read(
             document,
             .plain("jose.JSONWebKeySet"),
-            refusesUnknown: false
+            rejectsUnknown: false
         ) {
             $0.interface("keys")
         }

@@ -279,7 +279,7 @@ struct JWTAuthMethod: Sendable {
         var texts: [String] = []
         for element in elements {
             guard let text = text(element) else {
-                let shown = GoValueText(readsIntegers: false).text(element)
+                let shown = GoValueFormatter(readsIntegers: false).text(element)
                 throw FormatError("value \(shown) in \(name) list claim could not be parsed as string")
             }
 

@@ -72,7 +72,7 @@ struct RemoteKeys: Sendable, BinaryRecord {
                 try JSONObjectReader.read(
                     document,
                     .plain("oidc.providerJSON"),
-                    refusesUnknown: false
+                    rejectsUnknown: false
                 ) { object in
                     ownIssuer = object.string("issuer")
                     remote.url = object.string("jwks_uri")

@@ -82,7 +82,7 @@ extension ConnectProxyConfig {
         }
 
         var local: Set<ServiceConfig.UpstreamName> = []
-        for index in upstreams.indices where upstreams[index].isOfService {
+        for index in upstreams.indices where upstreams[index].targetsService {
             let name = upstreams[index].upstreamName
             local.insert(name)
             guard let found = config.upstreams.first(where: { $0.name == name }) else { continue }
@@ -174,7 +174,7 @@ extension SortedMap<JSONValue> {
 
 extension JSONValue {
     /// True for values that mergo treats as missing.
-    fileprivate var isNothing: Bool {
+    fileprivate var isZeroValue: Bool {
         switch self {
         case .null: true
         case .bool(let flag): !flag
@@ -191,7 +191,7 @@ extension Optional<JSONValue> {
     fileprivate func filled(from defaults: SortedMap<JSONValue>) -> JSONValue {
         var map = SortedMap(self)
         for (key, value) in defaults.pairs {
-            guard let own = map[key], !own.isNothing else {
+            guard let own = map[key], !own.isZeroValue else {
                 map[key] = value
                 continue
             }

@@ -14,7 +14,7 @@ struct ServiceConfig: Equatable, Sendable {
     }
 
     /// A service, and the settings of its proxy that affect the result.
-    struct Question: Equatable, Sendable {
+    struct Query: Equatable, Sendable {
         let service: String
         var mode = ""
         var meshGatewayMode = ""
@@ -29,7 +29,7 @@ struct ServiceConfig: Equatable, Sendable {
             meshGatewayMode = proxy.meshGatewayMode
 
             if isSidecar {
-                upstreams = proxy.upstreams.filter(\.isOfService).map(\.upstreamName)
+                upstreams = proxy.upstreams.filter(\.targetsService).map(\.upstreamName)
             }
         }
     }
@@ -53,7 +53,7 @@ struct ServiceConfig: Equatable, Sendable {
 }
 
 extension Upstream {
-    var isOfService: Bool { destinationType.isEmpty || destinationType == "service" }
+    var targetsService: Bool { destinationType.isEmpty || destinationType == "service" }
 
     var upstreamName: ServiceConfig.UpstreamName { .init(peer: destinationPeer, name: destinationName) }
 }
@@ -62,18 +62,18 @@ extension Upstream {
 extension ServiceConfig {
     /// - Parameter defaults: the `service-defaults` of the service and of its upstreams, by name.
     init(
-        _ question: Question,
+        _ query: Query,
         proxyDefaults: ConfigEntry?,
         defaults: [String: ConfigEntry]
     ) throws(FormatError) {
-        var resolution = Resolution(question: question, defaults: defaults)
+        var resolution = Resolution(query: query, defaults: defaults)
         if let proxyDefaults {
             try resolution.apply(proxyDefaults: proxyDefaults.body)
         }
         if let own = resolution.own {
             resolution.apply(serviceDefaults: own)
         }
-        if !question.upstreams.isEmpty || question.mode == "transparent" || resolution.config.mode == "transparent" {
+        if !query.upstreams.isEmpty || query.mode == "transparent" || resolution.config.mode == "transparent" {
             resolution.resolveUpstreams()
         }
 
@@ -81,13 +81,13 @@ extension ServiceConfig {
     }
 
     private struct Resolution {
-        let question: Question
+        let query: Query
         let defaults: [String: ConfigEntry]
         var config = ServiceConfig()
         var wildcard = SortedMap<JSONValue>()
         var globalProtocol = ""
 
-        var own: ConfigRecord? { defaults[question.service]?.body }
+        var own: ConfigRecord? { defaults[query.service]?.body }
 
         mutating func apply(proxyDefaults body: ConfigRecord) throws(FormatError) {
             let settings = body.opaque("Config") ?? .null
@@ -174,15 +174,15 @@ extension ServiceConfig {
                 wildcard.merge(upstream: defaults)
             }
 
-            if !question.meshGatewayMode.isEmpty {
-                wildcard.setMeshGateway(question.meshGatewayMode)
+            if !query.meshGatewayMode.isEmpty {
+                wildcard.setMeshGateway(query.meshGatewayMode)
             }
             if !wildcard.isEmpty || general != nil {
                 config.upstreams.append((.all, wildcard))
             }
 
             let named = overrides.map { UpstreamName(peer: $0.text("Peer"), name: $0.text("Name")) }
-            for name in Set(question.upstreams + named).sorted(by: Self.precedes) {
+            for name in Set(query.upstreams + named).sorted(by: Self.precedes) {
                 let override = named.lastIndex(of: name).map { overrides[$0] }
                 let settings = resolved(name, general: general, override: override)
                 if settings.isEmpty {
@@ -223,8 +223,8 @@ extension ServiceConfig {
             if let general {
                 settings.merge(upstream: general)
             }
-            if !question.meshGatewayMode.isEmpty {
-                settings.setMeshGateway(question.meshGatewayMode)
+            if !query.meshGatewayMode.isEmpty {
+                settings.setMeshGateway(query.meshGatewayMode)
             }
             if let override {
                 settings.merge(upstream: override)
@@ -289,7 +289,7 @@ extension GoStruct {
     /// Decodes the struct from its counterpart in a configuration entry. If the record is nil, all fields are zero.
     fileprivate init(configured record: ConfigRecord?) {
         let document = record?.document ?? .null
-        self = (try? JSONObjectReader.read(document, Self.shape, refusesUnknown: false) { Self(&$0) }) ?? Self()
+        self = (try? JSONObjectReader.read(document, Self.shape, rejectsUnknown: false) { Self(&$0) }) ?? Self()
     }
 }
 

@@ -24,7 +24,7 @@ struct ConfigEntry: JSONWritable, Sendable {
     /// There is only one entry of kind `mesh`.
     var name: String { kind == .mesh ? "mesh" : body.text("Name") }
 
-    var meta: StringMap? { body.textMap("Meta") }
+    var meta: StringMap? { body.stringMap("Meta") }
 
     /// The protocol of `service-defaults` or `proxy-defaults`.
     var protocolName: String {
@@ -54,7 +54,7 @@ struct ConfigEntry: JSONWritable, Sendable {
     /// case or be in snake case, and values are converted if possible. Unknown names are errors.
     static func decode(
         _ document: JSONValue,
-        _ release: ConsulRelease = .standard,
+        _ release: ConsulRelease = .defaultRelease,
         readsIntegers: Bool = false
     ) throws(FormatError) -> ConfigEntry {
         let options = LooseObjectReader.Options(readsIntegers: readsIntegers, release: release)
@@ -66,7 +66,7 @@ struct ConfigEntry: JSONWritable, Sendable {
             return LooseObjectReader.fields(of: kind.schema)(&reader)
         }
 
-        try refuse(unused: read.unused, release)
+        try reject(unused: read.unused, release)
         return ConfigEntry(kind, body: read.value)
     }
 
@@ -89,7 +89,7 @@ struct ConfigEntry: JSONWritable, Sendable {
         case .object, .null:
             break
         default:
-            let kind = GoValueText(readsIntegers: options.readsIntegers).kind(document)
+            let kind = GoValueFormatter(readsIntegers: options.readsIntegers).kind(document)
             throw FormatError("'' expected a map, got '\(kind)'")
         }
 
@@ -105,9 +105,9 @@ struct ConfigEntry: JSONWritable, Sendable {
     }
 
     /// Rejects unknown keys (`validateUnusedKeys`).
-    private static func refuse(unused keys: [String], _ release: ConsulRelease) throws(FormatError) {
+    private static func reject(unused keys: [String], _ release: ConsulRelease) throws(FormatError) {
         let invalid = keys.filter { !["CreateIndex", "ModifyIndex", "kind", "Kind"].contains($0) }
-        try ConfigRule.refuse(
+        try ConfigRule.reject(
             invalid.map { key in
                 let isNamespace = key.lowercased().hasSuffix("namespace")
                 let isJWT = release.has(.routeFilters) && key.lowercased().contains("jwt")
@@ -192,7 +192,7 @@ enum ConfigKind: String, BinaryCodable, CaseIterable, Sendable {
     }
 
     /// Returns the kinds that appear in the client and in metrics, but that only Consul Enterprise servers accept.
-    static func ofEnterprise(_ release: ConsulRelease) -> [String] {
+    static func enterpriseKinds(_ release: ConsulRelease) -> [String] {
         ["control-plane-request-limit"] + (release.has(.rateLimitKind) ? ["rate-limit"] : [])
     }
 

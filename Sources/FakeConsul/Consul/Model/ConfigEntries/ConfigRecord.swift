@@ -178,7 +178,7 @@ struct ConfigRecord: Equatable, Sendable {
         }
     }
 
-    func texts(_ name: String) -> [String] {
+    func strings(_ name: String) -> [String] {
         list(name).compactMap {
             if case .text(let text) = $0 {
                 text
@@ -200,7 +200,7 @@ struct ConfigRecord: Equatable, Sendable {
         }
     }
 
-    func textMap(_ name: String) -> StringMap? {
+    func stringMap(_ name: String) -> StringMap? {
         guard case .map(let map) = self[name] else { return nil }
 
         return StringMap(

@@ -78,7 +78,7 @@ private struct ConfigSchemaReader {
         let marks = words[0].dropFirst(name.count)
         let rule: ConfigField.Rule =
             marks.contains("?")
-            ? .omitEmpty : marks.contains("!") ? .firstAsText : marks.contains("-") ? .hidden : .always
+            ? .omitEmpty : marks.contains("!") ? .leadingDurationString : marks.contains("-") ? .hidden : .always
         var aliases = marks.contains("_") ? [name.snakeCase] : []
 
         if let slash = marks.firstIndex(of: "/") {

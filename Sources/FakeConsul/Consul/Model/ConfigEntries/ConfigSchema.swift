@@ -22,8 +22,8 @@ final class ConfigSchema: Sendable {
         )
 
         // Consul's custom marshalers write some durations as strings, before all other fields.
-        let first = fields.indices.filter { fields[$0].rule == .firstAsText }
-        written = first + fields.indices.filter { ![.firstAsText, .hidden].contains(fields[$0].rule) }
+        let first = fields.indices.filter { fields[$0].rule == .leadingDurationString }
+        written = first + fields.indices.filter { ![.leadingDurationString, .hidden].contains(fields[$0].rule) }
     }
 
     func position(of name: String) -> Int? {
@@ -39,7 +39,7 @@ struct ConfigField: Sendable {
         /// Omitted if empty (`omitempty`).
         case omitEmpty
         /// Written as a duration string, before all other fields; omitted if zero.
-        case firstAsText
+        case leadingDurationString
         /// Never written (`json:"-"`).
         case hidden
     }
@@ -88,7 +88,7 @@ indirect enum ConfigType: Sendable {
     }
 
     /// The type that a pointer points to, or the type itself.
-    var pointed: ConfigType {
+    var pointee: ConfigType {
         if case .pointer(let type) = self {
             type
         } else {
@@ -127,7 +127,7 @@ extension LooseObjectReader {
             return field.type.zero
         }
 
-        switch field.type.pointed {
+        switch field.type.pointee {
         case .list(let type):
             guard let places = elements(field.name, field.aliases) else { return .null }
             return .list(places.map { value(at: $0, type) })
@@ -137,7 +137,7 @@ extension LooseObjectReader {
         case .opaque:
             guard let entries = entries(field.name, field.aliases) else { return .null }
             let members = entries.map {
-                (name: $0.name, value: FreeForm.unwrappingSingletons($0.place.value))
+                (name: $0.name, value: OpaqueConfig.unwrappingSingletons($0.place.value))
             }
             return .opaque(JSONValue.canonicalObject(members))
         case .bytes:
@@ -149,10 +149,10 @@ extension LooseObjectReader {
     }
 
     /// Reads a single value. A one-element list is unwrapped, and null becomes the zero value.
-    private mutating func value(at place: Place, _ type: ConfigType) -> ConfigValue {
-        guard let place = Self.unwrapped(place), !place.value.isNull else { return type.pointed.zero }
+    private mutating func value(at place: LocatedValue, _ type: ConfigType) -> ConfigValue {
+        guard let place = Self.unwrapped(place), !place.value.isNull else { return type.pointee.zero }
 
-        switch type.pointed {
+        switch type.pointee {
         case .bool: return .bool(bool(place) ?? false)
         case .string(let name): return .text(string(place, name) ?? "")
         case .int(let name): return .int(integer(place, name) ?? 0)
@@ -166,7 +166,7 @@ extension LooseObjectReader {
     }
 
     /// Reads a list or a map inside another one.
-    private mutating func nested(_ place: Place, _ type: ConfigType) -> ConfigValue {
+    private mutating func nested(_ place: LocatedValue, _ type: ConfigType) -> ConfigValue {
         guard case .list(let element) = type else { return .null }
 
         if place.value.isNull {
@@ -177,26 +177,26 @@ extension LooseObjectReader {
 
         return .list(
             elements.enumerated().map { index, item in
-                value(at: Place(value: item, path: "\(place.path)[\(index)]"), element)
+                value(at: LocatedValue(value: item, path: "\(place.path)[\(index)]"), element)
             }
         )
     }
 
-    private mutating func uint(_ place: Place, bytes: Int) -> UInt64 {
+    private mutating func uint(_ place: LocatedValue, bytes: Int) -> UInt64 {
         let number = unsigned(place, "uint\(bytes * 8)") ?? 0
         return bytes == 4 ? number & 0xffff_ffff : number
     }
 
-    private mutating func time(_ place: Place) -> Int64 {
+    private mutating func time(_ place: LocatedValue) -> Int64 {
         guard case .string(let text) = place.value else {
-            refuseKind(place)
+            rejectKind(place)
             return 0
         }
 
         do {
             return try Timestamp.parseRFC3339(text)
         } catch {
-            refuse(place, error)
+            reject(place, error)
             return 0
         }
     }

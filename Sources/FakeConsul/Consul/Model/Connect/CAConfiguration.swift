@@ -81,7 +81,7 @@ struct CAProviderSettings: Sendable {
     var disablesCrossSigning = false
 
     /// Parses the settings like Consul, without validating them.
-    init(_ config: JSONValue?, _ release: ConsulRelease = .standard) throws(CryptoError) {
+    init(_ config: JSONValue?, _ release: ConsulRelease = .defaultRelease) throws(CryptoError) {
         let options = LooseObjectReader.Options(release: release)
         do throws(FormatError) {
             _ = try LooseObjectReader.read(config ?? .null, options: options) { read(&$0) }
@@ -114,7 +114,7 @@ struct CAProviderSettings: Sendable {
     /// Parses and validates the settings of Consul's own provider (`ParseConsulCAConfig`).
     static func forConsul(
         _ config: JSONValue?,
-        _ release: ConsulRelease = .standard
+        _ release: ConsulRelease = .defaultRelease
     ) throws(CryptoError) -> CAProviderSettings {
         let settings = try CAProviderSettings(config, release)
         if settings.privateKey.isEmpty && !settings.rootCert.isEmpty {
@@ -126,19 +126,19 @@ struct CAProviderSettings: Sendable {
 
     /// Parses and validates the settings of the Vault or AWS provider, as far as possible without connecting to it.
     @discardableResult
-    static func forForeignProvider(
+    static func forExternalProvider(
         _ configuration: CAConfiguration,
-        _ release: ConsulRelease = .standard
+        _ release: ConsulRelease = .defaultRelease
     ) throws(CryptoError) -> CAProviderSettings {
         let settings = try CAProviderSettings(configuration.config, release)
         if configuration.provider == "vault" {
-            try refuseWithoutVault(configuration)
+            try validateVaultSettings(configuration)
         }
         try settings.validate()
         return settings
     }
 
-    private static func refuseWithoutVault(_ configuration: CAConfiguration) throws(CryptoError) {
+    private static func validateVaultSettings(_ configuration: CAConfiguration) throws(CryptoError) {
         let hasToken = !(configuration["Token"]?.text ?? "").isEmpty
         let hasMethod = configuration["AuthMethod"] != nil || configuration["auth_method"] != nil
         if !hasToken && !hasMethod {

@@ -16,7 +16,7 @@ extension ChainCompiler {
                 return known
             }
             if target.options.peer.isEmpty {
-                try noteProtocol(of: target.options.service)
+                try recordProtocol(of: target.options.service)
             }
 
             let isCircular = history.contains(target.id)
@@ -58,7 +58,7 @@ extension ChainCompiler {
             )
         }
 
-        let target = try settled(target, by: entry)
+        let target = try configured(target, by: entry)
         chain.targets[target.id] = target
         retained.insert(target.id)
         var resolver = DiscoveryNode.Resolver(
@@ -91,7 +91,7 @@ extension ChainCompiler {
         return node
     }
 
-    private mutating func settled(
+    private mutating func configured(
         _ target: DiscoveryTarget,
         by entry: ConfigEntry?
     ) throws(ChainError) -> DiscoveryTarget {
@@ -115,7 +115,7 @@ extension ChainCompiler {
         }
 
         if target.isExternal {
-            try refuseForExternal(target.options.service, entry)
+            try validateExternalService(target.options.service, entry)
             return target
         }
 
@@ -144,7 +144,7 @@ extension ChainCompiler {
         return request.connectTimeout
     }
 
-    private func refuseForExternal(_ service: String, _ entry: ConfigEntry?) throws(ChainError) {
+    private func validateExternalService(_ service: String, _ entry: ConfigEntry?) throws(ChainError) {
         for (field, name) in [("Redirect", "redirects"), ("Subsets", "subsets"), ("Failover", "failover")]
         where entry?.body.has(field) ?? false {
             throw ChainError(
@@ -163,7 +163,7 @@ extension ChainCompiler {
         var options = Self.options(failover)
         options.datacenter = ""
         var others: [DiscoveryTarget.Options]
-        let datacenters = failover.texts("Datacenters")
+        let datacenters = failover.strings("Datacenters")
 
         if !datacenters.isEmpty {
             others = datacenters.map { datacenter in
@@ -198,8 +198,8 @@ extension ChainCompiler {
         )
     }
 
-    mutating func newTarget(_ asked: DiscoveryTarget.Options) -> DiscoveryTarget {
-        var options = asked
+    mutating func newTarget(_ requested: DiscoveryTarget.Options) -> DiscoveryTarget {
+        var options = requested
         if !options.peer.isEmpty {
             options.datacenter = ""
         } else if options.datacenter.isEmpty {
@@ -248,7 +248,7 @@ extension ChainCompiler {
     // MARK: The protocol
 
     /// Throws if the service's protocol differs from that of earlier services in the chain.
-    mutating func noteProtocol(of service: String) throws(ChainError) {
+    mutating func recordProtocol(of service: String) throws(ChainError) {
         let name = (entries.services[service] ?? entries.proxyDefaults)?.protocolName ?? "tcp"
         if chain.protocolName.isEmpty {
             chain.protocolName = name

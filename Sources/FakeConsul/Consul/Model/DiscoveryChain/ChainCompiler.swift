@@ -47,9 +47,9 @@ struct ChainCompiler {
     private mutating func compile() throws(ChainError) -> DiscoveryChain {
         guard !request.service.isEmpty else { throw ChainError("serviceName is required") }
 
-        noteServiceSettings()
+        applyServiceSettings()
         chain.start = try assemble()
-        try refuseCycles()
+        try rejectCycles()
         try flattenSplitters()
         removeUnreachable()
 
@@ -70,7 +70,7 @@ struct ChainCompiler {
         return chain
     }
 
-    private mutating func noteServiceSettings() {
+    private mutating func applyServiceSettings() {
         chain.envoyExtensions = entries.proxyDefaults?.body.records("EnvoyExtensions") ?? []
         guard let defaults = entries.services[request.service] else { return }
         chain.serviceMeta = defaults.meta
@@ -115,7 +115,7 @@ struct ChainCompiler {
         }
 
         isAdvanced = true
-        try noteProtocol(of: request.service)
+        try recordProtocol(of: request.service)
         var routes: [DiscoveryNode.Route] = []
         for route in router.body.records("Routes") {
             routes.append(try compiled(route))
@@ -218,7 +218,7 @@ struct ChainCompiler {
         return node.key
     }
 
-    func refuseCycles() throws(ChainError) {
+    func rejectCycles() throws(ChainError) {
         var path: [(key: String, rest: [String])] = []
         var onPath: Set<String> = []
         var finished: Set<String> = []
@@ -322,8 +322,8 @@ struct ChainCompiler {
             merged[field] = .map(map)
         }
 
-        let removed = merged.texts("Remove")
-        let more = overrides.texts("Remove").filter { !removed.contains($0) }
+        let removed = merged.strings("Remove")
+        let more = overrides.strings("Remove").filter { !removed.contains($0) }
         if !more.isEmpty {
             merged["Remove"] = .list((removed + more).map(ConfigValue.text))
         }

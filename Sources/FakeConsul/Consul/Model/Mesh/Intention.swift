@@ -65,14 +65,14 @@ struct Intention: Filterable, JSONWritable, Sendable {
             return a.precedence > b.precedence
         }
 
-        for (first, second) in zip(a.sortTexts, b.sortTexts) where !first.hasSameBytes(as: second) {
+        for (first, second) in zip(a.sortKeys, b.sortKeys) where !first.hasSameBytes(as: second) {
             return first.precedesInBytes(second)
         }
 
         return false
     }
 
-    private var sortTexts: [String] { [sourcePeer, sourceName, destinationName] }
+    private var sortKeys: [String] { [sourcePeer, sourceName, destinationName] }
 
     func write(to json: inout JSONWriter) {
         json.object { json in
@@ -175,8 +175,8 @@ struct Intention: Filterable, JSONWritable, Sendable {
     }
 
     /// The validation errors that the deprecated API reports for this intention (`Intention.Validate`).
-    var refusals: [String] {
-        var refusals: [String] = []
+    var validationErrors: [String] {
+        var validationErrors: [String] = []
         let parts = [
             ("SourceNS", sourceNamespace),
             ("SourceName", sourceName),
@@ -185,44 +185,44 @@ struct Intention: Filterable, JSONWritable, Sendable {
         ]
 
         for (name, value) in parts where value.isEmpty {
-            refusals.append("\(name) must be set")
+            validationErrors.append("\(name) must be set")
         }
 
-        refusals += wildcardRefusals("Source", sourceNamespace, sourceName)
-        refusals += wildcardRefusals("Destination", destinationNamespace, destinationName)
+        validationErrors += wildcardErrors("Source", sourceNamespace, sourceName)
+        validationErrors += wildcardErrors("Destination", destinationNamespace, destinationName)
 
         if description.utf8.count > Metadata.maxValueLength {
-            refusals.append("Description exceeds maximum length \(Metadata.maxValueLength)")
+            validationErrors.append("Description exceeds maximum length \(Metadata.maxValueLength)")
         }
 
-        refusals += Metadata.refusals(ofEntry: meta)
+        validationErrors += Metadata.validationErrors(ofEntry: meta)
         if ![Self.allow, Self.deny].contains(action) {
-            refusals.append("Action must be set to 'allow' or 'deny'")
+            validationErrors.append("Action must be set to 'allow' or 'deny'")
         }
         if !permissions.isEmpty {
-            refusals.append("Permissions must not be set when using the legacy APIs")
+            validationErrors.append("Permissions must not be set when using the legacy APIs")
         }
         if sourceType != Self.consul {
-            refusals.append("SourceType must be set to 'consul'")
+            validationErrors.append("SourceType must be set to 'consul'")
         }
 
-        return refusals
+        return validationErrors
     }
 
-    private func wildcardRefusals(_ side: String, _ namespace: String, _ name: String) -> [String] {
+    private func wildcardErrors(_ side: String, _ namespace: String, _ name: String) -> [String] {
         let star = UInt8(ascii: "*")
-        var refusals: [String] = []
+        var validationErrors: [String] = []
         for (part, value) in [("NS", namespace), ("Name", name)] {
             if value != Self.wildcard && value.utf8.contains(star) {
-                refusals.append("\(side)\(part): wildcard character '*' cannot be used with partial values")
+                validationErrors.append("\(side)\(part): wildcard character '*' cannot be used with partial values")
             }
         }
 
         if name != Self.wildcard && namespace == Self.wildcard {
-            refusals.append("\(side)Name: exact value cannot follow wildcard namespace")
+            validationErrors.append("\(side)Name: exact value cannot follow wildcard namespace")
         }
 
-        return refusals
+        return validationErrors
     }
 }
 
@@ -251,7 +251,7 @@ extension ConfigEntry {
         if intention.id.isEmpty {
             intention.meta = meta
         } else {
-            intention.meta = source.textMap("LegacyMeta")
+            intention.meta = source.stringMap("LegacyMeta")
             intention.setHash()
         }
 
@@ -269,14 +269,14 @@ extension ConfigEntry {
     // `LegacyValidate`).
 
     mutating func normalizeLegacy(_ release: ConsulRelease) {
-        let most: Int64 = name == Intention.wildcard ? 6 : 9
+        let maximum: Int64 = name == Intention.wildcard ? 6 : 9
         body.set("Kind", kind.rawValue)
         body.change("Sources") { source in
             if source.text("Type").isEmpty {
                 source.set("Type", Intention.consul)
             }
 
-            source["Precedence"] = .int(source.text("Name") == Intention.wildcard ? most - 1 : most)
+            source["Precedence"] = .int(source.text("Name") == Intention.wildcard ? maximum - 1 : maximum)
             if source["LegacyMeta"].isNull {
                 source["LegacyMeta"] = .map([:])
             }

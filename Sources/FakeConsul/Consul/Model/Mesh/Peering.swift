@@ -39,7 +39,7 @@ struct Peering: ProtobufRecord, Equatable, Sendable {
     var isActive: Bool { state != .terminated && state != .deleting && deletedAt == nil }
 
     /// Returns Consul's error for an invalid name, or nil.
-    static func refusal(ofName name: String) -> String? {
+    static func validationError(ofName name: String) -> String? {
         if name.utf8.count <= 63 && ConfigEntry.isLabel(name) {
             return nil
         }

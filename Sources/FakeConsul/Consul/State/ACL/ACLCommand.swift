@@ -7,7 +7,7 @@ struct ACLCommand: BinaryRecord, Sendable {
         case token, policy, role, bindingRule = "bindingrule", authMethod = "authmethod"
 
         /// The name in Consul's error messages.
-        var words: String {
+        var displayName: String {
             switch self {
             case .bindingRule: "binding rule"
             case .authMethod: "auth method"
@@ -57,6 +57,6 @@ struct ACLCommand: BinaryRecord, Sendable {
             return ""
         }
         let verb = deleted.isEmpty ? (kind == .token ? "write" : "upsert") : "delete"
-        return "Failed to apply \(kind.words) \(verb) request: "
+        return "Failed to apply \(kind.displayName) \(verb) request: "
     }
 }

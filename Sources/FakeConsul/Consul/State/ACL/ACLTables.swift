@@ -27,7 +27,7 @@ struct ACLTables: ACLSource, BinaryRecord {
     }
 
     func policy(id: String) throws(ConsulError) -> ACLPolicy? {
-        policies[other: try Self.key(id, of: "policy")]
+        policies[secondary: try Self.key(id, of: "policy")]
     }
 
     func policy(named name: String) -> ACLPolicy? {
@@ -35,7 +35,7 @@ struct ACLTables: ACLSource, BinaryRecord {
     }
 
     func role(id: String) throws(ConsulError) -> ACLRole? {
-        roles[other: try Self.key(id, of: "role")].map(named)
+        roles[secondary: try Self.key(id, of: "role")].map(named)
     }
 
     func role(named name: String) -> ACLRole? {
@@ -43,7 +43,7 @@ struct ACLTables: ACLSource, BinaryRecord {
     }
 
     func token(accessor id: String) throws(ConsulError) -> ACLToken? {
-        tokens[other: try Self.key(id, of: "token")].map(named)
+        tokens[secondary: try Self.key(id, of: "token")].map(named)
     }
 
     func token(secret: String) -> ACLToken? {
@@ -65,7 +65,7 @@ struct ACLTables: ACLSource, BinaryRecord {
         var token = token
         token.policies = namedPolicies(token.policies)
         token.roles = token.roles.compactMap { link in
-            roles[other: .uuid(link.id)].map { ACLLink(id: link.id, name: $0.name) }
+            roles[secondary: .uuid(link.id)].map { ACLLink(id: link.id, name: $0.name) }
         }
         return token
     }
@@ -78,7 +78,7 @@ struct ACLTables: ACLSource, BinaryRecord {
 
     private func namedPolicies(_ links: [ACLLink]) -> [ACLLink] {
         links.compactMap { link in
-            policies[other: .uuid(link.id)].map { ACLLink(id: link.id, name: $0.name) }
+            policies[secondary: .uuid(link.id)].map { ACLLink(id: link.id, name: $0.name) }
         }
     }
 
@@ -100,10 +100,10 @@ struct ACLTables: ACLSource, BinaryRecord {
             filter.serviceName = ""
         }
 
-        let asked = [
+        let filters = [
             filter.policy, filter.role, filter.authMethod, filter.serviceName,
         ].filter { !$0.isEmpty }
-        guard asked.count <= 1 else {
+        guard filters.count <= 1 else {
             let others = release.has(.tokensByService) ? "policy, role, serviceName" : "policy, role"
             throw .internal("can only filter by one of \(others), or methodName at a time")
         }
@@ -159,23 +159,23 @@ struct ACLTables: ACLSource, BinaryRecord {
     }
 
     func policy(withID id: String) -> ACLPolicy? {
-        policies[other: .uuid(id)]
+        policies[secondary: .uuid(id)]
     }
 
     func role(withID id: String) -> ACLRole? {
-        roles[other: .uuid(id)]
+        roles[secondary: .uuid(id)]
     }
 }
 
 /// A record of an ACL table (`consul agent/consul/state/acl_schema.go`).
-protocol ACLRecord: Keyed {
+protocol ACLRecord: TableRecord {
     /// The key of the record's ID, which stays the same when it is renamed.
-    var otherKey: KVKey { get }
+    var secondaryKey: KVKey { get }
     var indexes: RaftIndexes { get set }
 }
 
 extension ACLRecord {
-    var otherKeys: [KVKey] { [otherKey] }
+    var secondaryKeys: [KVKey] { [secondaryKey] }
 }
 
 extension RecordTable where Record: ACLRecord {
@@ -183,7 +183,7 @@ extension RecordTable where Record: ACLRecord {
     @discardableResult
     mutating func insert(_ record: Record, index: UInt64) -> Record {
         var record = record
-        let old = self[other: record.otherKey]
+        let old = self[secondary: record.secondaryKey]
 
         // The record was renamed.
         if let old, old.key != record.key {
@@ -192,7 +192,7 @@ extension RecordTable where Record: ACLRecord {
 
         record.indexes = RaftIndexes(create: old?.indexes.create ?? index, modify: index)
         restore(record)
-        move(to: index)
+        raiseIndex(to: index)
         return record
     }
 }
@@ -200,27 +200,27 @@ extension RecordTable where Record: ACLRecord {
 extension ACLToken: ACLRecord {
     /// Tokens are sorted by their secrets, as in Consul.
     var key: KVKey { KVKey(secretID) }
-    var otherKey: KVKey { .uuid(accessorID) }
+    var secondaryKey: KVKey { .uuid(accessorID) }
 }
 
 extension ACLPolicy: ACLRecord {
     var key: KVKey { .folded(name) }
-    var otherKey: KVKey { .uuid(id) }
+    var secondaryKey: KVKey { .uuid(id) }
 }
 
 extension ACLRole: ACLRecord {
     var key: KVKey { .folded(name) }
-    var otherKey: KVKey { .uuid(id) }
+    var secondaryKey: KVKey { .uuid(id) }
 }
 
 extension ACLBindingRule: ACLRecord {
     var key: KVKey { .uuid(id) }
-    var otherKey: KVKey { key }
+    var secondaryKey: KVKey { key }
 }
 
 extension ACLAuthMethod: ACLRecord {
     var key: KVKey { .folded(name) }
-    var otherKey: KVKey { key }
+    var secondaryKey: KVKey { key }
 }
 
 extension KVKey {
@@ -252,7 +252,7 @@ extension ACLToken {
         let templated = ACLTemplatedPolicy.deduplicated(templatedPolicies + roles.flatMap(\.templatedPolicies))
         var all = links.compactMap { source.policy(withID: $0.id) }
         all += services.map { $0.policy() } + nodes.map { $0.policy() } + templated.compactMap(\.policy)
-        return all.filter { $0.holds(in: datacenter) }
+        return all.filter { $0.applies(in: datacenter) }
     }
 
     func authorizer(

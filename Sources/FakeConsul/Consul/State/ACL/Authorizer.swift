@@ -20,7 +20,7 @@ final class Authorizer: Sendable {
     private let rules: CompiledACLRules?
     private let fallback: Fallback
     /// True if the token may not read any nodes, services, keys, sessions, events or queries.
-    private let isBlind: Bool
+    private let deniesReads: Bool
 
     /// The accessor ID of the anonymous token, which applies to requests without a token.
     static let anonymousID = "00000000-0000-0000-0000-000000000002"
@@ -30,29 +30,29 @@ final class Authorizer: Sendable {
         rules: CompiledACLRules? = nil,
         fallback: Fallback,
         isUnrestricted: Bool = false,
-        isBlind: Bool = false
+        deniesReads: Bool = false
     ) {
         self.accessorID = accessorID
         self.isUnrestricted = isUnrestricted
         self.rules = rules
         self.fallback = fallback
-        self.isBlind = isBlind
+        self.deniesReads = deniesReads
     }
 
     static let unrestricted = Authorizer(accessorID: "", fallback: .manage, isUnrestricted: true)
 
     /// A prefix for a token's secret. The prefixed token resolves to the original token's `withReadsDenied` authorizer.
-    static let blindMark: Character = "\u{1}"
+    static let denyReadsPrefix: Character = "\u{1}"
 
     /// An authorizer with the same permissions, except that it may not read nodes, services, keys, sessions, events or
     /// queries. If ACLs are disabled, it identifies as the anonymous token.
-    var blinded: Authorizer {
+    var withReadsDenied: Authorizer {
         let id = isUnrestricted ? Self.anonymousID : accessorID
-        return Authorizer(accessorID: id, rules: rules, fallback: fallback, isBlind: true)
+        return Authorizer(accessorID: id, rules: rules, fallback: fallback, deniesReads: true)
     }
 
     func allows(_ access: ACLAccess, _ resource: ACLResource) -> Bool {
-        if isBlind, access != .write, Self.hiddenKinds.contains(resource.kind) {
+        if deniesReads, access != .write, Self.hiddenKinds.contains(resource.kind) {
             return false
         }
 
@@ -255,14 +255,14 @@ final class AuthorizerCache {
         return entry.authorizer
     }
 
-    func keep(_ authorizer: Authorizer, for token: ACLToken) {
+    func insert(_ authorizer: Authorizer, for token: ACLToken) {
         if entries.count >= Self.capacity {
             entries.removeAll()
         }
         entries[token.key] = Entry(authorizer: authorizer, token: token)
     }
 
-    func forgetAll() {
+    func removeAll() {
         entries.removeAll()
     }
 }

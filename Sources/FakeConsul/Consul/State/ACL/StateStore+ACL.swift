@@ -4,19 +4,19 @@
 extension StateStore {
     func apply(_ command: ACLCommand, index: UInt64) -> CommandResult {
         let before = acl
-        authorizers.forgetAll()
+        authorizers.removeAll()
 
-        do throws(StateRefusal) {
-            try carryOut(command, index: index)
+        do throws(StateError) {
+            try perform(command, index: index)
             return .done
         } catch {
             // A batch is applied atomically.
             acl = before
-            return .refused(error.message)
+            return .rejected(error.message)
         }
     }
 
-    private func carryOut(_ command: ACLCommand, index: UInt64) throws(StateRefusal) {
+    private func perform(_ command: ACLCommand, index: UInt64) throws(StateError) {
         if let secret = command.serverManagementToken {
             acl.serverManagementToken = secret
         }
@@ -64,18 +64,18 @@ extension StateStore {
 
     // MARK: Tokens
 
-    private func bootstrap(_ token: ACLToken, resetIndex: UInt64, index: UInt64) throws(StateRefusal) {
+    private func bootstrap(_ token: ACLToken, resetIndex: UInt64, index: UInt64) throws(StateError) {
         if let bootstrapped = acl.bootstrapIndex {
-            guard resetIndex != 0 else { throw StateRefusal("ACL bootstrap no longer allowed") }
+            guard resetIndex != 0 else { throw StateError("ACL bootstrap no longer allowed") }
             guard resetIndex == bootstrapped else {
-                throw StateRefusal("Invalid ACL bootstrap reset index")
+                throw StateError("Invalid ACL bootstrap reset index")
             }
         }
 
-        do throws(StateRefusal) {
+        do throws(StateError) {
             try set(token, ACLCommand.Options(), index: index)
         } catch {
-            throw StateRefusal("failed inserting bootstrap token: \(error.message)")
+            throw StateError("failed inserting bootstrap token: \(error.message)")
         }
 
         acl.bootstrapIndex = index
@@ -85,12 +85,12 @@ extension StateStore {
         _ token: ACLToken,
         _ options: ACLCommand.Options,
         index: UInt64
-    ) throws(StateRefusal) {
-        guard !token.secretID.isEmpty else { throw StateRefusal("Missing ACL Token SecretID") }
-        guard !token.accessorID.isEmpty else { throw StateRefusal("Missing ACL Token AccessorID") }
+    ) throws(StateError) {
+        guard !token.secretID.isEmpty else { throw StateError("Missing ACL Token SecretID") }
+        guard !token.accessorID.isEmpty else { throw StateError("Missing ACL Token AccessorID") }
 
         if options.isReplication && token.isLocal {
-            throw StateRefusal("Cannot replicate local tokens")
+            throw StateError("Cannot replicate local tokens")
         }
 
         let policies = try count(token.policies, in: acl.policies, "policy", options)
@@ -99,7 +99,7 @@ extension StateStore {
             !options.isReplication,
             acl.authMethod(named: token.authMethod) == nil
         {
-            throw StateRefusal("No such auth method with Name: \(token.authMethod)")
+            throw StateError("No such auth method with Name: \(token.authMethod)")
         }
 
         if options.prohibitsUnprivileged,
@@ -112,8 +112,8 @@ extension StateStore {
             throw .tokenWithoutPrivileges
         }
 
-        if let original = acl.tokens[other: token.otherKey], original.secretID != token.secretID {
-            throw StateRefusal("The ACL Token SecretID field is immutable")
+        if let original = acl.tokens[secondary: token.secondaryKey], original.secretID != token.secretID {
+            throw StateError("The ACL Token SecretID field is immutable")
         }
 
         let stored = acl.tokens.insert(token.hash == nil ? token.hashed : token, index: index)
@@ -126,30 +126,30 @@ extension StateStore {
         in table: RecordTable<Record>,
         _ kind: String,
         _ options: ACLCommand.Options
-    ) throws(StateRefusal) -> Int {
+    ) throws(StateError) -> Int {
         var valid = 0
         for link in links {
             let key: KVKey
             do throws(ConsulError) {
                 key = try ACLTables.key(link.id, of: kind)
             } catch {
-                throw StateRefusal(error.message)
+                throw StateError(error.message)
             }
 
-            if table[other: key] != nil {
+            if table[secondary: key] != nil {
                 valid += 1
             } else if !options.allowsMissingLinks {
-                throw StateRefusal("No such \(kind) with ID: \(link.id)")
+                throw StateError("No such \(kind) with ID: \(link.id)")
             }
         }
 
         return valid
     }
 
-    private func deleteToken(_ accessor: String, index: UInt64) throws(StateRefusal) {
-        guard let token = acl.tokens[other: .uuid(accessor)] else { return }
+    private func deleteToken(_ accessor: String, index: UInt64) throws(StateError) {
+        guard let token = acl.tokens[secondary: .uuid(accessor)] else { return }
         guard token.accessorID != Authorizer.anonymousID else {
-            throw StateRefusal("Deletion of the builtin anonymous token is not permitted")
+            throw StateError("Deletion of the builtin anonymous token is not permitted")
         }
         remove(token, index: index)
     }
@@ -161,61 +161,61 @@ extension StateStore {
 
     // MARK: Policies and roles
 
-    private func set(_ policy: ACLPolicy, index: UInt64) throws(StateRefusal) {
-        guard !policy.id.isEmpty else { throw StateRefusal("Missing ACL Policy ID") }
-        guard !policy.name.isEmpty else { throw StateRefusal("Missing ACL Policy Name") }
+    private func set(_ policy: ACLPolicy, index: UInt64) throws(StateError) {
+        guard !policy.id.isEmpty else { throw StateError("Missing ACL Policy ID") }
+        guard !policy.name.isEmpty else { throw StateError("Missing ACL Policy Name") }
 
-        if let name = ACLPolicy.builtinName(policy.id), acl.policies[other: policy.otherKey] != nil {
+        if let name = ACLPolicy.builtinName(policy.id), acl.policies[secondary: policy.secondaryKey] != nil {
             let builtin = ACLPolicy.builtin.first { $0.id == policy.id }
             guard policy.rules == builtin?.rules else {
-                throw StateRefusal("Changing the Rules for the builtin \(name) policy is not permitted")
+                throw StateError("Changing the Rules for the builtin \(name) policy is not permitted")
             }
             guard policy.datacenters?.isEmpty ?? true else {
-                throw StateRefusal("Changing the Datacenters of the builtin \(name) policy is not permitted")
+                throw StateError("Changing the Datacenters of the builtin \(name) policy is not permitted")
             }
         }
 
-        if let other = acl.policy(named: policy.name), other.otherKey != policy.otherKey {
-            throw StateRefusal("A policy with name \(GoQuote.quote(policy.name)) already exists")
+        if let other = acl.policy(named: policy.name), other.secondaryKey != policy.secondaryKey {
+            throw StateError("A policy with name \(GoQuote.quote(policy.name)) already exists")
         }
 
         let stored = acl.policies.insert(policy, index: index)
-        touch(.aclPolicies, stored.otherKey)
+        touch(.aclPolicies, stored.secondaryKey)
     }
 
-    private func deletePolicy(_ id: String, index: UInt64) throws(StateRefusal) {
-        guard let policy = acl.policies[other: .uuid(id)] else { return }
+    private func deletePolicy(_ id: String, index: UInt64) throws(StateError) {
+        guard let policy = acl.policies[secondary: .uuid(id)] else { return }
         if let name = ACLPolicy.builtinName(policy.id) {
-            throw StateRefusal("Deletion of the builtin \(name) policy is not permitted")
+            throw StateError("Deletion of the builtin \(name) policy is not permitted")
         }
         _ = acl.policies.remove(policy.key, index: index)
-        touch(.aclPolicies, policy.otherKey)
+        touch(.aclPolicies, policy.secondaryKey)
     }
 
-    private func set(_ role: ACLRole, _ options: ACLCommand.Options, index: UInt64) throws(StateRefusal) {
-        guard !role.id.isEmpty else { throw StateRefusal("Missing ACL Role ID") }
-        guard !role.name.isEmpty else { throw StateRefusal("Missing ACL Role Name") }
+    private func set(_ role: ACLRole, _ options: ACLCommand.Options, index: UInt64) throws(StateError) {
+        guard !role.id.isEmpty else { throw StateError("Missing ACL Role ID") }
+        guard !role.name.isEmpty else { throw StateError("Missing ACL Role Name") }
 
-        if let other = acl.roles[role.key], other.otherKey != role.otherKey {
-            throw StateRefusal("A role with name \(GoQuote.quote(role.name)) already exists")
+        if let other = acl.roles[role.key], other.secondaryKey != role.secondaryKey {
+            throw StateError("A role with name \(GoQuote.quote(role.name)) already exists")
         }
 
         _ = try count(role.policies, in: acl.policies, "policy", options)
         let stored = acl.roles.insert(role, index: index)
-        touch(.aclRoles, stored.otherKey)
+        touch(.aclRoles, stored.secondaryKey)
     }
 
     private func deleteRole(_ id: String, index: UInt64) {
-        guard let role = acl.roles[other: .uuid(id)] else { return }
+        guard let role = acl.roles[secondary: .uuid(id)] else { return }
         _ = acl.roles.remove(role.key, index: index)
-        touch(.aclRoles, role.otherKey)
+        touch(.aclRoles, role.secondaryKey)
     }
 
     // MARK: Auth methods
 
-    private func set(_ rule: ACLBindingRule, index: UInt64) throws(StateRefusal) {
+    private func set(_ rule: ACLBindingRule, index: UInt64) throws(StateError) {
         guard acl.authMethod(named: rule.authMethod) != nil else {
-            throw StateRefusal("failed inserting acl binding rule: auth method not found")
+            throw StateError("failed inserting acl binding rule: auth method not found")
         }
         acl.bindingRules.insert(rule, index: index)
         touch(.aclBindingRules, rule.key)
@@ -243,6 +243,6 @@ extension StateStore {
     }
 }
 
-extension StateRefusal {
-    static let tokenWithoutPrivileges = StateRefusal("Token has no privileges")
+extension StateError {
+    static let tokenWithoutPrivileges = StateError("Token has no privileges")
 }

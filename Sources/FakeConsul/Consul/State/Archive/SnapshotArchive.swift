@@ -57,9 +57,9 @@ package struct SnapshotArchive: Equatable, Sendable {
     /// failure to read the snapshot.
     private static func decompressArchive(_ file: [UInt8]) throws(FormatError) -> [UInt8] {
         do {
-            var outline = Outline(limit: decompressedLimit(ofSize: file.count))
-            return try Gzip.decompress(file, limit: outline.limit) { (output) throws(FormatError) in
-                try outline.look(at: output)
+            var detector = BombDetector(limit: decompressedLimit(ofSize: file.count))
+            return try Gzip.decompress(file, limit: detector.limit) { (output) throws(FormatError) in
+                try detector.check(at: output)
             }
         } catch {
             let hasHeader = file.count >= 10 && file.starts(with: [0x1f, 0x8b, 8])
@@ -69,30 +69,30 @@ package struct SnapshotArchive: Equatable, Sendable {
     }
 
     /// Scans the tar headers during decompression, so that a zip bomb is rejected before it exhausts memory.
-    private struct Outline {
+    private struct BombDetector {
         let limit: Int
         var header = 0
-        var isOver = false
+        var isAtEnd = false
 
         /// The number of bytes to decompress after the end of the archive.
-        private static let restLimit = 1 << 20
+        private static let trailerLimit = 1 << 20
 
         /// Checks the output so far. Returns the size at which to check again, or nil if the rest doesn't matter.
-        mutating func look(at output: [UInt8]) throws(FormatError) -> Int? {
-            while !isOver && header + TarFile.blockSize <= output.count {
+        mutating func check(at output: [UInt8]) throws(FormatError) -> Int? {
+            while !isAtEnd && header + TarFile.blockSize <= output.count {
                 if let next = TarReader.nextHeader(after: header, in: output) {
                     guard next <= limit else {
                         throw FormatError("decompressed data exceeds \(limit) bytes")
                     }
                     header = next
                 } else {
-                    isOver = true
+                    isAtEnd = true
                 }
             }
 
-            guard isOver else { return header + TarFile.blockSize }
+            guard isAtEnd else { return header + TarFile.blockSize }
 
-            let end = header + 2 * TarFile.blockSize + Self.restLimit
+            let end = header + 2 * TarFile.blockSize + Self.trailerLimit
             return output.count < end ? end : nil
         }
     }
@@ -228,7 +228,7 @@ extension SnapshotMetadata {
     package init(json: [UInt8]) throws(FormatError) {
         var version = 0
         let document = try JSONParser.parse(json, .whole)
-        self = try JSONObjectReader.read(document, Self.shape, refusesUnknown: false) { object in
+        self = try JSONObjectReader.read(document, Self.shape, rejectsUnknown: false) { object in
             version = object.int("Version", type: "raft.SnapshotVersion")
             var metadata = SnapshotMetadata(index: object.uint64("Index"), term: object.uint64("Term"))
             metadata.id = object.string("ID")

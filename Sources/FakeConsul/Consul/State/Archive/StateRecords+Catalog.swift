@@ -42,7 +42,7 @@ extension Catalog {
         ])
     }
 
-    mutating func take(registration record: MessagePack) throws(FormatError) {
+    mutating func restore(registration record: MessagePack) throws(FormatError) {
         let fields = try RecordFields(record)
         let node = try Node(registration: fields)
         put(node)
@@ -57,16 +57,16 @@ extension Catalog {
             put(ServiceRecord(node: node.name, service: service))
             // Imported services are not added to `kindNames`.
             if node.peerName.isEmpty {
-                noteNames(of: service, index: service.indexes.modify)
+                recordKindNames(of: service, index: service.indexes.modify)
             }
         }
 
         if fields["Check"] != .null {
-            try take(HealthCheck(record: fields["Check"]), on: node)
+            try restore(HealthCheck(record: fields["Check"]), on: node)
         }
     }
 
-    private mutating func take(_ check: HealthCheck, on node: Node) throws(FormatError) {
+    private mutating func restore(_ check: HealthCheck, on node: Node) throws(FormatError) {
         var check = check
         check.node = node.name
         check.peerName = node.peerName
@@ -117,7 +117,7 @@ extension GoStruct {
 
     init(record: MessagePack) throws(FormatError) {
         let document = try Self.goType.json(from: record)
-        self = try JSONObjectReader.read(document, Self.shape, refusesUnknown: false, release: .newest) { Self(&$0) }
+        self = try JSONObjectReader.read(document, Self.shape, rejectsUnknown: false, release: .newest) { Self(&$0) }
     }
 }
 
@@ -147,7 +147,7 @@ extension RecordFields {
 
 extension Substring {
     /// Returns the rest of the string after a prefix, or nil if the string doesn't start with it.
-    func behind(_ prefix: String) -> String? {
+    func removingPrefix(_ prefix: String) -> String? {
         hasPrefix(prefix) ? String(dropFirst(prefix.count)) : nil
     }
 }

@@ -56,7 +56,7 @@ extension FederationState {
 extension StoredQuery {
     convenience init(record: MessagePack) throws(FormatError) {
         let query = try PreparedQuery(record: record)
-        do throws(StateRefusal) {
+        do throws(StateError) {
             try self.init(query)
         } catch {
             throw FormatError(error.message)
@@ -164,7 +164,7 @@ extension MessagePack {
 /// the bytes of a message (`consul proto/private/pbpeering`).
 protocol ArchivedMessage: ProtobufRecord {
     /// Consul's error message if a required key is empty, or nil.
-    var missing: String? { get }
+    var missingKeyError: String? { get }
 }
 
 extension ArchivedMessage {
@@ -178,14 +178,14 @@ extension ArchivedMessage {
         default: throw FormatError("msgpack decode error: a message that is no bytes")
         }
 
-        if let missing {
-            throw FormatError("failed restoring \(missing)")
+        if let missingKeyError {
+            throw FormatError("failed restoring \(missingKeyError)")
         }
     }
 }
 
 extension Peering: ArchivedMessage {
-    var missing: String? {
+    var missingKeyError: String? {
         if id.isEmpty {
             return "peering: object missing primary index"
         }
@@ -194,9 +194,9 @@ extension Peering: ArchivedMessage {
 }
 
 extension PeeringSecrets: ArchivedMessage {
-    var missing: String? { peerID.isEmpty ? "peering secrets: object missing primary index" : nil }
+    var missingKeyError: String? { peerID.isEmpty ? "peering secrets: object missing primary index" : nil }
 }
 
 extension PeeringTrustBundle: ArchivedMessage {
-    var missing: String? { peerName.isEmpty ? "peering trust bundle: object missing primary index" : nil }
+    var missingKeyError: String? { peerName.isEmpty ? "peering trust bundle: object missing primary index" : nil }
 }

@@ -78,13 +78,13 @@ extension StateSnapshot {
     /// peer's.
     private mutating func restoreIndex(_ name: String, _ index: UInt64) {
         let parts = name.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
-        guard parts.count == 2, let peer = parts[0].behind("peer."), peer != "~" else {
-            catalog.indexes.take(parts.last ?? "", index)
-            return catalog.kindNames.take(parts.last ?? "", index)
+        guard parts.count == 2, let peer = parts[0].removingPrefix("peer."), peer != "~" else {
+            catalog.indexes.restore(parts.last ?? "", index)
+            return catalog.kindNames.restore(parts.last ?? "", index)
         }
 
         if !peer.isEmpty {
-            imported.change(peer) { $0.indexes.take(parts[1], index) }
+            imported.change(peer) { $0.indexes.restore(parts[1], index) }
         }
     }
 
@@ -159,7 +159,7 @@ private struct StateSection: Sendable {
         StateSection(.virtualIP) { state, records in
             state.catalog.virtualIPs.write(to: &records, manual: state.catalog.mesh.manualVIPs)
         } read: { (state, value) throws(FormatError) in
-            guard let (service, manual) = try state.catalog.virtualIPs.take(assigned: value) else {
+            guard let (service, manual) = try state.catalog.virtualIPs.restore(assigned: value) else {
                 return
             }
             state.catalog.mesh.manualVIPs.set(manual, of: service)
@@ -167,7 +167,7 @@ private struct StateSection: Sendable {
         StateSection(.freeVirtualIP) {
             $0.catalog.virtualIPs.writeFree(to: &$1)
         } read: { (state, value) throws(FormatError) in
-            try state.catalog.virtualIPs.take(free: value)
+            try state.catalog.virtualIPs.restore(free: value)
         },
         StateSection(.registration) { state, records in
             for (_, catalog) in state.imported.all {
@@ -177,11 +177,11 @@ private struct StateSection: Sendable {
         } read: { (state, value) throws(FormatError) in
             let peer = try RecordFields(value).text("PeerName")
             if peer.isEmpty {
-                return try state.catalog.take(registration: value)
+                return try state.catalog.restore(registration: value)
             }
 
             try state.imported.change(peer) { (catalog) throws(FormatError) in
-                try catalog.take(registration: value)
+                try catalog.restore(registration: value)
             }
         },
         StateSection(.coordinates) { state, records in

@@ -3,12 +3,12 @@
 /// The configuration entries, by kind and case-insensitive name (`consul agent/consul/state`, table `config-entries`).
 typealias ConfigEntryTable = RecordTable<ConfigEntry>
 
-extension ConfigEntry: Keyed {
+extension ConfigEntry: TableRecord {
     var key: KVKey { ConfigEntryTable.key(kind, name) }
 
     /// A key for each service that the entry refers to. Unlike the names of entries, those of linked services are
     /// case-sensitive.
-    var otherKeys: [KVKey] { linkedServices.map { KVKey(CatalogKey.exact($0).bytes + key.bytes) } }
+    var secondaryKeys: [KVKey] { linkedServices.map { KVKey(CatalogKey.exact($0).bytes + key.bytes) } }
 }
 
 extension ConfigEntryTable {
@@ -47,7 +47,7 @@ extension ConfigEntryTable {
 
     /// Returns the entries that refer to a service. Sharing the service's name doesn't count as a reference.
     func linking(to service: String) -> [ConfigEntry] {
-        all(withOtherPrefix: CatalogKey.exact(service))
+        all(withSecondaryPrefix: CatalogKey.exact(service))
     }
 
     /// The services with a router, splitter or resolver.
@@ -107,12 +107,12 @@ extension StateStore {
             try ensureConfigEntry(entry, keepsStatus: command.operation == .upsert, index: index)
             return .accepted(true)
         } catch {
-            return .refused(error.message)
+            return .rejected(error.message)
         }
     }
 
     /// Adds or replaces an entry. Throws if that would break other entries.
-    func ensureConfigEntry(_ entry: ConfigEntry, keepsStatus: Bool, index: UInt64) throws(StateRefusal) {
+    func ensureConfigEntry(_ entry: ConfigEntry, keepsStatus: Bool, index: UInt64) throws(StateError) {
         let existing = configEntries[entry.kind, entry.name]
         var entry = entry
         entry.indexes = RaftIndexes(create: existing?.indexes.create ?? index, modify: index)
@@ -123,14 +123,14 @@ extension StateStore {
 
         try validateInGraph(entry.kind, entry.name, new: entry, existing: existing)
         guard !entry.name.isEmpty else {
-            throw StateRefusal("failed inserting config entry: object missing primary index")
+            throw StateError("failed inserting config entry: object missing primary index")
         }
 
         if entry.kind == .proxyDefaults {
             do {
                 try entry.computeProtocol()
             } catch {
-                throw StateRefusal(error.message)
+                throw StateError(error.message)
             }
         }
 
@@ -144,7 +144,7 @@ extension StateStore {
     }
 
     /// Deletes an entry. Throws if that would break other entries. Does nothing if there is no such entry.
-    func deleteConfigEntry(_ kind: ConfigKind, _ name: String, index: UInt64) throws(StateRefusal) {
+    func deleteConfigEntry(_ kind: ConfigKind, _ name: String, index: UInt64) throws(StateError) {
         guard let existing = configEntries[kind, name] else { return }
 
         try validateInGraph(kind, name, new: nil, existing: existing)

@@ -22,7 +22,7 @@ struct ConfigGraphCheck {
             if let new {
                 let names = ExportedNames(store: store, override: override).names(of: new)
                 for service in names {
-                    try refuseUnsafeExport(service, nil)
+                    try rejectUnsafeExport(service, nil)
                 }
             }
             return
@@ -36,7 +36,7 @@ struct ConfigGraphCheck {
             break
         }
 
-        gather()
+        collectAffectedEntries()
         try compileChains()
 
         for gateway in gateways {
@@ -50,7 +50,7 @@ struct ConfigGraphCheck {
 
     // MARK: Affected entries
 
-    private mutating func gather() {
+    private mutating func collectAffectedEntries() {
         let entries = store.configEntries
         switch kind {
         case .proxyDefaults:
@@ -90,9 +90,9 @@ struct ConfigGraphCheck {
             chains[service] = chain
             guard exported.contains(service) else { continue }
 
-            try refuseUnsafeExport(service, override)
+            try rejectUnsafeExport(service, override)
             if !ConfigRule.isHTTPLike(chain.protocolName) {
-                try refuseNewTargets(chain)
+                try rejectNewTargets(chain)
             }
         }
     }
@@ -142,27 +142,27 @@ struct ConfigGraphCheck {
 
     /// Throws if an exported service redirects to another datacenter or peer, or fails over to another datacenter
     /// (`validateChainIsPeerExportSafe`).
-    private func refuseUnsafeExport(
+    private func rejectUnsafeExport(
         _ service: String,
         _ override: StateStore.ConfigOverride?
     ) throws(ChainError) {
         var watch = WatchSet(isRecording: false)
-        let place = "peer exported service \(GoQuote.quote(service)) contains"
+        let prefix = "peer exported service \(GoQuote.quote(service)) contains"
         let resolvers = store.chainEntries(of: service, override, watch: &watch).resolvers
         for resolver in resolvers.sorted(by: { $0.key.precedesInBytes($1.key) }).map(\.value) {
             if let redirect = resolver.body.record("Redirect") {
                 if redirect.has("Datacenter") {
-                    throw ChainError("\(place) cross-datacenter resolver redirect")
+                    throw ChainError("\(prefix) cross-datacenter resolver redirect")
                 }
                 if redirect.has("Peer") {
-                    throw ChainError("\(place) cross-peer resolver redirect")
+                    throw ChainError("\(prefix) cross-peer resolver redirect")
                 }
             }
 
             for (_, failover) in resolver.body.recordMap("Failover") {
                 let targets = failover.records("Targets")
                 if failover.has("Datacenters") || targets.contains(where: { $0.has("Datacenter") }) {
-                    throw ChainError("\(place) cross-datacenter failover")
+                    throw ChainError("\(prefix) cross-datacenter failover")
                 }
             }
         }
@@ -170,7 +170,7 @@ struct ConfigGraphCheck {
 
     /// Throws if an exported service that doesn't use HTTP gets new targets. Peers identify such a service only by the
     /// names in its certificates, so there must be no new ones.
-    private func refuseNewTargets(_ chain: DiscoveryChain) throws(ChainError) {
+    private func rejectNewTargets(_ chain: DiscoveryChain) throws(ChainError) {
         let service = GoQuote.quote(chain.service)
         let old: DiscoveryChain
         do {
@@ -205,8 +205,8 @@ struct ConfigGraphCheck {
             .sorted { $0.id.precedesInBytes($1.id) }
             .map { target in
                 let options = target.options
-                let place = options.peer.isEmpty ? "dc/" + options.datacenter : "peer/" + options.peer
-                return (identity: place + "/" + options.service, target: target.id)
+                let prefix = options.peer.isEmpty ? "dc/" + options.datacenter : "peer/" + options.peer
+                return (identity: prefix + "/" + options.service, target: target.id)
             }
     }
 }
@@ -217,7 +217,7 @@ private struct ExportedNames {
     let override: StateStore.ConfigOverride
 
     var names: [String] {
-        let isOwn = override.concerns(.exportedServices, "default")
+        let isOwn = override.matches(.exportedServices, "default")
         let entry = isOwn ? override.entry : store.configEntries[.exportedServices, "default"]
         return entry.map(names) ?? []
     }
@@ -258,14 +258,14 @@ extension StateStore {
         _ name: String,
         new: ConfigEntry?,
         existing: ConfigEntry?
-    ) throws(StateRefusal) {
+    ) throws(StateError) {
         switch kind {
         case .proxyDefaults, .serviceDefaults:
             try checkMutualTLS(of: new, existing: existing)
         case .ingressGateway:
-            try refuseClash(kind, name, with: .terminatingGateway)
+            try rejectNameConflict(kind, name, with: .terminatingGateway)
         case .terminatingGateway:
-            try refuseClash(kind, name, with: .ingressGateway)
+            try rejectNameConflict(kind, name, with: .ingressGateway)
         case .serviceIntentions:
             if let new {
                 try requireProviders(of: new)
@@ -282,13 +282,13 @@ extension StateStore {
         do {
             try check.run()
         } catch {
-            throw StateRefusal(error.message)
+            throw StateError(error.message)
         }
     }
 
     /// Throws if an entry switches to permissive mutual TLS while the `mesh` entry doesn't allow that. An entry that
     /// already uses the mode can keep it.
-    private func checkMutualTLS(of new: ConfigEntry?, existing: ConfigEntry?) throws(StateRefusal) {
+    private func checkMutualTLS(of new: ConfigEntry?, existing: ConfigEntry?) throws(StateError) {
         let mode = new?.body.text("MutualTLSMode")
         guard mode == ConfigRule.permissiveTLS,
             existing?.body.text("MutualTLSMode") != mode
@@ -297,32 +297,32 @@ extension StateStore {
         }
 
         if configEntries[.mesh, "mesh"]?.body.flag("AllowEnablingPermissiveMutualTLS") != true {
-            throw StateRefusal(
+            throw StateError(
                 "cannot set MutualTLSMode=permissive because AllowEnablingPermissiveMutualTLS=false in the mesh config "
                     + "entry"
             )
         }
     }
 
-    private func refuseClash(
+    private func rejectNameConflict(
         _ kind: ConfigKind,
         _ name: String,
         with other: ConfigKind
-    ) throws(StateRefusal) {
+    ) throws(StateError) {
         guard configEntries[other, name] != nil else { return }
-        throw StateRefusal(
+        throw StateError(
             "cannot create a \"\(kind.rawValue)\" config entry with name \(GoQuote.quote(name)), "
                 + "a \"\(other.rawValue)\" config entry with that name already exists"
         )
     }
 
-    private func requireProviders(of intentions: ConfigEntry) throws(StateRefusal) {
+    private func requireProviders(of intentions: ConfigEntry) throws(StateError) {
         let missing = intentions.referencedProviders.filter {
             configEntries[.jwtProvider, $0]?.name != $0
         }
         guard !missing.isEmpty else { return }
 
-        throw StateRefusal(
+        throw StateError(
             GoMultiError.text(
                 missing.map {
                     "Referenced JWT Provider does not exist. Provider Name: \($0)"
@@ -331,13 +331,13 @@ extension StateStore {
         )
     }
 
-    private func requireUnreferenced(provider name: String) throws(StateRefusal) {
+    private func requireUnreferenced(provider name: String) throws(StateError) {
         guard let found = configEntries.list(.serviceIntentions).first(where: { $0.referencedProviders.contains(name) })
         else {
             return
         }
 
-        throw StateRefusal(
+        throw StateError(
             "cannot delete jwt provider config entry referenced by an intention. Provider name: \(name), intention "
                 + "name: \(found.name)"
         )

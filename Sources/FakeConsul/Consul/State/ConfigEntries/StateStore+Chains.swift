@@ -8,7 +8,7 @@ extension StateStore {
         let name: String
         let entry: ConfigEntry?
 
-        func concerns(_ kind: ConfigKind, _ name: String) -> Bool {
+        func matches(_ kind: ConfigKind, _ name: String) -> Bool {
             self.kind == kind && CatalogKey.of(self.name) == CatalogKey.of(name)
         }
     }
@@ -73,9 +73,9 @@ private struct ChainReader {
         entries.routers[service] = router
         let split = follow(.serviceSplitter, from: router?.linkedServices ?? [service], into: \.splitters)
         let resolved = follow(.serviceResolver, from: split, into: \.resolvers)
-        var seen: Set<String> = []
+        var visited: Set<String> = []
 
-        for name in [service] + split + resolved where seen.insert(name).inserted {
+        for name in [service] + split + resolved where visited.insert(name).inserted {
             entries.services[name] = get(.serviceDefaults, name)
         }
 
@@ -83,7 +83,7 @@ private struct ChainReader {
     }
 
     private mutating func get(_ kind: ConfigKind, _ name: String) -> ConfigEntry? {
-        if let override, override.concerns(kind, name) {
+        if let override, override.matches(kind, name) {
             return override.entry
         }
         return store.configEntries.get(kind, name, watch: &watch)
@@ -96,10 +96,10 @@ private struct ChainReader {
         into table: WritableKeyPath<ChainEntries, [String: ConfigEntry]>
     ) -> [String] {
         var waiting = first
-        var seen: Set<String> = []
+        var visited: Set<String> = []
         var found: [String] = []
         while let name = waiting.popLast() {
-            guard seen.insert(name).inserted else { continue }
+            guard visited.insert(name).inserted else { continue }
             found.append(name)
             guard let entry = get(kind, name) else { continue }
             entries[keyPath: table][name] = entry
@@ -118,20 +118,20 @@ extension StateStore {
 
     /// - Returns: the configuration, and the index of the configuration entries.
     func serviceConfig(
-        _ question: ServiceConfig.Question,
+        _ request: ServiceConfig.Query,
         watch: inout WatchSet
     ) throws(FormatError) -> (config: ServiceConfig, index: UInt64) {
         let proxies = configEntries.get(.proxyDefaults, ConfigEntry.globalName, watch: &watch)
         var defaults: [String: ConfigEntry] = [:]
-        let own = configEntries.get(.serviceDefaults, question.service, watch: &watch)
-        defaults[question.service] = own
-        let modes = [question.mode, own?.body.text("Mode") ?? "", proxies?.body.text("Mode") ?? ""]
+        let own = configEntries.get(.serviceDefaults, request.service, watch: &watch)
+        defaults[request.service] = own
+        let modes = [request.mode, own?.body.text("Mode") ?? "", proxies?.body.text("Mode") ?? ""]
         let isTransparent = modes[0] == "transparent" || modes[1...].first { !$0.isEmpty } == "transparent"
 
-        if !question.upstreams.isEmpty || isTransparent {
+        if !request.upstreams.isEmpty || isTransparent {
             let overrides = own?.body.record("UpstreamConfig")?.records("Overrides") ?? []
             let names =
-                question.upstreams.filter(\.peer.isEmpty).map(\.name)
+                request.upstreams.filter(\.peer.isEmpty).map(\.name)
                 + overrides.filter { $0.has("Name") && !$0.has("Peer") }.map { $0.text("Name") }
 
             for name in names where defaults[name] == nil {
@@ -139,7 +139,7 @@ extension StateStore {
             }
         }
 
-        let config = try ServiceConfig(question, proxyDefaults: proxies, defaults: defaults)
+        let config = try ServiceConfig(request, proxyDefaults: proxies, defaults: defaults)
         return (config, configEntries.index)
     }
 
@@ -153,7 +153,7 @@ extension StateStore {
 
         let found: (config: ServiceConfig, index: UInt64)
         do {
-            found = try serviceConfig(ServiceConfig.Question(for: service), watch: &watch)
+            found = try serviceConfig(ServiceConfig.Query(for: service), watch: &watch)
         } catch {
             throw ConsulError.internal("Failure computing service defaults for \(service.id): \(error.message)")
         }

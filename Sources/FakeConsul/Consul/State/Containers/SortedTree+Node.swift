@@ -17,7 +17,7 @@ extension SortedTree {
         /// The number of values in this node and below.
         var count = 0
         /// The highest change index of those values.
-        var stamp: UInt64 = 0
+        var changeIndex: UInt64 = 0
 
         var isLeaf: Bool { children.isEmpty }
         var fill: Int { isLeaf ? keys.count : children.count }
@@ -28,17 +28,17 @@ extension SortedTree {
             copy.values = values
             copy.children = children
             copy.count = count
-            copy.stamp = stamp
+            copy.changeIndex = changeIndex
             return copy
         }
 
         func recount() {
             if isLeaf {
                 count = keys.count
-                stamp = values.reduce(0) { Swift.max($0, $1.stamp) }
+                changeIndex = values.reduce(0) { Swift.max($0, $1.changeIndex) }
             } else {
                 count = children.reduce(0) { $0 + $1.count }
-                stamp = children.reduce(0) { Swift.max($0, $1.stamp) }
+                changeIndex = children.reduce(0) { Swift.max($0, $1.changeIndex) }
             }
         }
 
@@ -82,25 +82,25 @@ extension SortedTree.Node {
         partition(bound.isAfter)
     }
 
-    func maxStamp(withPrefix prefix: Key) -> UInt64 {
+    func maxChangeIndex(withPrefix prefix: Key) -> UInt64 {
         let end = position(of: .endOfPrefix(prefix))
         if isLeaf {
             let start = lowerBound(of: prefix)
-            return start < end ? values[start..<end].reduce(0) { Swift.max($0, $1.stamp) } : 0
+            return start < end ? values[start..<end].reduce(0) { Swift.max($0, $1.changeIndex) } : 0
         }
 
         let start = childIndex(of: prefix)
         if start >= end {
-            return children[end].maxStamp(withPrefix: prefix)
+            return children[end].maxChangeIndex(withPrefix: prefix)
         }
 
         // All keys between two separators with the prefix have the prefix, too.
-        var result = children[start].maxStamp(withPrefix: prefix)
+        var result = children[start].maxChangeIndex(withPrefix: prefix)
         for child in children[(start + 1)..<end] {
-            result = Swift.max(result, child.stamp)
+            result = Swift.max(result, child.changeIndex)
         }
 
-        return Swift.max(result, children[end].maxStamp(withPrefix: prefix))
+        return Swift.max(result, children[end].maxChangeIndex(withPrefix: prefix))
     }
 
     func lastKey(before bound: SortedTree.Bound) -> Key? {
@@ -132,7 +132,7 @@ extension SortedTree.Node {
         let index = childIndex(of: key)
         makeChildUnique(index)
         let (old, childSplit) = children[index].insert(value, for: key)
-        note(value, insteadOf: old)
+        updateAggregates(value, insteadOf: old)
         guard let childSplit else { return (old, nil) }
 
         keys.insert(childSplit.separator, at: index)
@@ -145,28 +145,28 @@ extension SortedTree.Node {
         if position < keys.count, keys[position] == key {
             let old = values[position]
             values[position] = value
-            note(value, insteadOf: old)
+            updateAggregates(value, insteadOf: old)
             return (old, nil)
         }
 
         keys.insert(key, at: position)
         values.insert(value, at: position)
-        note(value, insteadOf: nil)
+        updateAggregates(value, insteadOf: nil)
         guard keys.count > Self.capacity else { return (nil, nil) }
 
         // When keys are inserted in ascending order, this split keeps the leaves full.
         return (nil, splitLeaf(at: position == keys.count - 1 ? position : keys.count / 2))
     }
 
-    private func note(_ value: Value, insteadOf old: Value?) {
+    private func updateAggregates(_ value: Value, insteadOf old: Value?) {
         if old == nil {
             count += 1
         }
 
-        if let old, old.stamp == stamp, value.stamp < stamp {
+        if let old, old.changeIndex == changeIndex, value.changeIndex < changeIndex {
             recount()
         } else {
-            stamp = Swift.max(stamp, value.stamp)
+            changeIndex = Swift.max(changeIndex, value.changeIndex)
         }
     }
 
@@ -210,7 +210,7 @@ extension SortedTree.Node {
         }
 
         count -= 1
-        if old.stamp == stamp {
+        if old.changeIndex == changeIndex {
             recount()
         }
 
@@ -276,6 +276,6 @@ extension SortedTree.Node {
         left.values += right.values
         left.children += right.children
         left.count += right.count
-        left.stamp = Swift.max(left.stamp, right.stamp)
+        left.changeIndex = Swift.max(left.changeIndex, right.changeIndex)
     }
 }

@@ -8,8 +8,8 @@ protocol PrefixedKey: Comparable {
 extension KVKey: PrefixedKey {}
 
 /// A value that carries the index of its last change.
-protocol Stamped {
-    var stamp: UInt64 { get }
+protocol ChangeIndexed {
+    var changeIndex: UInt64 { get }
 }
 
 /// An ordered map with value semantics: a B+ tree whose nodes are shared by copies of the map until one of them
@@ -19,7 +19,7 @@ protocol Stamped {
 /// changed leaf. Each node stores the number of values below it and their highest change index, so the newest change
 /// under a prefix is found without visiting every key. Lookup, insertion and removal take logarithmic time, and each
 /// step of an iteration takes constant time.
-struct SortedTree<Key: PrefixedKey, Value: Stamped> {
+struct SortedTree<Key: PrefixedKey, Value: ChangeIndexed> {
     typealias Element = (key: Key, value: Value)
 
     private(set) var root: Node
@@ -92,8 +92,8 @@ struct SortedTree<Key: PrefixedKey, Value: Stamped> {
     }
 
     /// Returns the highest change index of the values whose keys have this prefix, or 0 if there are none.
-    func maxStamp(withPrefix prefix: Key) -> UInt64 {
-        root.maxStamp(withPrefix: prefix)
+    func maxChangeIndex(withPrefix prefix: Key) -> UInt64 {
+        root.maxChangeIndex(withPrefix: prefix)
     }
 
     func lastKey(before bound: Bound) -> Key? {

@@ -42,8 +42,8 @@ struct ConnectTable: BinaryRecord {
         watch.insert(.table(.caRoots))
         watch.insert(.table(.caConfiguration))
         guard let configuration, let trustDomain else { return nil }
-        let told = TrustedRoots(trustDomain: trustDomain, roots: roots)
-        return (told, max(rootsIndex, configuration.modifyIndex))
+        let trusted = TrustedRoots(trustDomain: trustDomain, roots: roots)
+        return (trusted, max(rootsIndex, configuration.modifyIndex))
     }
 
     /// The cluster's trust domain, or nil until there is a cluster ID.
@@ -88,7 +88,7 @@ struct ConnectTable: BinaryRecord {
     }
 }
 
-extension CAProviderState: Keyed {
+extension CAProviderState: TableRecord {
     var key: KVKey { KVKey(id) }
 }
 
@@ -104,12 +104,12 @@ enum ConnectCommand: Sendable, BinaryCodable {
 
     func write(to writer: inout BinaryWriter) {
         switch self {
-        case .setConfiguration(let configuration): writer.choice(1, configuration)
-        case .setRoots(let roots, let expected): writer.choice(2, roots, expected)
-        case .setProviderState(let state): writer.choice(3, state)
-        case .deleteProviderState(let id): writer.choice(4, id)
-        case .useSerial(let serial): writer.choice(5, serial)
-        case .issueLeaf: writer.choice(6)
+        case .setConfiguration(let configuration): writer.enumCase(1, configuration)
+        case .setRoots(let roots, let expected): writer.enumCase(2, roots, expected)
+        case .setProviderState(let state): writer.enumCase(3, state)
+        case .deleteProviderState(let id): writer.enumCase(4, id)
+        case .useSerial(let serial): writer.enumCase(5, serial)
+        case .issueLeaf: writer.enumCase(6)
         }
     }
 
@@ -131,19 +131,19 @@ extension StateStore {
     func apply(_ commands: [ConnectCommand], index: UInt64) -> CommandResult {
         for case .setRoots(let roots, let expected) in commands {
             guard roots.count(where: \.isActive) == 1 else {
-                return .refused("there must be exactly one active CA")
+                return .rejected("there must be exactly one active CA")
             }
             guard expected == tables.connect.rootsIndex else { return .accepted(false) }
         }
 
         for command in commands {
-            carryOut(command, index: index)
+            perform(command, index: index)
         }
 
         return .accepted(true)
     }
 
-    private func carryOut(_ command: ConnectCommand, index: UInt64) {
+    private func perform(_ command: ConnectCommand, index: UInt64) {
         switch command {
         case .setConfiguration(let configuration):
             tables.connect.put(configuration, index: index)

@@ -60,9 +60,9 @@ extension Catalog {
         var node = node
         node.indexes = RaftIndexes(create: existing?.indexes.create ?? index, modify: index)
         put(node)
-        indexes.moveNodes(to: index)
-        indexes.moveNode(node.name, to: index)
-        moveServices(onNode: node.name, to: index)
+        indexes.raiseNodes(to: index)
+        indexes.raiseNode(node.name, to: index)
+        raiseServiceIndexes(onNode: node.name, to: index)
     }
 
     mutating func importService(_ service: NodeService, onNode node: String, index: UInt64) {
@@ -70,7 +70,7 @@ extension Catalog {
 
         let existing = self.service(service.id, onNode: node)?.value.service
         var service = service
-        if service.weights.map({ $0.refusal != nil }) ?? true {
+        if service.weights.map({ $0.validationError != nil }) ?? true {
             service.weights = Weights()
         }
         if let existing, existing.isSame(as: service) {
@@ -79,8 +79,8 @@ extension Catalog {
 
         service.indexes = RaftIndexes(create: existing?.indexes.create ?? index, modify: index)
         put(ServiceRecord(node: node, service: service))
-        indexes.moveTables(for: service, onNode: node, to: index)
-        indexes.moveService(service.name, to: index)
+        indexes.raiseTables(for: service, onNode: node, to: index)
+        indexes.raiseService(service.name, to: index)
     }
 
     /// Ignores a check of an unknown node or service.
@@ -102,9 +102,9 @@ extension Catalog {
         }
 
         remove(node)
-        indexes.moveNodes(to: index)
+        indexes.raiseNodes(to: index)
         indexes.removeNode(name)
-        indexes.moveNodeExtinction(to: index)
+        indexes.raiseNodeExtinction(to: index)
     }
 
     mutating func removeImportedService(_ id: String, onNode node: String, index: UInt64) {
@@ -114,15 +114,15 @@ extension Catalog {
             deleteCheck(check.value.id, onNode: node, index: index)
         }
 
-        indexes.moveChecks(to: index)
+        indexes.raiseChecks(to: index)
         remove(record)
-        indexes.moveTables(for: record.service, onNode: node, to: index)
+        indexes.raiseTables(for: record.service, onNode: node, to: index)
 
         if hasInstances(of: record.service.name) {
-            indexes.moveService(record.service.name, to: index)
+            indexes.raiseService(record.service.name, to: index)
         } else {
             indexes.removeService(record.service.name)
-            indexes.moveServiceExtinction(to: index)
+            indexes.raiseServiceExtinction(to: index)
         }
     }
 }
@@ -153,7 +153,7 @@ extension StateStore {
     }
 
     func applyImported(_ command: RegisterCommand, index: UInt64) -> CommandResult {
-        let command = command.marked
+        let command = command.withPeerName
         tables.imported.change(command.peer) { catalog in
             catalog.importNode(command.node, index: index)
             if let service = command.service {
@@ -195,15 +195,15 @@ extension StateStore {
 
 extension RegisterCommand {
     /// The command with the peer's name in every record. The log contains the name only once.
-    fileprivate var marked: RegisterCommand {
-        var marked = self
-        marked.node.peerName = peer
-        marked.service?.peerName = peer
+    fileprivate var withPeerName: RegisterCommand {
+        var withPeerName = self
+        withPeerName.node.peerName = peer
+        withPeerName.service?.peerName = peer
 
-        for index in marked.checks.indices {
-            marked.checks[index].peerName = peer
+        for index in withPeerName.checks.indices {
+            withPeerName.checks[index].peerName = peer
         }
 
-        return marked
+        return withPeerName
     }
 }

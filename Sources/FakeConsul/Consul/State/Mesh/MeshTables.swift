@@ -16,7 +16,7 @@ struct MeshTables: BinaryRecord {
 /// that of the last change to any virtual IP, whether assigned by an operator or not.
 typealias ManualVIPs = RecordTable<ManualVIPsCommand>
 
-extension ManualVIPsCommand: Keyed {
+extension ManualVIPsCommand: TableRecord {
     var key: KVKey { CatalogKey.of(service) }
 }
 
@@ -50,7 +50,7 @@ extension GatewayServiceTable {
     }
 
     func gateways(of service: String) -> [GatewayService] {
-        all(withOtherPrefix: CatalogKey.of(service))
+        all(withSecondaryPrefix: CatalogKey.of(service))
     }
 
     subscript(gateway: String, service: String, port: Int) -> GatewayService? {
@@ -58,9 +58,9 @@ extension GatewayServiceTable {
     }
 }
 
-extension GatewayService: Keyed {
+extension GatewayService: TableRecord {
     var key: KVKey { Self.key(gateway, service, port) }
-    var otherKeys: [KVKey] { [Self.key(service, gateway, port)] }
+    var secondaryKeys: [KVKey] { [Self.key(service, gateway, port)] }
 
     fileprivate static func key(_ first: String, _ second: String, _ port: Int) -> KVKey {
         let number = UInt64(bitPattern: Int64(port)) ^ 1 << 63
@@ -70,21 +70,21 @@ extension GatewayService: Keyed {
 
 /// A token that may read the service may read the mapping. Requests for a single gateway also require read access to
 /// that gateway.
-extension GatewayService: Guarded {
+extension GatewayService: ACLFilterable {
     func isVisible(to authorizer: Authorizer) -> Bool {
         authorizer.allows(.read, .service(service))
     }
 }
 
 /// A connection between two services, with the sidecars that declare it.
-struct MeshLink: BinaryRecord, Keyed {
+struct MeshLink: BinaryRecord, TableRecord {
     var upstream = "", downstream = ""
     /// The node and ID of each sidecar. Empty if the connection comes from a gateway's configuration.
     var references: Set<KVKey> = []
     var indexes = RaftIndexes()
 
     var key: KVKey { CatalogKey.of(upstream, downstream) }
-    var otherKeys: [KVKey] { [CatalogKey.of(downstream, upstream)] }
+    var secondaryKeys: [KVKey] { [CatalogKey.of(downstream, upstream)] }
 
     mutating func fields(_ io: inout some BinaryFields) {
         io(&upstream, &downstream)
@@ -98,7 +98,7 @@ typealias MeshTopology = RecordTable<MeshLink>
 
 extension MeshTopology {
     func upstreams(of service: String) -> [MeshLink] {
-        all(withOtherPrefix: CatalogKey.of(service))
+        all(withSecondaryPrefix: CatalogKey.of(service))
     }
 
     func downstreams(of service: String) -> [MeshLink] {
@@ -131,14 +131,14 @@ extension MeshTopology {
 
     mutating func remove(upstream: String, downstream: String, index: UInt64) {
         remove(CatalogKey.of(upstream, downstream), index: index)
-        move(to: index)
+        raiseIndex(to: index)
     }
 
     mutating func removeAll(of downstream: String, index: UInt64) {
         for link in upstreams(of: downstream) {
             remove(link.key, index: index)
         }
-        move(to: index)
+        raiseIndex(to: index)
     }
 }
 

@@ -23,7 +23,7 @@ struct PeeringTable: BinaryRecord {
 
     subscript(name: String) -> Peering? { peerings[.folded(name)] }
 
-    subscript(id id: String) -> Peering? { peerings[other: KVKey(id)] }
+    subscript(id id: String) -> Peering? { peerings[secondary: KVKey(id)] }
 
     func secrets(of id: String) -> PeeringSecrets? {
         secretsOfPeerings[KVKey(id)]
@@ -68,16 +68,16 @@ struct PeeringTable: BinaryRecord {
     }
 }
 
-extension Peering: Keyed {
+extension Peering: TableRecord {
     var key: KVKey { .folded(name) }
-    var otherKeys: [KVKey] { [KVKey(id)] }
+    var secondaryKeys: [KVKey] { [KVKey(id)] }
 }
 
-extension PeeringSecrets: Keyed {
+extension PeeringSecrets: TableRecord {
     var key: KVKey { KVKey(peerID) }
 }
 
-extension PeeringTrustBundle: Keyed {
+extension PeeringTrustBundle: TableRecord {
     var key: KVKey { .folded(peerName) }
 }
 
@@ -92,11 +92,11 @@ enum PeeringCommand: Sendable, BinaryCodable {
 
     func write(to writer: inout BinaryWriter) {
         switch self {
-        case .write(let peering, let secrets): writer.choice(1, peering, secrets)
-        case .writeSecrets(let change): writer.choice(2, change)
-        case .delete(let name): writer.choice(3, name)
-        case .terminate(let id): writer.choice(4, id)
-        case .removeImports(let peer): writer.choice(5, peer)
+        case .write(let peering, let secrets): writer.enumCase(1, peering, secrets)
+        case .writeSecrets(let change): writer.enumCase(2, change)
+        case .delete(let name): writer.enumCase(3, name)
+        case .terminate(let id): writer.enumCase(4, id)
+        case .removeImports(let peer): writer.enumCase(5, peer)
         }
     }
 
@@ -115,28 +115,28 @@ enum PeeringCommand: Sendable, BinaryCodable {
 extension StateStore {
     func apply(_ command: PeeringCommand, index: UInt64) -> CommandResult {
         let before = tables.peerings
-        do throws(StateRefusal) {
+        do throws(StateError) {
             switch command {
             case .write(let peering, let secrets):
                 guard try write(peering, index: index) else { return .done }
                 if let secrets {
-                    do throws(StateRefusal) {
+                    do throws(StateError) {
                         try write(secrets)
                     } catch {
-                        throw StateRefusal("failed to write peering establishment secret: \(error.message)")
+                        throw StateError("failed to write peering establishment secret: \(error.message)")
                     }
                 }
             case .writeSecrets(let change):
-                do throws(StateRefusal) {
+                do throws(StateError) {
                     try write(change)
                 } catch {
-                    throw StateRefusal("failed to write peering secret: \(error.message)")
+                    throw StateError("failed to write peering secret: \(error.message)")
                 }
                 return .done
             case .delete(let name):
                 guard let existing = tables.peerings[name] else { return .done }
                 if existing.isActive {
-                    throw StateRefusal("cannot delete a peering without first marking for deletion")
+                    throw StateError("cannot delete a peering without first marking for deletion")
                 }
                 tables.peerings.remove(existing.id, index: index)
             case .terminate(let id):
@@ -150,7 +150,7 @@ extension StateStore {
             }
         } catch {
             tables.peerings = before
-            return .refused(error.message)
+            return .rejected(error.message)
         }
 
         touch(.table(.peerings))
@@ -158,21 +158,21 @@ extension StateStore {
     }
 
     /// Adds or updates a peering. Returns false if nothing changed.
-    private func write(_ peering: Peering, index: UInt64) throws(StateRefusal) -> Bool {
+    private func write(_ peering: Peering, index: UInt64) throws(StateError) -> Bool {
         if peering.id.isEmpty {
-            throw StateRefusal("Missing Peering ID")
+            throw StateError("Missing Peering ID")
         }
         if peering.name.isEmpty {
-            throw StateRefusal("Missing Peering Name")
+            throw StateError("Missing Peering Name")
         }
 
         var next = peering
         if let existing = tables.peerings[peering.name] {
-            guard try follows(existing, &next) else { return false }
+            guard try validateUpdate(existing, &next) else { return false }
             next.createIndex = existing.createIndex
         } else {
             guard peering.isActive else {
-                throw StateRefusal("cannot create a new peering marked for deletion")
+                throw StateError("cannot create a new peering marked for deletion")
             }
 
             if next.state == .undefined {
@@ -193,13 +193,13 @@ extension StateStore {
 
     /// Checks that `next` may replace the existing peering, and fills in its unset fields. Returns false if the write
     /// has no effect.
-    private func follows(_ existing: Peering, _ next: inout Peering) throws(StateRefusal) -> Bool {
+    private func validateUpdate(_ existing: Peering, _ next: inout Peering) throws(StateError) -> Bool {
         if next.dials != existing.dials {
-            throw StateRefusal("Cannot switch peering dialing mode from \(existing.dials) to \(next.dials)")
+            throw StateError("Cannot switch peering dialing mode from \(existing.dials) to \(next.dials)")
         }
 
         if next.id != existing.id {
-            throw StateRefusal(
+            throw StateError(
                 "A peering already exists with the name \(GoQuote.quote(next.name)) and a different ID "
                     + GoQuote.quote(existing.id)
             )
@@ -207,7 +207,7 @@ extension StateStore {
 
         switch (existing.state, next.state) {
         case (.deleting, .terminated), (.deleting, .deleting), (.terminated, .terminated): return false
-        case (.deleting, _): throw StateRefusal("cannot write to peering that is marked for deletion")
+        case (.deleting, _): throw StateError("cannot write to peering that is marked for deletion")
         default: break
         }
 
@@ -223,68 +223,68 @@ extension StateStore {
 
     // MARK: Secrets
 
-    private func write(_ change: PeeringSecretsChange) throws(StateRefusal) {
-        let told = change.secrets
-        guard let peering = tables.peerings[id: told.peerID] else {
-            throw StateRefusal("unknown peering \(GoQuote.quote(told.peerID)) for secret")
+    private func write(_ change: PeeringSecretsChange) throws(StateError) {
+        let received = change.secrets
+        guard let peering = tables.peerings[id: received.peerID] else {
+            throw StateError("unknown peering \(GoQuote.quote(received.peerID)) for secret")
         }
 
         if peering.dials {
             guard change.kind == .establish else {
-                throw StateRefusal("invalid request type for a dialing peer")
+                throw StateError("invalid request type for a dialing peer")
             }
-            return tables.peerings.put(told)
+            return tables.peerings.put(received)
         }
 
-        let existing = tables.peerings.secrets(of: told.peerID)
-        tables.peerings.put(try Self.next(existing, change.kind, told, isTaken: tables.peerings.isTaken))
+        let existing = tables.peerings.secrets(of: received.peerID)
+        tables.peerings.put(try Self.next(existing, change.kind, received, isTaken: tables.peerings.isTaken))
     }
 
     private static func next(
         _ existing: PeeringSecrets?,
         _ kind: PeeringSecretsChange.Kind,
-        _ told: PeeringSecrets,
+        _ received: PeeringSecrets,
         isTaken: (String) -> Bool
-    ) throws(StateRefusal) -> PeeringSecrets {
-        let taken = StateRefusal("peering secret is already in use, retry the operation")
-        var secrets = PeeringSecrets(peerID: told.peerID)
+    ) throws(StateError) -> PeeringSecrets {
+        let taken = StateError("peering secret is already in use, retry the operation")
+        var secrets = PeeringSecrets(peerID: received.peerID)
         switch kind {
         case .generateToken:
-            if isTaken(told.establishment) {
+            if isTaken(received.establishment) {
                 throw taken
             }
             secrets = existing ?? secrets
-            secrets.establishment = told.establishment
+            secrets.establishment = received.establishment
         case .exchange:
-            if isTaken(told.pendingStream) {
+            if isTaken(received.pendingStream) {
                 throw taken
             }
 
             guard let existing else {
-                throw StateRefusal("cannot exchange peering secret: no known secrets for peering")
+                throw StateError("cannot exchange peering secret: no known secrets for peering")
             }
 
             if existing.establishment.isEmpty {
-                throw StateRefusal("invalid establishment secret: peering was already established")
+                throw StateError("invalid establishment secret: peering was already established")
             }
 
-            guard existing.establishment == told.establishment else {
-                throw StateRefusal("invalid establishment secret")
+            guard existing.establishment == received.establishment else {
+                throw StateError("invalid establishment secret")
             }
 
-            secrets.pendingStream = told.pendingStream
+            secrets.pendingStream = received.pendingStream
             secrets.activeStream = existing.activeStream
         case .promotePending:
             guard let existing else {
-                throw StateRefusal("cannot promote pending secret: no known secrets for peering")
+                throw StateError("cannot promote pending secret: no known secrets for peering")
             }
-            guard existing.pendingStream == told.activeStream else {
-                throw StateRefusal("invalid pending stream secret")
+            guard existing.pendingStream == received.activeStream else {
+                throw StateError("invalid pending stream secret")
             }
             secrets.establishment = existing.establishment
-            secrets.activeStream = told.activeStream
+            secrets.activeStream = received.activeStream
         case .establish:
-            throw StateRefusal("an accepting peer should not have called Establish RPC")
+            throw StateError("an accepting peer should not have called Establish RPC")
         }
 
         return secrets

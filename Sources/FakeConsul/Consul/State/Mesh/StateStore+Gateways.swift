@@ -6,7 +6,7 @@ extension StateStore {
     func linkGateways(to service: NodeService, index: UInt64) {
         // The `consul` service is never behind a gateway.
         if service.kind == .typical && !service.name.hasSameBytes(as: "consul") {
-            addToWildcards(service.name, as: .service, because: service, index: index)
+            addToWildcards(service.name, as: .service, registering: service, index: index)
             setKind(.service, ofFirstMapping: service.name, index: index)
         }
     }
@@ -17,27 +17,27 @@ extension StateStore {
     func addToWildcards(
         _ name: String,
         as kind: GatewayServiceKind,
-        because instance: NodeService?,
+        registering instance: NodeService?,
         index: UInt64
     ) {
         let wildcards = catalog.mesh.gatewayServices.gateways(of: GatewayService.wildcard)
         guard !wildcards.isEmpty else { return }
 
-        var reach = catalog.reach(of: name)
+        var reachability = catalog.reachability(of: name)
         if let instance {
             let isInMesh = instance.connect.native || instance.kind == .connectProxy
             if isInMesh {
-                reach.isInMesh = true
+                reachability.isInMesh = true
             } else {
-                reach.isOutside = true
+                reachability.isOutsideMesh = true
             }
         }
 
         for wildcard in wildcards {
-            if wildcard.gatewayKind == .ingressGateway && !reach.isInMesh {
+            if wildcard.gatewayKind == .ingressGateway && !reachability.isInMesh {
                 continue
             }
-            if wildcard.gatewayKind == .terminatingGateway && !reach.isOutside && kind != .destination {
+            if wildcard.gatewayKind == .terminatingGateway && !reachability.isOutsideMesh && kind != .destination {
                 continue
             }
 
@@ -65,7 +65,7 @@ extension StateStore {
         // Most services have no gateway. This avoids scanning their instances, of which there can be thousands.
         guard !mappings.isEmpty else { return }
 
-        let reach = catalog.reach(of: name)
+        let reachability = catalog.reachability(of: name)
         let isDestination = !isDestinationGone && configEntries[.serviceDefaults, name]?.isDestination == true
         for mapping in mappings {
             guard mapping.isFromWildcard else {
@@ -77,10 +77,10 @@ extension StateStore {
                 continue
             }
 
-            if mapping.gatewayKind == .ingressGateway && reach.isInMesh {
+            if mapping.gatewayKind == .ingressGateway && reachability.isInMesh {
                 continue
             }
-            if mapping.gatewayKind == .terminatingGateway && (reach.isOutside || isDestination) {
+            if mapping.gatewayKind == .terminatingGateway && (reachability.isOutsideMesh || isDestination) {
                 continue
             }
 
@@ -135,25 +135,25 @@ extension StateStore {
 
 extension Catalog {
     /// The ways in which a service can be reached.
-    struct Reach {
+    struct Reachability {
         /// Through a proxy or a Connect-native instance.
         var isInMesh: Bool
         /// Directly, without Connect.
-        var isOutside: Bool
+        var isOutsideMesh: Bool
     }
 
-    fileprivate func reach(of name: String) -> Reach {
-        Reach(
+    fileprivate func reachability(of name: String) -> Reachability {
+        Reachability(
             isInMesh: hasConnectInstances(of: name),
-            isOutside: servicesByName.entries(withPrefix: CatalogKey.of(name)).contains {
+            isOutsideMesh: servicesByName.entries(withPrefix: CatalogKey.of(name)).contains {
                 !$0.value.value.service.connect.native
             }
         )
     }
 
     func isReachable(_ name: String, through kind: ServiceKind) -> Bool {
-        let reach = reach(of: name)
-        return kind == .terminatingGateway ? reach.isOutside : reach.isInMesh
+        let reachability = reachability(of: name)
+        return kind == .terminatingGateway ? reachability.isOutsideMesh : reachability.isInMesh
     }
 }
 
@@ -169,7 +169,7 @@ extension StateStore {
         of entry: ConfigEntry,
         over existing: ConfigEntry?,
         index: UInt64
-    ) throws(StateRefusal) {
+    ) throws(StateError) {
         switch entry.kind {
         case .ingressGateway:
             guard existing?.body["Listeners"] != entry.body["Listeners"] else { return }
@@ -180,7 +180,7 @@ extension StateStore {
             do {
                 try assignAddresses(of: entry, over: existing, index: index)
             } catch {
-                throw StateRefusal("failed to associate services to gateway: \(error.message)")
+                throw StateError("failed to associate services to gateway: \(error.message)")
             }
             replaceMappings(of: entry, by: mappings, index: index)
         case .serviceDefaults where entry.isDestination:
@@ -208,7 +208,7 @@ extension StateStore {
     private func linkDestination(_ name: String, index: UInt64) {
         let known = gatewayServiceKind(of: name)
         let kind = known == .unknown ? .destination : known
-        addToWildcards(name, as: kind, because: nil, index: index)
+        addToWildcards(name, as: kind, registering: nil, index: index)
         setKind(kind, ofFirstMapping: name, index: index)
         catalog.kindNames.insert(name, kind: .destination, index: index)
         touch(.table(.kindNames))
@@ -222,7 +222,7 @@ extension StateStore {
         case .serviceDefaults where entry.isDestination:
             let known = gatewayServiceKind(of: entry.name)
             let kind = known == .destination ? .unknown : known
-            addToWildcards(entry.name, as: kind, because: nil, index: index)
+            addToWildcards(entry.name, as: kind, registering: nil, index: index)
             unlinkGateways(from: entry.name, isDestinationGone: true, index: index)
             setKind(kind, ofFirstMapping: entry.name, index: index)
             catalog.kindNames.remove(entry.name, kind: .destination, index: index)
@@ -238,7 +238,7 @@ extension StateStore {
             touch(mapping)
         }
 
-        catalog.mesh.gatewayServices.move(to: index)
+        catalog.mesh.gatewayServices.raiseIndex(to: index)
         touch(.table(.gatewayServices))
         guard entry.kind == .ingressGateway else { return }
 
@@ -268,7 +268,7 @@ extension StateStore {
 
                 mapping.port = Int(listener.int("Port"))
                 mapping.protocolName = listener.text("Protocol")
-                mapping.hosts = service.texts("Hosts")
+                mapping.hosts = service.strings("Hosts")
                 return mapping
             }
         }
@@ -329,7 +329,7 @@ extension StateStore {
         of entry: ConfigEntry,
         over existing: ConfigEntry?,
         index: UInt64
-    ) throws(StateRefusal) {
+    ) throws(StateError) {
         let addresses = try gatewayAddresses(of: entry, index: index)
         for record in catalog.instances(of: entry.name) {
             setAddresses(addresses, of: record.value, index: index)
@@ -349,7 +349,7 @@ extension StateStore {
     func gatewayAddresses(
         of entry: ConfigEntry,
         index: UInt64
-    ) throws(StateRefusal) -> SortedMap<ServiceAddress> {
+    ) throws(StateError) -> SortedMap<ServiceAddress> {
         var addresses: SortedMap<ServiceAddress> = [:]
         for service in entry.body.records("Services") {
             let name = service.text("Name")

@@ -21,7 +21,7 @@ extension StateStore {
 
             return .done
         } catch {
-            return .refused(error.message)
+            return .rejected(error.message)
         }
     }
 
@@ -29,11 +29,11 @@ extension StateStore {
         _ source: ConfigRecord,
         to destination: String,
         index: UInt64
-    ) throws(StateRefusal) {
+    ) throws(StateError) {
         var entry = configEntries[.serviceIntentions, destination] ?? ConfigEntry(.serviceIntentions, name: destination)
         var sources = entry.sources
-        if let place = sources.firstIndex(where: { $0["Name"] == source["Name"] }) {
-            sources[place] = source
+        if let position = sources.firstIndex(where: { $0["Name"] == source["Name"] }) {
+            sources[position] = source
         } else {
             sources.append(source)
         }
@@ -46,15 +46,15 @@ extension StateStore {
         _ name: String,
         of destination: String,
         index: UInt64
-    ) throws(StateRefusal) {
+    ) throws(StateError) {
         guard var entry = configEntries[.serviceIntentions, destination],
-            let place = entry.sources.firstIndex(where: { $0.text("Name").hasSameBytes(as: name) })
+            let position = entry.sources.firstIndex(where: { $0.text("Name").hasSameBytes(as: name) })
         else {
             return
         }
 
         var sources = entry.sources
-        sources.remove(at: place)
+        sources.remove(at: position)
         guard !sources.isEmpty else {
             return try deleteConfigEntry(.serviceIntentions, destination, index: index)
         }
@@ -64,13 +64,13 @@ extension StateStore {
     }
 
     /// Stores an entry that was changed through the non-legacy API. This removes the legacy IDs of its sources.
-    private func put(_ entry: ConfigEntry, index: UInt64) throws(StateRefusal) {
+    private func put(_ entry: ConfigEntry, index: UInt64) throws(StateError) {
         var entry = entry
         do throws(FormatError) {
             try entry.normalize(release)
             try entry.validate(release)
         } catch {
-            throw StateRefusal(error.message)
+            throw StateError(error.message)
         }
 
         try ensureConfigEntry(entry, keepsStatus: true, index: index)
@@ -80,7 +80,7 @@ extension StateStore {
         _ source: ConfigRecord,
         to destination: String,
         index: UInt64
-    ) throws(StateRefusal) {
+    ) throws(StateError) {
         let existing = configEntries[.serviceIntentions, destination]
         if let existing {
             try requireLegacy(existing)
@@ -97,21 +97,21 @@ extension StateStore {
         doing verb: String,
         index: UInt64,
         _ change: (inout ConfigRecord?) -> Void
-    ) throws(StateRefusal) {
+    ) throws(StateError) {
         let id = legacy.text("LegacyID")
         guard let existing = intention(id: id)?.entry,
-            let place = existing.sources.firstIndex(where: { $0.text("LegacyID").hasSameBytes(as: id) })
+            let position = existing.sources.firstIndex(where: { $0.text("LegacyID").hasSameBytes(as: id) })
         else {
-            throw StateRefusal("Cannot \(verb) non-existent intention: '\(id)'")
+            throw StateError("Cannot \(verb) non-existent intention: '\(id)'")
         }
 
         try requireLegacy(existing)
         var sources = existing.sources
-        var source: ConfigRecord? = sources.remove(at: place)
+        var source: ConfigRecord? = sources.remove(at: position)
         change(&source)
 
         if let source {
-            sources.insert(source, at: place)
+            sources.insert(source, at: position)
         }
 
         guard !sources.isEmpty else {
@@ -127,14 +127,14 @@ extension StateStore {
         _ entry: ConfigEntry,
         over existing: ConfigEntry?,
         index: UInt64
-    ) throws(StateRefusal) {
+    ) throws(StateError) {
         var entry = entry
         entry.normalizeLegacy(release)
 
         do throws(FormatError) {
             try entry.validateLegacy()
         } catch {
-            throw StateRefusal(error.message)
+            throw StateError(error.message)
         }
 
         if let existing {
@@ -144,9 +144,9 @@ extension StateStore {
         try ensureConfigEntry(entry, keepsStatus: true, index: index)
     }
 
-    private func requireLegacy(_ entry: ConfigEntry) throws(StateRefusal) {
+    private func requireLegacy(_ entry: ConfigEntry) throws(StateError) {
         guard !entry.isLegacy else { return }
-        throw StateRefusal(
+        throw StateError(
             "cannot use legacy intention API to edit intentions with a destination of \(GoQuote.quote(entry.name)) "
                 + "after editing them via a service-intentions config entry"
         )
@@ -155,18 +155,18 @@ extension StateStore {
 
 extension ConfigEntry {
     /// Keeps the creation time of each source with an ID. Throws if the ID of a source would change (`UpdateOver`).
-    fileprivate mutating func keepCreationTimes(of earlier: ConfigEntry) throws(StateRefusal) {
+    fileprivate mutating func keepCreationTimes(of earlier: ConfigEntry) throws(StateError) {
         var sources = sources
         for (index, source) in sources.enumerated() where source.has("LegacyID") {
-            let place = "Sources[\(index)].LegacyID: cannot set this field"
+            let message = "Sources[\(index)].LegacyID: cannot set this field"
             let sameName = earlier.sources.first {
                 $0["Name"] == source["Name"] && $0["Peer"] == source["Peer"]
             }
 
             if let sameName {
-                guard sameName.has("LegacyID") else { throw StateRefusal(place) }
+                guard sameName.has("LegacyID") else { throw StateError(message) }
                 guard sameName["LegacyID"] == source["LegacyID"] else {
-                    throw StateRefusal(place + " to a different value")
+                    throw StateError(message + " to a different value")
                 }
             }
 
@@ -341,7 +341,7 @@ extension [Intention] {
 }
 
 /// A token that may read either service of an intention may read the intention.
-extension Intention: Guarded {
+extension Intention: ACLFilterable {
     func isVisible(to authorizer: Authorizer) -> Bool {
         (!sourceName.isEmpty && sourcePeer.isEmpty && authorizer.allows(.read, .intention(sourceName)))
             || (!destinationName.isEmpty && authorizer.allows(.read, .intention(destinationName)))

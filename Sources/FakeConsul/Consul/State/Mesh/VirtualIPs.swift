@@ -3,7 +3,7 @@
 /// The virtual IPs of services in the mesh, which transparent proxies use. They are kept as offsets in a range
 /// (`consul agent/consul/state`, tables `service-virtual-ips` and `free-virtual-ips`).
 struct VirtualIPs: BinaryRecord {
-    static let standardRange = IPNetwork(IPAddress(v4: 240 << 24), prefixLength: 4)
+    static let defaultRange = IPNetwork(IPAddress(v4: 240 << 24), prefixLength: 4)
 
     private var assigned = CatalogTable<UInt32>()
     private var latest: UInt32 = 0
@@ -88,7 +88,7 @@ struct VirtualIPs: BinaryRecord {
 
     /// - Returns: the service and the addresses that operators assigned to it, or nil for a peer's service. The peer's
     ///   stream sends those again.
-    mutating func take(assigned record: MessagePack) throws(FormatError) -> (service: String, manual: [String])? {
+    mutating func restore(assigned record: MessagePack) throws(FormatError) -> (service: String, manual: [String])? {
         let fields = try RecordFields(record)
         let service = try RecordFields(fields["Service"])
         guard try service.text("Peer").isEmpty else { return nil }
@@ -100,7 +100,7 @@ struct VirtualIPs: BinaryRecord {
         return (owner, try fields.texts("ManualIPs") ?? [])
     }
 
-    mutating func take(free record: MessagePack) throws(FormatError) {
+    mutating func restore(free record: MessagePack) throws(FormatError) {
         let fields = try RecordFields(record)
         let offset = try Self.offset(fields)
         if fields["IsCounter"] == .bool(true) {
@@ -130,16 +130,16 @@ extension StateStore {
 
     /// Returns the service's virtual IP, and assigns one if needed.
     @discardableResult
-    func assignVirtualIP(to name: String, index: UInt64) throws(StateRefusal) -> String {
+    func assignVirtualIP(to name: String, index: UInt64) throws(StateError) -> String {
         if let address = virtualIP(of: name) {
             return address
         }
 
         guard let address = catalog.virtualIPs.assign(to: name, in: virtualRange) else {
-            throw StateRefusal("cannot allocate any more unique service virtual IPs")
+            throw StateError("cannot allocate any more unique service virtual IPs")
         }
 
-        moveVirtualIPs(to: index)
+        raiseVirtualIPIndex(to: index)
         return address
     }
 
@@ -166,11 +166,11 @@ extension StateStore {
 
         catalog.virtualIPs.free(name)
         catalog.mesh.manualVIPs.set([], of: name)
-        moveVirtualIPs(to: index)
+        raiseVirtualIPIndex(to: index)
     }
 
-    private func moveVirtualIPs(to index: UInt64) {
-        catalog.mesh.manualVIPs.move(to: index)
+    private func raiseVirtualIPIndex(to index: UInt64) {
+        catalog.mesh.manualVIPs.raiseIndex(to: index)
         touch(.table(.virtualIPs))
     }
 
@@ -181,7 +181,7 @@ extension StateStore {
             return .manualVIPs(isFound: false, unassignedFrom: [])
         }
 
-        var losers: [String] = []
+        var previousOwners: [String] = []
         for address in command.addresses {
             guard let owner = catalog.mesh.manualVIPs.owner(of: address),
                 !owner.isSameName(as: command.service)
@@ -193,12 +193,12 @@ extension StateStore {
                 !command.addresses.contains { $0.hasSameBytes(as: own) }
             }
             catalog.mesh.manualVIPs.set(left, of: owner)
-            losers.append(owner)
+            previousOwners.append(owner)
         }
 
         catalog.mesh.manualVIPs.set(command.addresses, of: command.service)
-        moveVirtualIPs(to: index)
-        return .manualVIPs(isFound: true, unassignedFrom: losers)
+        raiseVirtualIPIndex(to: index)
+        return .manualVIPs(isFound: true, unassignedFrom: previousOwners)
     }
 }
 

@@ -42,7 +42,7 @@ final class ExternalTasks {
         _ id: ID,
         timeout: Duration = .zero,
         _ make: (TaskRun<Result>) -> any ExternalTask,
-        _ tell: @escaping (Result) -> Void
+        _ completion: @escaping (Result) -> Void
     ) {
         running[id]?.cancel()
         let dialer = Dialer(loop: loop, resolver: resolver)
@@ -54,7 +54,7 @@ final class ExternalTasks {
                 if isLast {
                     running[id] = nil
                 }
-                tell(result)
+                completion(result)
             }
         }
 
@@ -75,8 +75,8 @@ final class ExternalTasks {
         running = [:]
     }
 
-    func start(_ request: ProbeRequest, as id: ProbeID, _ tell: @escaping (ProbeResult) -> Void) {
-        start(.probe(id), timeout: request.effectiveTimeout, { Self.probe(request, $0) }, tell)
+    func start(_ request: ProbeRequest, as id: ProbeID, _ completion: @escaping (ProbeResult) -> Void) {
+        start(.probe(id), timeout: request.effectiveTimeout, { Self.probe(request, $0) }, completion)
     }
 
     private static func probe(_ request: ProbeRequest, _ run: TaskRun<ProbeResult>) -> any ExternalTask {
@@ -92,8 +92,8 @@ final class ExternalTasks {
 
     /// Forwards a request. The result is nil if there is no response. Consul waits as long as its client does, but here
     /// there is a timeout.
-    func start(_ request: RelayRequest, as id: RequestID, _ tell: @escaping (Response?) -> Void) {
-        start(.relay(id), timeout: .seconds(60), { RelayRun(request, $0) }, tell)
+    func start(_ request: RelayRequest, as id: RequestID, _ completion: @escaping (Response?) -> Void) {
+        start(.relay(id), timeout: .seconds(60), { RelayRun(request, $0) }, completion)
     }
 
     /// Fetches a document for an agent. Consul has no time limit for the response. Ours is longer than the minute for
@@ -102,21 +102,21 @@ final class ExternalTasks {
         _ request: FetchRequest,
         for agent: Int,
         timeout: Duration = .seconds(90),
-        _ tell: @escaping (FetchResult) -> Void
+        _ completion: @escaping (FetchResult) -> Void
     ) {
-        start(.fetch(agent: agent, request), timeout: timeout, { FetchRun(request, $0) }, tell)
+        start(.fetch(agent: agent, request), timeout: timeout, { FetchRun(request, $0) }, completion)
     }
 
     /// Queries a DNS resolver. The result is nil if there is no response.
-    func start(_ call: ResolverCall, _ tell: @escaping ([UInt8]?) -> Void) {
-        start(.query(call.number), timeout: call.timeout, { ResolverExchange(call, $0) }, tell)
+    func start(_ call: ResolverCall, _ completion: @escaping ([UInt8]?) -> Void) {
+        start(.query(call.number), timeout: call.timeout, { ResolverExchange(call, $0) }, completion)
     }
 
     /// Starts, resumes or kills a command of `consul exec`.
-    func carryOut(_ order: CommandOrder, of id: CommandID, _ tell: @escaping (CommandNews) -> Void) {
+    func perform(_ order: RemoteCommandAction, of id: CommandID, _ completion: @escaping (RemoteCommandEvent) -> Void) {
         switch order {
-        case .run(let command): start(.command(id), { CommandRun(command, $0) }, tell)
-        case .goOn: (running[.command(id)] as? CommandRun)?.goOn()
+        case .run(let command): start(.command(id), { CommandRun(command, $0) }, completion)
+        case .readMore: (running[.command(id)] as? CommandRun)?.resume()
         case .kill: cancel(.command(id))
         }
     }
@@ -142,7 +142,7 @@ final class TaskRun<Result> {
     let dialer: Dialer
     private(set) var stream: SocketStream?
     private let tls: ProbeTLSContexts
-    private var tell: ((_ result: Result, _ isLast: Bool) -> Void)?
+    private var completion: ((_ result: Result, _ isLast: Bool) -> Void)?
     private var timer: EventID?
 
     init(
@@ -150,16 +150,16 @@ final class TaskRun<Result> {
         timeout: Duration,
         dialer: Dialer,
         tls: ProbeTLSContexts,
-        _ tell: @escaping (_ result: Result, _ isLast: Bool) -> Void
+        _ completion: @escaping (_ result: Result, _ isLast: Bool) -> Void
     ) {
         self.loop = loop
         self.timeout = timeout
         self.dialer = dialer
         self.tls = tls
-        self.tell = tell
+        self.completion = completion
     }
 
-    var hasEnded: Bool { tell == nil }
+    var hasEnded: Bool { completion == nil }
 
     /// Starts the timeout. Calls `action` if the task has not ended by then.
     func startTimeout(_ action: @escaping () -> Void) {
@@ -179,7 +179,7 @@ final class TaskRun<Result> {
         protocols: [String] = [],
         sending first: [UInt8]? = nil,
         failed: @escaping (String) -> Void,
-        _ tell: @escaping (SocketStream.Event) -> Void
+        _ onEvent: @escaping (SocketStream.Event) -> Void
     ) {
         let connected = { [self] (descriptor: Int32) in
             var session: TLSSession?
@@ -189,11 +189,11 @@ final class TaskRun<Result> {
                     session = try tls.session(settings, to: host, protocols: protocols)
                 } catch {
                     closeDescriptor(descriptor)
-                    return tell(.failed(error.message))
+                    return onEvent(.failed(error.message))
                 }
             }
 
-            let stream = SocketStream(descriptor, kind, loop: loop, tls: session, tell)
+            let stream = SocketStream(descriptor, kind, loop: loop, tls: session, onEvent)
             self.stream = stream
             stream.start()
 
@@ -207,26 +207,26 @@ final class TaskRun<Result> {
     }
 
     func report(_ part: Result) {
-        tell?(part, false)
+        completion?(part, false)
     }
 
     /// Ends the task and reports the result. Later calls do nothing.
     func finish(_ result: Result) {
-        let tell = tell
+        let completion = completion
         end()
-        tell?(result, true)
+        completion?(result, true)
     }
 
     func end() {
-        tell = nil
+        completion = nil
         if let timer = timer.take() {
             loop.cancel(timer)
         }
-        drop()
+        closeConnection()
     }
 
     /// Closes the connection.
-    func drop() {
+    func closeConnection() {
         dialer.cancel()
         stream.take()?.close()
     }

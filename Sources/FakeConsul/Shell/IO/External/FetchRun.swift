@@ -39,8 +39,8 @@ final class FetchRun: ExternalTask {
 
     private func send(_ request: HTTPProbeRequest) {
         self.request = request
-        if let refusal = request.refusal {
-            return fail(refusal)
+        if let errorMessage = request.validationError {
+            return fail(errorMessage)
         }
 
         parser = ResponseParser(isHead: false)
@@ -94,7 +94,7 @@ final class FetchRun: ExternalTask {
                 return
             }
 
-            run.drop()
+            run.closeConnection()
             redirects += 1
             request = next
 

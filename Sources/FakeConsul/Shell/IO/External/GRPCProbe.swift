@@ -12,7 +12,7 @@ final class GRPCProbe: ExternalTask {
     private var data: [UInt8] = []
     private var isConnected: Bool { run.stream?.isReady ?? false }
 
-    private static let maxAnswerSize = 4096
+    private static let maxResponseSize = 4096
 
     init(_ target: String, _ tls: ProbeTLS?, _ run: TaskRun<ProbeResult>) {
         self.target = target
@@ -25,30 +25,30 @@ final class GRPCProbe: ExternalTask {
 
     func start() {
         run.startTimeout { [self] in fail(GRPCHealth.deadlineExceeded) }
-        let question = GRPCHealth.question(service: service, authority: address)
+        let request = GRPCHealth.request(service: service, authority: address)
         run.connect(
             to: address,
             tls,
             protocols: ["h2"],
-            sending: HTTP2Frame.hello + question,
-            failed: { [self] in broken("transport: Error while dialing: \($0)") }
-        ) { [weak self] in self?.happened($0) }
+            sending: HTTP2Frame.clientPreface + request,
+            failed: { [self] in failConnection("transport: Error while dialing: \($0)") }
+        ) { [weak self] in self?.handleEvent($0) }
     }
 
-    private func happened(_ event: SocketStream.Event) {
+    private func handleEvent(_ event: SocketStream.Event) {
         switch event {
         case .received(let bytes):
             received(bytes)
         case .ready:
             break
         case .ended where !isConnected:
-            broken("transport: authentication handshake failed: EOF")
+            failConnection("transport: authentication handshake failed: EOF")
         case .ended:
-            broken("error reading server preface: EOF")
-        case .failed(let words) where !isConnected:
-            broken("transport: authentication handshake failed: \(words)")
-        case .failed(let words):
-            broken("error reading from server: \(words)")
+            failConnection("error reading server preface: EOF")
+        case .failed(let message) where !isConnected:
+            failConnection("transport: authentication handshake failed: \(message)")
+        case .failed(let message):
+            failConnection("error reading from server: \(message)")
         }
     }
 
@@ -59,7 +59,7 @@ final class GRPCProbe: ExternalTask {
                 try received(frame)
             }
         } catch {
-            broken("error reading server preface: http2: malformed frame")
+            failConnection("error reading server preface: http2: malformed frame")
         }
     }
 
@@ -78,7 +78,7 @@ final class GRPCProbe: ExternalTask {
             run.stream?.send(echo.bytes)
         case HTTP2Frame.data:
             data += content
-            if data.count > Self.maxAnswerSize {
+            if data.count > Self.maxResponseSize {
                 throw HPACKDecoder.malformed
             }
             if frame.has(HTTP2Frame.endOrAck) {
@@ -126,18 +126,18 @@ final class GRPCProbe: ExternalTask {
         run.finish(.passing, "gRPC check \(target): success")
     }
 
-    private func broken(_ words: String) {
-        fail(GRPCHealth.error(code: 14, message: "connection error: desc = \(GoQuote.quote(words))"))
+    private func failConnection(_ message: String) {
+        fail(GRPCHealth.error(code: 14, message: "connection error: desc = \(GoQuote.quote(message))"))
     }
 
-    private func fail(_ words: String) {
-        run.finish(.critical, words)
+    private func fail(_ message: String) {
+        run.finish(.critical, message)
     }
 }
 
 /// The request and the response of gRPC's health service (grpc.health.v1), and gRPC's error messages.
 enum GRPCHealth {
-    static func question(service: String, authority: String) -> [UInt8] {
+    static func request(service: String, authority: String) -> [UInt8] {
         // `POST` and `http` are in the static table. The other fields are literals that are not added to the dynamic
         // table.
         let fields =

@@ -16,7 +16,7 @@ struct HTTP2Frame {
     static let priority: UInt8 = 0x20
 
     /// The first bytes that a client sends: the preface and its settings.
-    static let hello = Array("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".utf8) + HTTP2Frame(type: settings).bytes
+    static let clientPreface = Array("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".utf8) + HTTP2Frame(type: settings).bytes
 
     var type: UInt8
     var flags: UInt8 = 0
@@ -59,7 +59,7 @@ struct HTTP2Frame {
 
 struct HTTP2FrameReader {
     /// The maximum payload of a frame, unless the receiver allows more.
-    private static let largest = 16_384
+    private static let maxPayloadSize = 16_384
     private var buffer: [UInt8] = []
 
     mutating func feed(_ bytes: [UInt8]) {
@@ -71,7 +71,7 @@ struct HTTP2FrameReader {
         guard buffer.count >= 9 else { return nil }
 
         let length = Int(buffer[0]) << 16 | Int(buffer[1]) << 8 | Int(buffer[2])
-        if length > Self.largest {
+        if length > Self.maxPayloadSize {
             throw FormatError("http2: frame too large")
         }
 
@@ -108,21 +108,21 @@ final class H2PingProbe: ExternalTask {
 
     func start() {
         run.startTimeout { [self] in
-            fail(isConnected ? "context deadline exceeded" : run.dialer.timeoutWords)
+            fail(isConnected ? "context deadline exceeded" : run.dialer.timeoutMessage)
         }
         let ping = HTTP2Frame(type: HTTP2Frame.ping, payload: Self.echo).bytes
-        run.connect(to: address, tls, protocols: ["h2"], sending: HTTP2Frame.hello + ping, failed: fail) {
+        run.connect(to: address, tls, protocols: ["h2"], sending: HTTP2Frame.clientPreface + ping, failed: fail) {
             [weak self] in
-            self?.happened($0)
+            self?.handleEvent($0)
         }
     }
 
-    private func happened(_ event: SocketStream.Event) {
+    private func handleEvent(_ event: SocketStream.Event) {
         switch event {
         case .received(let bytes): received(bytes)
         case .ready: break
         case .ended: fail("EOF")
-        case .failed(let words): fail(words)
+        case .failed(let message): fail(message)
         }
     }
 
@@ -146,10 +146,10 @@ final class H2PingProbe: ExternalTask {
         }
     }
 
-    private func fail(_ words: String) {
+    private func fail(_ message: String) {
         run.finish(
             .critical,
-            (isConnected ? "HTTP2 ping failed: " : "Failed to dial to \(address): ") + words
+            (isConnected ? "HTTP2 ping failed: " : "Failed to dial to \(address): ") + message
         )
     }
 }

@@ -26,7 +26,7 @@ struct HPACKDecoder {
                 let new = (name: name, value: try string(&rest))
 
                 if isIndexed {
-                    remember(new)
+                    addToDynamicTable(new)
                 }
 
                 fields.append(new)
@@ -44,12 +44,12 @@ struct HPACKDecoder {
             return ("", "")
         }
 
-        let place = index - Self.staticCount - 1
-        guard place < dynamic.count else { throw Self.malformed }
-        return dynamic[place]
+        let offset = index - Self.staticCount - 1
+        guard offset < dynamic.count else { throw Self.malformed }
+        return dynamic[offset]
     }
 
-    private mutating func remember(_ field: (name: String, value: String)) {
+    private mutating func addToDynamicTable(_ field: (name: String, value: String)) {
         dynamic.insert(field, at: 0)
         var size = 0
         let kept = dynamic.prefix { field in
@@ -131,9 +131,9 @@ struct HPACKHuffman {
         var first = 0
         var index = 0
 
-        for place in 0..<bytes.count * 8 {
-            let byte = bytes[bytes.startIndex + place / 8]
-            code = code << 1 | Int(byte >> (7 - place % 8)) & 1
+        for offset in 0..<bytes.count * 8 {
+            let byte = bytes[bytes.startIndex + offset / 8]
+            code = code << 1 | Int(byte >> (7 - offset % 8)) & 1
             first <<= 1
             length += 1
 

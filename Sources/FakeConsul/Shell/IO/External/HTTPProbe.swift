@@ -54,8 +54,8 @@ final class HTTPProbeRun: ExternalTask {
 
     private func send(_ request: HTTPProbeRequest) {
         self.request = request
-        if let refusal = request.refusal {
-            return fail(refusal)
+        if let errorMessage = request.validationError {
+            return fail(errorMessage)
         }
 
         parser = ResponseParser(isHead: request.method == "HEAD")
@@ -66,11 +66,11 @@ final class HTTPProbeRun: ExternalTask {
             sending: request.bytes,
             failed: fail
         ) { [weak self] in
-            self?.happened($0)
+            self?.handleEvent($0)
         }
     }
 
-    private func happened(_ event: SocketStream.Event) {
+    private func handleEvent(_ event: SocketStream.Event) {
         switch event {
         case .received(let bytes):
             parser.feed(bytes)
@@ -78,23 +78,23 @@ final class HTTPProbeRun: ExternalTask {
             break
         case .ended:
             parser.end()
-        case .failed(let words):
+        case .failed(let message):
             if run.stream?.gotPlainHTTP == true {
                 return fail("http: server gave HTTP response to HTTPS client")
             }
-            return head == nil ? fail(words) : succeed()
+            return head == nil ? fail(message) : succeed()
         }
 
-        readAnswer()
+        readResponse()
     }
 
-    private func readAnswer() {
+    private func readResponse() {
         while run.stream != nil {
             switch parser.next() {
             case .needsMore:
                 return
             case .head(let head):
-                take(head)
+                receive(head)
             case .body(let bytes):
                 if let known = compressed?.count {
                     compressed?.append(contentsOf: bytes.prefix(Self.maxCompressedSize - known))
@@ -105,10 +105,10 @@ final class HTTPProbeRun: ExternalTask {
                 succeed()
             case .failed("EOF"):
                 fail("EOF")
-            case .failed(let words):
+            case .failed(let message):
                 // If the body is cut short, the output is the part that arrived. Consul only logs the error.
                 if head == nil {
-                    fail("net/http: HTTP/1.x transport connection broken: \(words)")
+                    fail("net/http: HTTP/1.x transport connection broken: \(message)")
                 } else {
                     succeed()
                 }
@@ -116,18 +116,18 @@ final class HTTPProbeRun: ExternalTask {
         }
     }
 
-    private func take(_ head: ResponseHead) {
+    private func receive(_ head: ResponseHead) {
         do throws(FormatError) {
             guard !probe.disablesRedirects, let next = try request?.redirected(by: head) else {
                 self.head = head
                 let isCompressed = head.headers[.contentEncoding]?.equalsIgnoringASCIICase("gzip") == true
-                if isCompressed, request?.asksForGzip == true {
+                if isCompressed, request?.requestsGzip == true {
                     compressed = []
                 }
                 return
             }
 
-            run.drop()
+            run.closeConnection()
             redirects += 1
             request = next
 
@@ -142,13 +142,13 @@ final class HTTPProbeRun: ExternalTask {
         }
     }
 
-    private func fail(_ words: String) {
-        let front = request.map { "\($0.verb) \(GoQuote.quote($0.url.text)): " } ?? ""
-        run.finish(.critical, front + words)
+    private func fail(_ message: String) {
+        let prefix = request.map { "\($0.verb) \(GoQuote.quote($0.url.text)): " } ?? ""
+        run.finish(.critical, prefix + message)
     }
 
     private func succeed() {
-        guard let head else { return run.drop() }
+        guard let head else { return run.closeConnection() }
         if let compressed {
             body.append(Gzip.decompressPart(of: compressed, limit: Self.maxCompressedSize))
         }
@@ -165,7 +165,7 @@ struct HTTPProbeRequest {
     var body: [UInt8]
 
     /// Go's error message if it would not send the request, or nil.
-    var refusal: String? {
+    var validationError: String? {
         for header in headers {
             if header.name.isEmpty || !header.name.utf8.allSatisfy(\.isTokenByte) {
                 return "net/http: invalid header field name \(GoQuote.quote(header.name))"
@@ -188,7 +188,7 @@ struct HTTPProbeRequest {
     }
 
     /// True if Go's client requests compression by itself. Only then does it decompress the response.
-    var asksForGzip: Bool { value("Accept-Encoding") == nil && value("Range") == nil && method != "HEAD" }
+    var requestsGzip: Bool { value("Accept-Encoding") == nil && value("Range") == nil && method != "HEAD" }
 
     var bytes: [UInt8] {
         var lines = ["\(method) \(url.requestTarget) HTTP/1.1", "Host: \(value("Host") ?? url.host)"]
@@ -210,7 +210,7 @@ struct HTTPProbeRequest {
         if value("Authorization") == nil, let user = url.userInfo {
             lines.append("Authorization: Basic \(Base64.standard.encode(Array(user.utf8)))")
         }
-        if asksForGzip {
+        if requestsGzip {
             lines.append("Accept-Encoding: gzip")
         }
 
@@ -268,7 +268,7 @@ final class RelayRun: ExternalTask {
     private var parser: ResponseParser
     private var head: ResponseHead?
     private var body: [UInt8] = []
-    private static let longestBody = 64 << 20
+    private static let maxBodySize = 64 << 20
 
     init(_ request: RelayRequest, _ run: TaskRun<Response?>) {
         self.request = request
@@ -286,11 +286,11 @@ final class RelayRun: ExternalTask {
             sending: request.bytes,
             failed: { _ in fail() }
         ) { [weak self] in
-            self?.happened($0)
+            self?.handleEvent($0)
         }
     }
 
-    private func happened(_ event: SocketStream.Event) {
+    private func handleEvent(_ event: SocketStream.Event) {
         switch event {
         case .ready: return
         case .received(let bytes): parser.feed(bytes)
@@ -306,7 +306,7 @@ final class RelayRun: ExternalTask {
                 self.head = head
             case .body(let bytes):
                 body += bytes
-                if body.count > Self.longestBody {
+                if body.count > Self.maxBodySize {
                     return run.finish(nil)
                 }
             case .finished:

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 /// A running command of `consul exec`. It reports its output in chunks, and only reads more after `resume`. This
 /// backpressure keeps a command with endless output from filling the memory.
 final class CommandRun: ExternalTask, ReadinessHandler {
-    let run: TaskRun<CommandNews>
+    let run: TaskRun<RemoteCommandEvent>
     private let command: RemoteCommand
     private var child: ChildProcess?
     /// The path of the temporary file with the script, while it exists.
@@ -13,15 +13,15 @@ final class CommandRun: ExternalTask, ReadinessHandler {
     private var output: [UInt8] = []
     private var outputHasEnded = false
     /// True if the receiver is ready for the next chunk of output.
-    private var mayTell = true
+    private var isReceiverReady = true
     private var timer: EventID?
 
     /// The size of a chunk in bytes, as in Consul.
-    static let pieceSize = 4 << 10
+    static let chunkSize = 4 << 10
     /// How long a partial chunk waits for more output.
-    private static let pause = Duration.milliseconds(500)
+    private static let flushDelay = Duration.milliseconds(500)
 
-    init(_ command: RemoteCommand, _ run: TaskRun<CommandNews>) {
+    init(_ command: RemoteCommand, _ run: TaskRun<RemoteCommandEvent>) {
         self.command = command
         self.run = run
     }
@@ -36,13 +36,13 @@ final class CommandRun: ExternalTask, ReadinessHandler {
         // This also keeps the run alive until the child's exit status has been collected.
         if let child, !run.loop.watch(child.output, self) {
             endOutput()
-            handOver()
+            deliverOutput()
         }
     }
 
     /// Continues after the receiver has handled the last chunk.
-    func goOn() {
-        mayTell = true
+    func resume() {
+        isReceiverReady = true
         read()
     }
 
@@ -51,7 +51,7 @@ final class CommandRun: ExternalTask, ReadinessHandler {
         child?.kill()
         // Without this, the output of a waiting command would not be read to its end.
         output = []
-        goOn()
+        resume()
     }
 
     private func arguments() throws(IOError) -> [String] {
@@ -79,8 +79,8 @@ final class CommandRun: ExternalTask, ReadinessHandler {
         guard let child else { return }
 
         while !outputHasEnded,
-            output.count < Self.pieceSize,
-            let bytes = child.read(most: Self.pieceSize - output.count)
+            output.count < Self.chunkSize,
+            let bytes = child.read(maxBytes: Self.chunkSize - output.count)
         {
             if bytes.isEmpty {
                 endOutput()
@@ -93,7 +93,7 @@ final class CommandRun: ExternalTask, ReadinessHandler {
             }
         }
 
-        handOver()
+        deliverOutput()
     }
 
     private func endOutput() {
@@ -102,18 +102,18 @@ final class CommandRun: ExternalTask, ReadinessHandler {
         run.loop.close(child.output)
     }
 
-    private func handOver(isLate: Bool = false) {
-        guard mayTell else { return }
+    private func deliverOutput(isOverdue: Bool = false) {
+        guard isReceiverReady else { return }
         guard output.isEmpty else {
-            if !isLate && !outputHasEnded && output.count < Self.pieceSize {
+            if !isOverdue && !outputHasEnded && output.count < Self.chunkSize {
                 if timer == nil {
-                    timer = run.loop.schedule(after: Self.pause) { [self] in handOver(isLate: true) }
+                    timer = run.loop.schedule(after: Self.flushDelay) { [self] in deliverOutput(isOverdue: true) }
                 }
                 return
             }
 
             stopTimer()
-            mayTell = false
+            isReceiverReady = false
             run.report(.output(output))
             output = []
             return
@@ -130,11 +130,11 @@ final class CommandRun: ExternalTask, ReadinessHandler {
         }
     }
 
-    private func finish(_ news: CommandNews) {
+    private func finish(_ event: RemoteCommandEvent) {
         if let script = script.take() {
             try? Files.remove(script)
         }
-        run.finish(news)
+        run.finish(event)
     }
 }
 
@@ -176,7 +176,7 @@ final class ScriptProbe: ExternalTask, ReadinessHandler {
     func ready(_ readiness: Readiness) {
         guard let child, !outputHasEnded else { return }
 
-        while let bytes = child.read(most: 16 << 10) {
+        while let bytes = child.read(maxBytes: 16 << 10) {
             if bytes.isEmpty {
                 return endOutput()
             }
@@ -197,8 +197,8 @@ final class ScriptProbe: ExternalTask, ReadinessHandler {
 
     private func timedOut() {
         child?.kill()
-        let words = "Timed out (\(GoDuration.format(run.timeout))) running check"
-        run.finish(.critical, output.isEmpty ? words : "\(words)\n\n\(output)")
+        let message = "Timed out (\(GoDuration.format(run.timeout))) running check"
+        run.finish(.critical, output.isEmpty ? message : "\(message)\n\n\(output)")
     }
 
     private var output: String {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 /// A connected socket that sends bytes and reports what it receives, optionally over TLS.
 final class SocketStream: ReadinessHandler {
@@ -15,7 +15,7 @@ final class SocketStream: ReadinessHandler {
 
     private let kind: Sockets.Kind
     private let loop: EventLoop
-    private let tell: (Event) -> Void
+    private let onEvent: (Event) -> Void
     private var descriptor: Int32
     private let session: TLSSession?
     /// The remote address. It is cached, because the system no longer reports it after a reset.
@@ -43,7 +43,7 @@ final class SocketStream: ReadinessHandler {
 
     /// The maximum number of reads per loop iteration, so that a service that never stops sending does not block the
     /// loop.
-    private static let maxReadsPerTurn = 16
+    private static let maxReadsPerIteration = 16
 
     /// Takes ownership of the descriptor.
     init(
@@ -51,13 +51,13 @@ final class SocketStream: ReadinessHandler {
         _ kind: Sockets.Kind = .stream,
         loop: EventLoop,
         tls session: TLSSession? = nil,
-        _ tell: @escaping (Event) -> Void
+        _ onEvent: @escaping (Event) -> Void
     ) {
         self.descriptor = descriptor
         self.kind = kind
         self.session = session
         self.loop = loop
-        self.tell = tell
+        self.onEvent = onEvent
     }
 
     func start() {
@@ -68,7 +68,7 @@ final class SocketStream: ReadinessHandler {
 
         flush()
         if session == nil {
-            tell(.ready)
+            onEvent(.ready)
         }
     }
 
@@ -167,15 +167,15 @@ final class SocketStream: ReadinessHandler {
     }
 
     private func receive() {
-        for _ in 0..<Self.maxReadsPerTurn {
+        for _ in 0..<Self.maxReadsPerIteration {
             if descriptor < 0 || isPaused {
                 return
             }
 
             do throws(SystemError) {
-                let bytes = try Sockets.receive(descriptor, most: kind == .stream ? 16 << 10 : 1 << 16)
+                let bytes = try Sockets.receive(descriptor, maxBytes: kind == .stream ? 16 << 10 : 1 << 16)
                 if bytes.isEmpty && kind == .stream {
-                    return tell(.ended)
+                    return onEvent(.ended)
                 }
                 received(bytes)
             } catch {
@@ -190,37 +190,37 @@ final class SocketStream: ReadinessHandler {
     }
 
     private func received(_ bytes: [UInt8]) {
-        guard let session else { return tell(.received(bytes)) }
+        guard let session else { return onEvent(.received(bytes)) }
 
         let wasEstablished = session.isEstablished
         if !wasEstablished && bytes.starts(with: "HTTP/".utf8) {
             gotPlainHTTP = true
         }
 
-        var meant: [UInt8] = []
-        let progress = bytes.withUnsafeBytes { session.receive($0) { meant += $0 } }
+        var plaintext: [UInt8] = []
+        let progress = bytes.withUnsafeBytes { session.receive($0) { plaintext += $0 } }
         flush()
 
         if !wasEstablished && session.isEstablished {
-            tell(.ready)
+            onEvent(.ready)
         }
-        if !meant.isEmpty && descriptor >= 0 {
-            tell(.received(meant))
+        if !plaintext.isEmpty && descriptor >= 0 {
+            onEvent(.received(plaintext))
         }
 
         guard descriptor >= 0 else { return }
 
         switch progress {
-        case .goesOn: break
-        case .ended: tell(.ended)
-        case .failed(let reason): tell(.failed(TLSWords.failure(reason, session)))
+        case .inProgress: break
+        case .ended: onEvent(.ended)
+        case .failed(let reason): onEvent(.failed(TLSErrorMessages.failure(reason, session)))
         }
     }
 
     /// Reports an error in Go's format: `read tcp 127.0.0.1:50000->127.0.0.1:80: read: connection reset by peer`.
     private func fail(_ verb: String, _ error: SystemError) {
-        let here = SocketAddress(boundTo: descriptor)?.text ?? ""
+        let localAddress = SocketAddress(boundTo: descriptor)?.text ?? ""
         let network = kind == .stream ? "tcp" : "udp"
-        tell(.failed("\(verb) \(network) \(here)->\(peer?.text ?? ""): \(verb): \(error.words)"))
+        onEvent(.failed("\(verb) \(network) \(localAddress)->\(peer?.text ?? ""): \(verb): \(error.message)"))
     }
 }

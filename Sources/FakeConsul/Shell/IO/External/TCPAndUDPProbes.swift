@@ -14,22 +14,22 @@ final class TCPProbe: ExternalTask {
 
     func start() {
         run.startTimeout { [self] in
-            fail(run.stream == nil ? run.dialer.timeoutWords : "tls: DialWithDialer timed out")
+            fail(run.stream == nil ? run.dialer.timeoutMessage : "tls: DialWithDialer timed out")
         }
-        run.connect(to: address, tls, failed: fail) { [weak self] in self?.happened($0) }
+        run.connect(to: address, tls, failed: fail) { [weak self] in self?.handleEvent($0) }
     }
 
-    private func happened(_ event: SocketStream.Event) {
+    private func handleEvent(_ event: SocketStream.Event) {
         switch event {
         case .ready: run.finish(.passing, "TCP\(tls == nil ? "" : "+TLS") connect \(address): Success")
         case .received: break
         case .ended: fail("EOF")
-        case .failed(let words): fail(words)
+        case .failed(let message): fail(message)
         }
     }
 
-    private func fail(_ words: String) {
-        run.finish(.critical, words)
+    private func fail(_ message: String) {
+        run.finish(.critical, message)
     }
 }
 
@@ -49,7 +49,7 @@ final class UDPProbe: ExternalTask {
         run.connect(.datagram, to: address, sending: [], failed: fail) { [weak run, address] event in
             switch event {
             case .received: run?.finish(.passing, "UDP connect \(address): Success")
-            case .failed(let words): run?.finish(.critical, words)
+            case .failed(let message): run?.finish(.critical, message)
             case .ready, .ended: break
             }
         }

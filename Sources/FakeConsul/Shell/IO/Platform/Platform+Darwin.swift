@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 #if canImport(Darwin)
-import LibC
+import FakeConsulLibC
 
 /// The calls and values that differ between Linux and macOS. `Platform+Linux.swift` has the same members.
 enum Platform {
@@ -55,7 +55,7 @@ enum Platform {
 
     /// Opens a non-blocking socket that child processes do not inherit.
     static func socket(_ family: Int32, _ kind: Sockets.Kind) -> Int32 {
-        prepared(LibC.socket(family, kind == .stream ? SOCK_STREAM : SOCK_DGRAM, 0))
+        prepared(FakeConsulLibC.socket(family, kind == .stream ? SOCK_STREAM : SOCK_DGRAM, 0))
     }
 
     /// Accepts a connection. Its socket is also non-blocking and not inherited.
@@ -64,7 +64,7 @@ enum Platform {
         _ address: UnsafeMutablePointer<sockaddr>,
         _ length: UnsafeMutablePointer<socklen_t>
     ) -> Int32 {
-        prepared(LibC.accept(listener, address, length))
+        prepared(FakeConsulLibC.accept(listener, address, length))
     }
 
     /// Only Linux reports destroyed sockets.
@@ -99,7 +99,7 @@ struct Poller: ~Copyable {
 
     init() {
         descriptor = kqueue()
-        precondition(descriptor >= 0, "no kqueue: \(SystemError.last.words)")
+        precondition(descriptor >= 0, "no kqueue: \(SystemError.last.message)")
         _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC)
         events = .allocate(capacity: Self.capacity)
         events.initialize(repeating: kevent(), count: Self.capacity)

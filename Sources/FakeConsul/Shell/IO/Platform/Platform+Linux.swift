@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
 #if !canImport(Darwin)
-import CEpoll
-import LibC
+import CFakeConsulEpoll
+import FakeConsulLibC
 
 /// The calls and values that differ between Linux and macOS. `Platform+Darwin.swift` has the same members.
 enum Platform {
@@ -65,7 +65,7 @@ enum Platform {
     static func socket(_ family: Int32, _ kind: Sockets.Kind) -> Int32 {
         let type = kind == .stream ? SOCK_STREAM : SOCK_DGRAM
         let flags = SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue
-        return LibC.socket(family, Int32(type.rawValue | flags), 0)
+        return FakeConsulLibC.socket(family, Int32(type.rawValue | flags), 0)
     }
 
     /// Accepts a connection. Its socket is also non-blocking and not inherited.
@@ -91,7 +91,7 @@ struct Poller: ~Copyable {
 
     init() {
         descriptor = epoll_create1(Int32(EPOLL_CLOEXEC))
-        precondition(descriptor >= 0, "no epoll: \(SystemError.last.words)")
+        precondition(descriptor >= 0, "no epoll: \(SystemError.last.message)")
         events = .allocate(capacity: Self.capacity)
         events.initialize(repeating: epoll_event(), count: Self.capacity)
     }

@@ -27,11 +27,11 @@ package struct AgentCertificate: Sendable {
         let (key, publicKey) = newKey()
         do throws(CryptoError) {
             var template = try template(publicKey, days: days == 0 ? 365 : days)
-            template.keyUsage = [.certificateSigning, .listSigning, .digitalSignature]
+            template.keyUsage = [.certificateSigning, .crlSigning, .digitalSignature]
             template.subject = DistinguishedName(
                 ofAuthority: name.isEmpty ? "Consul Agent CA \(decimal(template.serialNumber))" : name
             )
-            template.isAuthority = true
+            template.isCA = true
             template.authorityKeyID = template.subjectKeyID
 
             if !clusterID.isEmpty {
@@ -165,7 +165,7 @@ extension Certificate {
     /// Checks a leaf against its issuer like Go's `x509.Certificate.Verify`. The signature is known to be good.
     fileprivate func verify(against issuer: Certificate, at now: Instant) throws(CryptoError) {
         try requireValid(at: now)
-        guard issuer.isAuthority,
+        guard issuer.isCA,
             issuer.keyUsage.isEmpty || issuer.keyUsage.contains(.certificateSigning)
         else {
             let reason = "x509: invalid signature: parent certificate cannot sign this kind of certificate"

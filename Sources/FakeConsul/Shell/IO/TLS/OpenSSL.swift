@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 /// The machine's OpenSSL, version 3 or 1.1. It is loaded when TLS is first used. So nothing links to it, and processes
 /// without TLS never load it.
@@ -141,7 +141,7 @@ final class OpenSSL: @unchecked Sendable {
         static let setCacheMode: Int32 = 44
         static let setServerName: Int32 = 55
         static let addChainCertificate: Int32 = 89
-        static let setLeastVersion: Int32 = 123
+        static let setMinVersion: Int32 = 123
         /// Verifies the peer's certificate, and fails if it has none.
         static let requirePeerCertificate: Int32 = 1 | 2
         static let errorSyscall: Int32 = 5
@@ -149,7 +149,7 @@ final class OpenSSL: @unchecked Sendable {
         static let errorWantsWrite: Int32 = 3
         static let errorZeroReturn: Int32 = 6
         static let protocolChosen: Int32 = 0
-        static let protocolRefused: Int32 = 2
+        static let protocolRejected: Int32 = 2
     }
 
     /// Returns OpenSSL's message for the last error on this thread, and empties the error queue.

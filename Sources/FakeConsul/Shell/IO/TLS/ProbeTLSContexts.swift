@@ -4,7 +4,7 @@
 final class ProbeTLSContexts {
     /// The agent's current settings (`tls.internal_rpc`).
     private let agentSettings: () -> AgentConfiguration.TLS.Listener
-    private var known: [ProbeTLS: TLSContext] = [:]
+    private var cache: [ProbeTLS: TLSContext] = [:]
 
     init(
         agentSettings: @escaping () -> AgentConfiguration.TLS.Listener = {
@@ -15,8 +15,8 @@ final class ProbeTLSContexts {
     }
 
     /// Makes the next connections read the certificate files again, because they may have changed.
-    func forget() {
-        known = [:]
+    func removeAll() {
+        cache = [:]
     }
 
     /// Creates the session for a new connection to a host. The settings may override the server name.
@@ -42,23 +42,23 @@ final class ProbeTLSContexts {
         var kind = settings
         kind.serverName = ""
 
-        if let context = known[kind] {
+        if let context = cache[kind] {
             return context
         }
 
         let agent = settings.usesAgentTLS ? agentSettings() : nil
         let context = try TLSContext.client(agent, verifies: !settings.skipsVerification)
-        known[kind] = context
+        cache[kind] = context
         return context
     }
 }
 
 /// Go's messages for TLS errors of clients.
-enum TLSWords {
+enum TLSErrorMessages {
     /// - Parameter reason: OpenSSL's message.
     static func failure(_ reason: String, _ session: TLSSession) -> String {
-        if let words = verification(session) {
-            return "tls: failed to verify certificate: x509: " + words
+        if let message = verification(session) {
+            return "tls: failed to verify certificate: x509: " + message
         }
         if let alert = reason.split(separator: "alert ", maxSplits: 1).last, reason.contains("alert ") {
             return "remote error: tls: " + (alerts[String(alert)] ?? String(alert))

@@ -104,8 +104,8 @@ final class TLSContext {
     /// Go does.
     private func limit(to settings: AgentConfiguration.TLS.Listener) throws(IOError) {
         let versions = ["TLSv1_0": 0x0301, "TLSv1_1": 0x0302, "TLSv1_3": 0x0304]
-        let least = versions[settings.minVersion] ?? 0x0303
-        guard library.controlContext(handle, OpenSSL.Number.setLeastVersion, least, nil) == 1 else {
+        let minVersion = versions[settings.minVersion] ?? 0x0303
+        guard library.controlContext(handle, OpenSSL.Number.setMinVersion, minVersion, nil) == 1 else {
             throw IOError("this machine's OpenSSL does not know \(settings.minVersion)")
         }
 
@@ -120,13 +120,13 @@ final class TLSContext {
         let parts = name.split(separator: "_")
         guard parts.count > 5, parts[0] == "TLS", parts[3] == "WITH" else { return name }
 
-        let front = "\(parts[1])-\(parts[2])-"
+        let suitePrefix = "\(parts[1])-\(parts[2])-"
         if parts[4] == "CHACHA20" {
-            return front + "CHACHA20-POLY1305"
+            return suitePrefix + "CHACHA20-POLY1305"
         }
 
         let rest = parts[6...].filter { $0 != "CBC" }.joined(separator: "-")
-        return front + "AES\(parts[5])-\(rest)"
+        return suitePrefix + "AES\(parts[5])-\(rest)"
     }
 
     /// Sets the certificate to present to peers.
@@ -156,16 +156,16 @@ final class TLSContext {
         }
 
         for bytes in material.chain.dropFirst() {
-            let between = try certificate(bytes, prefix)
+            let intermediate = try certificate(bytes, prefix)
             // The context holds its own reference to a certificate of the chain.
             let added = library.controlContext(
                 handle,
                 OpenSSL.Number.addChainCertificate,
                 1,
-                UnsafeMutableRawPointer(between)
+                UnsafeMutableRawPointer(intermediate)
             )
 
-            library.freeCertificate(between)
+            library.freeCertificate(intermediate)
             if added != 1 {
                 throw IOError(prefix + library.lastReason())
             }
@@ -206,7 +206,7 @@ final class TLSContext {
 
     /// Chooses HTTP/1.1 from a client's offer. Rejects clients that offer only other protocols.
     private static let chooseHTTP1: OpenSSL.ProtocolChoice = { _, chosen, chosenLength, offered, offeredLength, _ in
-        guard let offered, let chosen, let chosenLength else { return OpenSSL.Number.protocolRefused }
+        guard let offered, let chosen, let chosenLength else { return OpenSSL.Number.protocolRejected }
 
         let offers = UnsafeBufferPointer(start: offered, count: Int(offeredLength))
         var start = 0
@@ -223,7 +223,7 @@ final class TLSContext {
             start += 1 + length
         }
 
-        return OpenSSL.Number.protocolRefused
+        return OpenSSL.Number.protocolRejected
     }
 }
 
@@ -290,7 +290,7 @@ final class TLSAcceptor {
 
     /// Returns Go's plain-text response to a client that speaks HTTP to an HTTPS listener, or nil if the first bytes
     /// are not HTTP.
-    static func answerToPlainHTTP(_ firstBytes: UnsafeRawBufferPointer) -> [UInt8]? {
+    static func responseToPlainHTTP(_ firstBytes: UnsafeRawBufferPointer) -> [UInt8]? {
         let methods = ["GET /", "HEAD ", "POST ", "PUT /", "OPTIO"]
         guard methods.contains(where: { firstBytes.starts(with: $0.utf8) }) else { return nil }
         return Array("HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n".utf8)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 /// The certificates and the key from the configured files (`consul tlsutil/config.go`). Errors have the messages of
 /// Consul and Go.
@@ -14,7 +14,7 @@ struct TLSMaterial: Sendable {
 
     private static let maxFileSize = 16 << 20
     /// The maximum number of files in a directory of certificates, and the maximum depth of its folders.
-    private static let mostFiles = 4096
+    private static let maxFiles = 4096
     private static let maxFolderDepth = 16
 
     init() {}
@@ -82,7 +82,7 @@ struct TLSMaterial: Sendable {
     }
 
     /// Returns the expiry of the configured certificate, in seconds since 1970; nil if there is none, or it is invalid.
-    static func certificateEnd(_ settings: AgentConfiguration.TLS.Listener) -> Int64? {
+    static func certificateExpiry(_ settings: AgentConfiguration.TLS.Listener) -> Int64? {
         var material = TLSMaterial()
         guard !settings.certFile.isEmpty,
             (try? material.readPair(settings.certFile, settings.keyFile)) != nil,
@@ -95,34 +95,34 @@ struct TLSMaterial: Sendable {
     }
 
     /// Returns the errors that Consul reports at startup, even if no client uses TLS (`NewConfigurator`).
-    static func refusals(of configuration: AgentConfiguration) -> [String] {
+    static func validationErrors(of configuration: AgentConfiguration) -> [String] {
         let tls = configuration.tls
-        var refusals: [String] = []
+        var validationErrors: [String] = []
         for settings in [tls.grpc, tls.https, tls.internalRPC] {
-            for refusal in Self.refusals(of: settings) where !refusals.contains(refusal) {
-                if refusal == missingPair && configuration.isGivenCertificates {
+            for message in Self.validationErrors(of: settings) where !validationErrors.contains(message) {
+                if message == missingPair && configuration.usesAutoTLS {
                     continue
                 }
-                refusals.append(refusal)
+                validationErrors.append(message)
             }
         }
 
-        return refusals
+        return validationErrors
     }
 
     /// Returns several errors, so that a missing certificate does not hide a missing CA.
-    private static func refusals(of settings: AgentConfiguration.TLS.Listener) -> [String] {
+    private static func validationErrors(of settings: AgentConfiguration.TLS.Listener) -> [String] {
         var pair = AgentConfiguration.TLS.Listener()
         var authorities = AgentConfiguration.TLS.Listener()
         pair.certFile = settings.certFile
         pair.keyFile = settings.keyFile
         authorities.caFile = settings.caFile
         authorities.caPath = settings.caPath
-        let found = [pair, authorities].compactMap(refusal)
-        return found.isEmpty ? [refusal(of: settings)].compactMap { $0 } : found
+        let found = [pair, authorities].compactMap(validationError)
+        return found.isEmpty ? [validationError(of: settings)].compactMap { $0 } : found
     }
 
-    private static func refusal(of settings: AgentConfiguration.TLS.Listener) -> String? {
+    private static func validationError(of settings: AgentConfiguration.TLS.Listener) -> String? {
         do throws(IOError) {
             _ = try TLSMaterial(settings)
             return nil
@@ -207,7 +207,7 @@ struct TLSMaterial: Sendable {
     private static func collect(_ path: String, depth: Int, into files: inout [String]) throws(IOError) {
         guard Files.isDirectory(path) else { return files.append(path) }
 
-        for name in try Files.names(in: path) where files.count < mostFiles && depth < maxFolderDepth {
+        for name in try Files.names(in: path) where files.count < maxFiles && depth < maxFolderDepth {
             try collect(
                 path.hasSuffix("/") ? path + name : path + "/" + name,
                 depth: depth + 1,

@@ -4,7 +4,7 @@
 /// and `output` collects the encrypted bytes to send.
 final class TLSSession {
     enum Progress: Equatable {
-        case goesOn
+        case inProgress
         /// The peer will send nothing more.
         case ended
         /// The connection has failed. If `output` contains an alert, it must still be sent.
@@ -25,7 +25,7 @@ final class TLSSession {
     private var hasSentCloseNotify = false
 
     /// A little more than the largest TLS record.
-    private static let pieceSize = 17 << 10
+    private static let chunkSize = 17 << 10
 
     /// Creates a session for a connection from a client. Returns nil if there is no memory for it.
     static func accepting(_ context: TLSContext) -> TLSSession? {
@@ -110,8 +110,8 @@ final class TLSSession {
         guard count > 0 else { return nil }
 
         var bytes = [UInt8](repeating: 0, count: Int(count))
-        bytes.withUnsafeMutableBufferPointer { room in
-            var position = room.baseAddress
+        bytes.withUnsafeMutableBufferPointer { buffer in
+            var position = buffer.baseAddress
             _ = library.encodeCertificate(certificate, &position)
         }
 
@@ -121,7 +121,7 @@ final class TLSSession {
     // MARK: Receiving
 
     /// Decrypts bytes from the socket, and passes the plaintext to `consume`.
-    func receive(_ bytes: UnsafeRawBufferPointer, _ take: (UnsafeRawBufferPointer) -> Void) -> Progress {
+    func receive(_ bytes: UnsafeRawBufferPointer, _ consume: (UnsafeRawBufferPointer) -> Void) -> Progress {
         guard !hasFailed,
             bytes.count <= Int(Int32.max)
         else {
@@ -142,7 +142,7 @@ final class TLSSession {
             guard isEstablished else { return progress }
         }
 
-        return read(take)
+        return read(consume)
     }
 
     private func continueHandshake() -> Progress {
@@ -152,26 +152,26 @@ final class TLSSession {
                 return fail("certificate verify failed")
             }
             isEstablished = true
-            return .goesOn
+            return .inProgress
         }
 
         return progress(after: result)
     }
 
-    private func read(_ take: (UnsafeRawBufferPointer) -> Void) -> Progress {
+    private func read(_ consume: (UnsafeRawBufferPointer) -> Void) -> Progress {
         let library = context.library
-        return withUnsafeTemporaryAllocation(byteCount: Self.pieceSize, alignment: 16) { room in
+        return withUnsafeTemporaryAllocation(byteCount: Self.chunkSize, alignment: 16) { buffer in
             while true {
-                let count = library.read(handle, room.baseAddress, Int32(room.count))
+                let count = library.read(handle, buffer.baseAddress, Int32(buffer.count))
                 guard count > 0 else { return progress(after: count) }
-                take(UnsafeRawBufferPointer(rebasing: room[..<Int(count)]))
+                consume(UnsafeRawBufferPointer(rebasing: buffer[..<Int(count)]))
             }
         }
     }
 
     private func progress(after result: Int32) -> Progress {
         switch context.library.error(handle, result) {
-        case OpenSSL.Number.errorWantsRead, OpenSSL.Number.errorWantsWrite: return .goesOn
+        case OpenSSL.Number.errorWantsRead, OpenSSL.Number.errorWantsWrite: return .inProgress
         case OpenSSL.Number.errorZeroReturn: return .ended
         case OpenSSL.Number.errorSyscall: return fail("unexpected EOF")
         default: return fail(context.library.lastReason())
@@ -251,8 +251,8 @@ final class TLSSession {
 
         let start = output.count
         output.append(contentsOf: repeatElement(0, count: count))
-        let moved = output.withUnsafeMutableBytes { room in
-            library.readBuffer(outgoing, room.baseAddress.map { $0 + start }, Int32(count))
+        let moved = output.withUnsafeMutableBytes { buffer in
+            library.readBuffer(outgoing, buffer.baseAddress.map { $0 + start }, Int32(count))
         }
         output.removeLast(count - max(0, Int(moved)))
     }

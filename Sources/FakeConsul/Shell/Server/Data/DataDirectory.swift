@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 /// An agent's `data_dir`, with the data that must outlive its process.
 ///
@@ -41,7 +41,7 @@ final class DataDirectory {
         let file = try read(PeersFile.name)
         let isFirstStart = try read(PeersFile.infoName) == nil
         if isFirstStart {
-            try carryOut(.write(.data, id: PeersFile.infoName, Array(PeersFile.info.utf8)))
+            try perform(.write(.data, id: PeersFile.infoName, Array(PeersFile.info.utf8)))
         }
 
         guard let file else { return }
@@ -56,33 +56,33 @@ final class DataDirectory {
                 throw IOError("Error starting agent: \(error.message)")
             }
 
-            try keep(changes.log)
-            try carryOut(changes.mark)
+            try store(changes.log)
+            try perform(changes.mark)
         }
 
-        try carryOut(.remove(.data, id: PeersFile.name))
+        try perform(.remove(.data, id: PeersFile.name))
     }
 
     /// The stored state of a real Consul, which we cannot read: its Raft log and snapshots.
-    var foreignFiles: [String] {
+    var realConsulFiles: [String] {
         ["raft/raft.db", "raft/wal", "raft/snapshots"]
             .map { path + "/" + $0 }
             .filter { access($0, F_OK) == 0 }
     }
 
     /// Stores a change. Log records are buffered until `flush`.
-    func keep(_ change: DurableChange) throws(IOError) {
-        try raft?.keep(change)
+    func store(_ change: DurableChange) throws(IOError) {
+        try raft?.store(change)
     }
 
     func replace(snapshot: [UInt8]?, records: [[UInt8]]) throws(IOError) {
         if let snapshot {
-            return try keep(.replace(snapshot: snapshot, records: records))
+            return try store(.replace(snapshot: snapshot, records: records))
         }
 
         try raft?.wipe()
         for record in records {
-            try keep(.append(record))
+            try store(.append(record))
         }
     }
 
@@ -121,7 +121,7 @@ final class DataDirectory {
 
         let id = make()
         do throws(IOError) {
-            try keep(nodeID: id)
+            try store(nodeID: id)
         } catch {
             throw IOError("failed to setup node ID: failed to write NodeID to disk: \(error.message)")
         }
@@ -129,7 +129,7 @@ final class DataDirectory {
         return id
     }
 
-    func keep(nodeID id: String) throws(IOError) {
+    func store(nodeID id: String) throws(IOError) {
         try Files.replace(path + "/node-id", with: Array(id.utf8), syncs: false)
     }
 
@@ -143,7 +143,7 @@ final class DataDirectory {
             }
         }
 
-        for name in Self.kept {
+        for name in Self.topLevelFiles {
             files[.data][name] = try read(name)
         }
 
@@ -151,7 +151,7 @@ final class DataDirectory {
     }
 
     /// The files to load from the top level of the directory.
-    private static let kept = [AgentTokens.fileName, LogFormat.mark, PeersFile.markName]
+    private static let topLevelFiles = [AgentTokens.fileName, LogFormat.markerFile, PeersFile.recoveryMarkerName]
 
     /// Returns the content of a file in the directory itself, or nil if there is no such file.
     func read(_ name: String) throws(IOError) -> [UInt8]? {
@@ -160,7 +160,7 @@ final class DataDirectory {
 
     /// Writes or removes a file. Files are not synced to the disk. Consul syncs those of services and checks, but here
     /// that would block all other requests.
-    func carryOut(_ file: LocalFile) throws(IOError) {
+    func perform(_ file: LocalFile) throws(IOError) {
         switch file {
         case .write(let folder, let id, let content):
             try Files.makeDirectories(path(of: folder), mode: 0o700)
@@ -181,8 +181,8 @@ final class DataDirectory {
             }
         }
 
-        for name in Self.kept {
-            try carryOut(.remove(.data, id: name))
+        for name in Self.topLevelFiles {
+            try perform(.remove(.data, id: name))
         }
     }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 /// A server's stored state: the folder `raft/` in the data directory, with a write-ahead log and a snapshot.
 ///
@@ -10,7 +10,7 @@ import LibC
 final class RaftFiles {
     let directory: String
     /// The size in bytes of a torn write that `open` truncated from the end of the log.
-    private(set) var cutBytes = 0
+    private(set) var truncatedBytes = 0
     private var lock: Int32 = -1
     private var log: Int32 = -1
     private var pending: [UInt8] = []
@@ -47,7 +47,7 @@ final class RaftFiles {
             if snapshot != nil {
                 throw IOError("\(logPath) is missing")
             }
-            try beginLog(with: [])
+            try createLog(with: [])
             return DurableState()
         }
 
@@ -62,7 +62,7 @@ final class RaftFiles {
         do throws(FormatError) {
             builder = try DurableStateBuilder(snapshot: snapshot)
         } catch {
-            throw broken(snapshotPath, error)
+            throw corruptionError(snapshotPath, error)
         }
 
         let end: Int
@@ -78,11 +78,11 @@ final class RaftFiles {
 
             state = try builder.finish()
         } catch {
-            throw broken(logPath, error)
+            throw corruptionError(logPath, error)
         }
 
-        cutBytes = file.count - end
-        if cutBytes > 0 {
+        truncatedBytes = file.count - end
+        if truncatedBytes > 0 {
             guard truncate(logPath, off_t(end)) == 0 else { throw .last("truncate", logPath) }
         }
 
@@ -100,7 +100,7 @@ final class RaftFiles {
             }
             guard snapshot != nil, end == file.count else { throw FormatError("its checksum is wrong") }
         } catch {
-            throw broken(snapshotPath, error)
+            throw corruptionError(snapshotPath, error)
         }
 
         return snapshot
@@ -111,12 +111,12 @@ final class RaftFiles {
         throw IOError("\(path) was not written by this version of fake-consul")
     }
 
-    private func broken(_ path: String, _ error: FormatError) -> IOError {
+    private func corruptionError(_ path: String, _ error: FormatError) -> IOError {
         IOError("\(path) is damaged: \(error.message)")
     }
 
     /// Stores a change. Log records are buffered until `flush`; snapshots are written immediately.
-    func keep(_ change: DurableChange) throws(IOError) {
+    func store(_ change: DurableChange) throws(IOError) {
         switch change {
         case .append(let record):
             LogFrames.append(record, to: &pending)
@@ -126,7 +126,7 @@ final class RaftFiles {
             file.reserveCapacity(file.count + snapshot.count + 16)
             LogFrames.append(snapshot, to: &file)
             try Files.replace(snapshotPath, with: file, syncs: true)
-            try beginLog(with: records)
+            try createLog(with: records)
         }
     }
 
@@ -143,11 +143,11 @@ final class RaftFiles {
 
     func wipe() throws(IOError) {
         pending = []
-        try beginLog(with: [])
+        try createLog(with: [])
         try Files.remove(snapshotPath)
     }
 
-    private func beginLog(with records: [[UInt8]]) throws(IOError) {
+    private func createLog(with records: [[UInt8]]) throws(IOError) {
         var file = Self.logHeader
         for record in records {
             LogFrames.append(record, to: &file)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 /// A recording file. It is complete up to the last response that a client received, even if the process is killed.
 final class RecordingFile {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 extension ConnectProxy {
     /// Sends a request on a separate thread, and calls `completion` with the response on the loop.
@@ -9,14 +9,14 @@ extension ConnectProxy {
         _ path: String,
         _ query: [(name: String, value: String)] = [],
         _ body: JSONValue? = nil,
-        _ then: @escaping (Result<JSONValue, any Error>) -> Void
+        _ completion: @escaping (Result<JSONValue, any Error>) -> Void
     ) {
-        nonisolated(unsafe) let then = then
+        nonisolated(unsafe) let completion = completion
         Threads.start { [self] in
-            let answer = Result {
-                JSONValue.reading(try ask(method, path, query, body?.json ?? []).body) ?? .null
+            let response = Result {
+                JSONValue.reading(try sendRequest(method, path, query, body?.json ?? []).body) ?? .null
             }
-            loop.perform { then(answer) }
+            loop.perform { completion(response) }
         }
     }
 
@@ -28,17 +28,17 @@ extension ConnectProxy {
         _ type: String,
         _ path: String,
         by parameter: String = "index",
-        _ tell: @escaping (JSONValue) -> Void
+        _ onUpdate: @escaping (JSONValue) -> Void
     ) {
-        nonisolated(unsafe) let tell = tell
+        nonisolated(unsafe) let onUpdate = onUpdate
         Threads.start { [self] in
             var known = ""
             var failures = 0
             while true {
                 do {
-                    let answer = try ask("GET", path, known.isEmpty ? [] : [(parameter, known)], [])
+                    let response = try sendRequest("GET", path, known.isEmpty ? [] : [(parameter, known)], [])
                     failures = 0
-                    let new = answer.header(parameter == "hash" ? "X-Consul-ContentHash" : "X-Consul-Index") ?? ""
+                    let new = response.header(parameter == "hash" ? "X-Consul-ContentHash" : "X-Consul-Index") ?? ""
                     if !known.isEmpty, new == known {
                         continue
                     }
@@ -46,23 +46,23 @@ extension ConnectProxy {
                     // If the index has gone back, for example after a restore, start again without one.
                     let isOlder = parameter == "index" && UInt64(new) ?? 0 < UInt64(known) ?? 0
                     known = isOlder ? "" : new
-                    let value = JSONValue.reading(answer.body) ?? .null
-                    loop.perform { tell(value) }
+                    let value = JSONValue.reading(response.body) ?? .null
+                    loop.perform { onUpdate(value) }
                 } catch {
                     failures += 1
-                    let pause = min(5 * failures * failures, 180)
+                    let delay = min(5 * failures * failures, 180)
                     loop.perform { [self] in
-                        let retry = GoDuration.format(.seconds(pause))
+                        let retry = GoDuration.format(.seconds(delay))
                         log(
                             .error,
                             "Watch errored",
                             ["type": type, "error": "\(error)", "retry": retry],
-                            part: "watch"
+                            component: "watch"
                         )
                     }
 
                     known = ""
-                    sleep(UInt32(pause))
+                    sleep(UInt32(delay))
                 }
             }
         }
@@ -88,7 +88,7 @@ extension ConnectProxy {
     }
 
     /// Finds a random healthy instance of an upstream.
-    func resolve(_ upstream: Upstream, _ then: @escaping (Result<Instance, any Error>) -> Void) {
+    func resolve(_ upstream: Upstream, _ completion: @escaping (Result<Instance, any Error>) -> Void) {
         let name = PercentEncoding.encodePath(upstream.name)
         let path = upstream.isQuery ? "/v1/query/\(name)/execute" : "/v1/health/connect/\(name)"
         let datacenter = upstream.datacenter.isEmpty ? [] : [(name: "dc", value: upstream.datacenter)]
@@ -96,13 +96,13 @@ extension ConnectProxy {
             "GET",
             path,
             datacenter + [("connect", "true"), ("passing", "1"), ("stale", "")]
-        ) { answer in
-            then(
-                answer.flatMap { answer in
-                    guard let found = (upstream.isQuery ? answer["Nodes"] : answer)?.elements.randomElement() else {
+        ) { result in
+            completion(
+                result.flatMap { result in
+                    guard let entry = (upstream.isQuery ? result["Nodes"] : result)?.elements.randomElement() else {
                         return .failure(IOError("no healthy instances found"))
                     }
-                    return Result { try Instance(found) }
+                    return Result { try Instance(entry) }
                 }
             )
         }
@@ -111,8 +111,8 @@ extension ConnectProxy {
     /// Registers the proxy as a service, and passes the service's TTL check while the proxy runs. If that fails,
     /// registers the service again.
     package func keepRegistered(_ service: JSONValue) {
-        request("PUT", "/v1/agent/service/register", [], service) { [self] answer in
-            switch answer {
+        request("PUT", "/v1/agent/service/register", [], service) { [self] response in
+            switch response {
             case .failure(let error):
                 log(.warn, "Failed to register Consul service", ["error": "\(error)"])
             case .success:
@@ -130,8 +130,8 @@ extension ConnectProxy {
                 "PUT",
                 "/v1/agent/check/pass/" + PercentEncoding.encodePath(id),
                 [("note", "")]
-            ) { [self] answer in
-                guard case .failure(let error) = answer else { return passCheck(of: service) }
+            ) { [self] response in
+                guard case .failure(let error) = response else { return passCheck(of: service) }
                 log(.warn, "heartbeat failed", ["error": "\(error)"])
                 keepRegistered(service)
             }
@@ -144,7 +144,7 @@ extension ConnectProxy {
         let path = "/v1/agent/service/deregister/" + PercentEncoding.encodePath(service.text("ID"))
         for _ in 0..<3 {
             do {
-                return _ = try ask("PUT", path, [], [])
+                return _ = try sendRequest("PUT", path, [], [])
             } catch {
                 log(.warn, "service deregister failed", ["error": "\(error)"])
                 usleep(500_000)

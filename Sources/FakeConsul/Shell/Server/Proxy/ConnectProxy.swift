@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 /// Consul's built-in proxy for the service mesh: it speaks TLS with other proxies, and plain TCP with applications
 /// (`consul connect/proxy`).
@@ -8,12 +8,12 @@ import LibC
 /// Runs on its own event loop. Only requests to the agent block, each on its own thread.
 package final class ConnectProxy: @unchecked Sendable {
     /// Sends a request to the agent and waits for the response. Any status other than 200 is an error.
-    package typealias Ask =
+    package typealias SendRequest =
         @Sendable (_ method: String, _ path: String, _ query: [(name: String, value: String)], _ body: [UInt8]) throws
-        -> HTTPAnswer
+        -> ConsulResponse
 
     let loop = EventLoop()
-    let ask: Ask
+    let sendRequest: SendRequest
     private let level: LogLevel
     private let logsJSON: Bool
     private lazy var resolver = Resolver(loop: loop)
@@ -26,13 +26,13 @@ package final class ConnectProxy: @unchecked Sendable {
     private var upstreams: Set<String> = []
 
     /// - Parameter logLevel: the name of a level.
-    package init(logLevel: String, logsJSON: Bool, ask: @escaping Ask) throws(IOError) {
+    package init(logLevel: String, logsJSON: Bool, sendRequest: @escaping SendRequest) throws(IOError) {
         guard let level = LogLevel(name: logLevel) else {
             throw IOError("Invalid log level: \(logLevel). Valid log levels are: [TRACE DEBUG INFO WARN ERR ERROR]")
         }
         self.level = level
         self.logsJSON = logsJSON
-        self.ask = ask
+        self.sendRequest = sendRequest
     }
 
     /// Runs until SIGINT or SIGTERM, with settings in the form of a registered proxy.
@@ -68,10 +68,10 @@ package final class ConnectProxy: @unchecked Sendable {
         _ level: LogLevel,
         _ message: String,
         _ values: KeyValuePairs<String, String> = [:],
-        part: String = ""
+        component: String = ""
     ) {
         guard level >= self.level else { return }
-        let line = AgentLog.Line(part.isEmpty ? "proxy" : "proxy." + part, message, values)
+        let line = AgentLog.Line(component.isEmpty ? "proxy" : "proxy." + component, message, values)
         let entry = AgentLog.Entry(time: loop.clock.now, level: level, line: line)
         let bytes = Array("    ".utf8) + (logsJSON ? entry.json : entry.bytes) + [UInt8(ascii: "\n")]
         _ = try? Files.write(STDOUT_FILENO, bytes, "stdout")
@@ -123,7 +123,7 @@ package final class ConnectProxy: @unchecked Sendable {
         do throws(IOError) {
             tls = (try .mesh(material, isServer: true), try .mesh(material, isServer: false))
         } catch {
-            return log(.error, "failed to parse new leaf cert", ["error": error.message], part: "connect")
+            return log(.error, "failed to parse new leaf cert", ["error": error.message], component: "connect")
         }
 
         guard isFirst else { return }
@@ -150,7 +150,7 @@ package final class ConnectProxy: @unchecked Sendable {
         as name: String,
         _ host: String,
         _ port: UInt16,
-        _ admit: @escaping (Int32) -> Void
+        _ onAccept: @escaping (Int32) -> Void
     ) {
         let address = host.withPort(port)
         log(.info, "Starting listener", ["listener": name, "bind_addr": address])
@@ -160,7 +160,7 @@ package final class ConnectProxy: @unchecked Sendable {
         }
 
         do throws(IOError) {
-            _ = try Listener(.tcp(ip: ip, port: port), on: loop) { accepted, _ in admit(accepted) }
+            _ = try Listener(.tcp(ip: ip, port: port), on: loop) { accepted, _ in onAccept(accepted) }
         } catch {
             log(.error, "listener stopped with error", ["listener": name, "error": error.message])
         }

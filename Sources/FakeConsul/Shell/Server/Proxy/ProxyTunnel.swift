@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 /// One connection through the proxy: an application on one side, another proxy on the other.
 ///
@@ -9,35 +9,35 @@ final class ProxyTunnel {
     private let proxy: ConnectProxy
     private let dialer: Dialer
     /// The listener's name in the log: `inbound` or `upstream`.
-    private let part: String
+    private let component: String
     private var application, peer: SocketStream?
     private var isOpen = false
     private var hasEnded = false
     /// Bytes from the other proxy that arrived before the application was connected.
-    private var early: [UInt8] = []
+    private var earlyBytes: [UInt8] = []
     private var timer: EventID?
 
     /// The number of bytes that may be queued for one side before reading from the other side stops.
-    private static let maxWaiting = 256 << 10
+    private static let maxQueuedBytes = 256 << 10
 
-    init(_ proxy: ConnectProxy, _ part: String, _ resolver: Resolver) {
+    init(_ proxy: ConnectProxy, _ component: String, _ resolver: Resolver) {
         self.proxy = proxy
-        self.part = part
+        self.component = component
         dialer = Dialer(loop: proxy.loop, resolver: resolver)
     }
 
     /// Accepts a connection from another proxy. If an intention allows it, connects to the application.
     func accept(_ descriptor: Int32, _ session: TLSSession, for settings: ConnectProxy.Settings) {
-        limit(.seconds(10))
+        setTimeout(.seconds(10))
         peer = SocketStream(descriptor, loop: proxy.loop, tls: session) { [self] event in
             switch event {
             case .ready:
                 peer?.isPaused = true
                 authorize(session, settings)
             case .failed(let reason) where !isOpen:
-                refuse("failed TLS verification", "error", reason, settings)
+                reject("failed TLS verification", "error", reason, settings)
             default:
-                pass(event, from: peer, to: application)
+                forward(event, from: peer, to: application)
             }
         }
 
@@ -52,18 +52,18 @@ final class ProxyTunnel {
             ("ClientCertSerial", .string(CARoot.colonHex(certificate?.serialNumber ?? []))),
         ])
 
-        proxy.request("POST", "/v1/agent/connect/authorize", [], body) { [self] answer in
+        proxy.request("POST", "/v1/agent/connect/authorize", [], body) { [self] response in
             if hasEnded {
                 return
             }
 
-            switch answer {
+            switch response {
             case .failure(let error):
-                refuse("authz call failed", "error", "\(error)", settings)
-            case .success(let answer) where answer["Authorized"] != .bool(true):
-                refuse("authz call denied", "reason", answer.text("Reason"), settings)
+                reject("authz call failed", "error", "\(error)", settings)
+            case .success(let response) where response["Authorized"] != .bool(true):
+                reject("authz call denied", "reason", response.text("Reason"), settings)
             case .success:
-                limit(settings.connectTimeout)
+                setTimeout(settings.connectTimeout)
                 dial(settings.application) { [self] in
                     application = plainStream($0)
                     open()
@@ -72,13 +72,13 @@ final class ProxyTunnel {
         }
     }
 
-    private func refuse(
+    private func reject(
         _ message: String,
         _ name: String,
         _ reason: String,
         _ settings: ConnectProxy.Settings
     ) {
-        end(message, ["service": settings.service, name: reason], part: "connect")
+        end(message, ["service": settings.service, name: reason], component: "connect")
     }
 
     /// Accepts a connection from an application, and connects it to an instance of the upstream.
@@ -86,22 +86,22 @@ final class ProxyTunnel {
         application = plainStream(descriptor)
         guard let context = proxy.tls?.client else { return fail("tls: no certificates configured") }
 
-        limit(.seconds(10))
-        proxy.resolve(upstream) { [self] found in
+        setTimeout(.seconds(10))
+        proxy.resolve(upstream) { [self] result in
             if hasEnded {
                 return
             }
 
-            switch found {
+            switch result {
             case .failure(let error):
                 fail("\(error)")
             case .success(let instance):
-                dial(instance.address) { [self] in secure($0, context, instance) }
+                dial(instance.address) { [self] in startTLS($0, context, instance) }
             }
         }
     }
 
-    private func secure(_ descriptor: Int32, _ context: TLSContext, _ instance: ConnectProxy.Instance) {
+    private func startTLS(_ descriptor: Int32, _ context: TLSContext, _ instance: ConnectProxy.Instance) {
         // If there is no memory for a session, the timeout ends the tunnel.
         guard let session = TLSSession.connecting(context, to: "") else {
             return closeDescriptor(descriptor)
@@ -120,7 +120,7 @@ final class ProxyTunnel {
             case .ended where !isOpen:
                 fail("EOF")
             default:
-                pass(event, from: peer, to: application)
+                forward(event, from: peer, to: application)
             }
         }
 
@@ -146,18 +146,18 @@ final class ProxyTunnel {
     }
 
     private func plainStream(_ descriptor: Int32) -> SocketStream {
-        SocketStream(descriptor, loop: proxy.loop) { [self] in pass($0, from: application, to: peer) }
+        SocketStream(descriptor, loop: proxy.loop) { [self] in forward($0, from: application, to: peer) }
     }
 
-    private func dial(_ address: String, _ then: @escaping (Int32) -> Void) {
+    private func dial(_ address: String, _ completion: @escaping (Int32) -> Void) {
         let connected = { (descriptor: Int32) in
             Sockets.set(descriptor, Int32(IPPROTO_TCP), TCP_NODELAY)
-            then(descriptor)
+            completion(descriptor)
         }
         dialer.dial(.stream, address, connected, failed: fail)
     }
 
-    private func limit(_ time: Duration) {
+    private func setTimeout(_ time: Duration) {
         if let timer {
             proxy.loop.cancel(timer)
         }
@@ -172,35 +172,35 @@ final class ProxyTunnel {
 
         isOpen = true
         application?.start()
-        application?.send(early)
+        application?.send(earlyBytes)
         peer?.isPaused = false
     }
 
-    private func pass(_ event: SocketStream.Event, from source: SocketStream?, to target: SocketStream?) {
+    private func forward(_ event: SocketStream.Event, from source: SocketStream?, to target: SocketStream?) {
         switch event {
         case .ready:
             break
         case .received(let bytes):
-            guard isOpen, let target else { return early += bytes }
+            guard isOpen, let target else { return earlyBytes += bytes }
             target.send(bytes)
-            guard target.unsent > Self.maxWaiting else { return }
+            guard target.unsent > Self.maxQueuedBytes else { return }
             source?.isPaused = true
             target.onDrained = { [weak source] in source?.isPaused = false }
         // Like Consul, the proxy only reports failures of connections that it opened itself.
-        case .failed(let reason) where (source === peer) == (part == "upstream"):
-            end("connection failed", ["error": reason], part: part)
+        case .failed(let reason) where (source === peer) == (component == "upstream"):
+            end("connection failed", ["error": reason], component: component)
         case .ended, .failed:
             end()
         }
     }
 
     private func fail(_ reason: String) {
-        end("failed to dial", ["error": reason], part: part)
+        end("failed to dial", ["error": reason], component: component)
     }
 
-    private func end(_ message: String, _ values: KeyValuePairs<String, String>, part: String) {
+    private func end(_ message: String, _ values: KeyValuePairs<String, String>, component: String) {
         if !hasEnded {
-            proxy.log(.error, message, values, part: part)
+            proxy.log(.error, message, values, component: component)
         }
         end()
     }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -67,12 +67,12 @@ struct ACLDatacentersTests {
 
         let accessor = JSONValue.reading(Array(made.utf8))?["AccessorID"]?.text ?? ""
         world.advance(by: .seconds(5))
-        expect(second.server?.store.acl.tokens[other: .uuid(accessor)] != nil)
+        expect(second.server?.store.acl.tokens[secondary: .uuid(accessor)] != nil)
         expectEqual(world.send("DELETE", "/v1/acl/token/" + accessor, at: second.name)?.status, 200)
 
         world.advance(by: .seconds(5))
         for server in world.cluster.serverAgents {
-            expectNil(server.server?.store.acl.tokens[other: .uuid(accessor)])
+            expectNil(server.server?.store.acl.tokens[secondary: .uuid(accessor)])
         }
     }
 

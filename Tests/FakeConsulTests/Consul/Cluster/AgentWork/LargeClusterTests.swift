@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -11,15 +11,15 @@ struct LargeClusterTests {
         let world = try TestWorld(servers: 1, clients: 130)
         let cluster = world.cluster
         expectEqual(cluster.agents[5].local.antiEntropy.clusterSize, 131)
-        expect(cluster.agents[0].isFollowed)
-        expect(!cluster.agents[5].isFollowed)
+        expect(cluster.agents[0].isTracked)
+        expect(!cluster.agents[5].isTracked)
 
         try world.inject(.crash("c130"))
         world.advance(by: .seconds(60))
         expectEqual(cluster.memberStatus(of: cluster.agents[130], seenBy: cluster.agents[5]), .failed)
         expectEqual(world.send("GET", "/v1/agent/metrics", at: "c5")?.status, 200)
-        expect(cluster.agents[5].isFollowed)
-        expect(!cluster.agents[6].isFollowed)
+        expect(cluster.agents[5].isTracked)
+        expect(!cluster.agents[6].isTracked)
         expect(cluster.agents[5].metrics.hasCounted(.serfMember, ["join", "lan"]))
         expect(!cluster.agents[6].metrics.hasCounted(.serfMember, ["failed", "lan"]))
     }
@@ -73,7 +73,7 @@ struct LargeClusterTests {
         world.advance(by: .seconds(1))
         let stores = world.cluster.serverAgents.compactMap { $0.server?.store }
         expectEqual(stores.map { $0.kv.pairs.count }, [1, 1, 1])
-        expect(stores.allSatisfy(\.isOriginal))
+        expect(stores.allSatisfy(\.wasNeverRestored))
         expectEqual(Set(stores.map(\.digest)).count, 1)
     }
 

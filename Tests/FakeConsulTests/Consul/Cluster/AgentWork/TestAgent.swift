@@ -18,7 +18,7 @@ final class TestAgent: RunningAgent {
     var document: [UInt8]?
     /// The coordinates that the leader has accepted.
     private(set) var coordinates: [Coordinate] = []
-    private(set) var orders: [CommandOrder] = []
+    private(set) var orders: [RemoteCommandAction] = []
     private var queue = EventQueue<() -> Void>()
 
     init() throws {
@@ -36,13 +36,13 @@ final class TestAgent: RunningAgent {
         now = end
     }
 
-    private func answer<Value>(_ value: Value) -> Result<Value, ConsulError> {
+    private func response<Value>(_ value: Value) -> Result<Value, ConsulError> {
         failure.map { .failure($0) } ?? .success(value)
     }
 
     // MARK: RunningAgent
 
-    func later(_ delay: Duration, _ work: @escaping () -> Void) -> EventID {
+    func runAfter(_ delay: Duration, _ work: @escaping () -> Void) -> EventID {
         queue.schedule(at: now + delay, work)
     }
 
@@ -58,18 +58,18 @@ final class TestAgent: RunningAgent {
         _ purpose: String,
         _ completed: @escaping Completion<[UInt8]?>
     ) {
-        completed(answer(document))
+        completed(response(document))
     }
 
     func write(_ command: Command, _ completed: @escaping Completion<CommandResult>) {
-        completed(answer(.accepted(true)))
+        completed(response(.accepted(true)))
     }
 
     func send(_ coordinate: Coordinate, _ completed: @escaping Completion<Void>) {
         if failure == nil {
             coordinates.append(coordinate)
         }
-        completed(answer(()))
+        completed(response(()))
     }
 
     func run(_ command: RemoteCommand) -> CommandID? {
@@ -77,7 +77,7 @@ final class TestAgent: RunningAgent {
         return CommandID(number: UInt64(orders.count))
     }
 
-    func order(_ order: CommandOrder, to command: CommandID) {
+    func order(_ order: RemoteCommandAction, to command: CommandID) {
         orders.append(order)
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -38,7 +38,7 @@ struct BodyCacheTests {
         Caller(
             id: RequestID(slot: 0, serial: 1),
             agent: agent,
-            form: ResponseForm(pretty: pretty),
+            format: ResponseFormat(pretty: pretty),
             path: path,
             query: "",
             client: nil,
@@ -55,7 +55,7 @@ struct BodyCacheTests {
     @Test func sameVersion_isWrittenOnce() {
         var cache = BodyCache()
         var last = LastBody()
-        let texts = [1, 1, 2].map { text(cache.written(reply($0), for: caller(), after: &last)) }
+        let texts = [1, 1, 2].map { text(cache.rendered(reply($0), for: caller(), after: &last)) }
         expectEqual(texts, ["\"x\"", "\"x\"", "\"x\""])
         expectEqual(counter.writes, 2)
     }
@@ -64,7 +64,7 @@ struct BodyCacheTests {
         var cache = BodyCache()
         var last = LastBody()
         for caller in [caller(), caller("/v1/y"), caller(pretty: true)] {
-            _ = cache.written(reply(1), for: caller, after: &last)
+            _ = cache.rendered(reply(1), for: caller, after: &last)
         }
         expectEqual(counter.writes, 3)
     }
@@ -73,7 +73,7 @@ struct BodyCacheTests {
         var cache = BodyCache()
         var last = LastBody()
         for version: UInt64 in [1, 2, 1] {
-            _ = cache.written(reply(version), for: caller("/\(version)"), after: &last)
+            _ = cache.rendered(reply(version), for: caller("/\(version)"), after: &last)
         }
         expectEqual(counter.writes, 3)
     }
@@ -81,7 +81,7 @@ struct BodyCacheTests {
     @Test func replyWithoutVersion_isLeftAlone() {
         var cache = BodyCache()
         var last = LastBody()
-        expectNil(text(cache.written(reply(nil), for: caller(), after: &last)))
+        expectNil(text(cache.rendered(reply(nil), for: caller(), after: &last)))
         expectEqual(counter.writes, 0)
     }
 
@@ -89,10 +89,10 @@ struct BodyCacheTests {
         var cache = BodyCache()
         var last = LastBody()
         for number in 0..<20 {
-            _ = cache.written(reply(1, size: 1 << 20 - 100), for: caller("/\(number)"), after: &last)
+            _ = cache.rendered(reply(1, size: 1 << 20 - 100), for: caller("/\(number)"), after: &last)
         }
 
-        _ = cache.written(reply(1, size: 1 << 20 - 100), for: caller("/0"), after: &last)
+        _ = cache.rendered(reply(1, size: 1 << 20 - 100), for: caller("/0"), after: &last)
         expectEqual(counter.writes, 21)
     }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -54,7 +54,7 @@ struct CoordinateUpdatesTests {
         let client = lab.cluster.agents[3].identity.nodeName
         expect(known(lab)[client] != nil)
         expectEqual(
-            lab.ask("PUT", "/v1/catalog/deregister", #"{"Node":"\#(client)"}"#, at: 0).status,
+            lab.request("PUT", "/v1/catalog/deregister", #"{"Node":"\#(client)"}"#, at: 0).status,
             200
         )
         expectNil(known(lab)[client])

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -11,7 +11,7 @@ struct DurableStateTests {
     }
 
     private func snapshot(at index: LogIndex, term: Term = 1) -> [UInt8] {
-        let mark = SnapshotMark(
+        let mark = RaftSnapshotMeta(
             index: index,
             term: term,
             configuration: LogEntryBinaryTests.configuration,
@@ -20,11 +20,11 @@ struct DurableStateTests {
 
         let test = TestStore()
         test.set("a", at: index)
-        return DurableSnapshot(mark: mark, state: test.store.snapshot).binaryForm
+        return DurableSnapshot(mark: mark, state: test.store.snapshot).binaryEncoding
     }
 
     private func made(from snapshot: [UInt8]? = nil, of records: [DurableRecord]) throws -> DurableState {
-        try MemoryDisk(snapshot: snapshot, records: records.map(\.binaryForm)).read()
+        try MemoryDisk(snapshot: snapshot, records: records.map(\.binaryEncoding)).read()
     }
 
     @Test func emptyInput_givesNothing() throws {
@@ -107,7 +107,7 @@ struct DurableStateTests {
         var mutator = Mutator(seed: 12, alphabet: Array(0...255))
         for _ in 0..<5_000 {
             guard var builder = try? DurableStateBuilder(snapshot: mutator.mutate(good)) else { continue }
-            try? builder.add(entry(6).binaryForm)
+            try? builder.add(entry(6).binaryEncoding)
             _ = try? builder.finish()
         }
     }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -24,7 +24,7 @@ struct LogEntryBinaryTests {
     @Test func everyKind_roundTrips() throws {
         for kind in Self.kinds {
             let entry = Self.entry(300, term: 7, kind)
-            let (copy, before, after) = try Samples.again(entry)
+            let (copy, before, after) = try Samples.roundTrip(entry)
             expectEqual(before, after)
             expectEqual("\(copy)", "\(entry)")
         }
@@ -39,7 +39,7 @@ struct LogEntryBinaryTests {
         ]
 
         for record in records {
-            let (copy, before, after) = try Samples.again(record)
+            let (copy, before, after) = try Samples.roundTrip(record)
             expectEqual(before, after)
             expectEqual("\(copy)", "\(record)")
         }
@@ -47,19 +47,19 @@ struct LogEntryBinaryTests {
 
     @Test func indexesAndTermsNearTheLimit_areRejected() {
         for index: LogIndex in [0, 1 << 62, .max] {
-            let bytes = DurableRecord.entry(Self.entry(index)).binaryForm
-            #expect(throws: FormatError.self) { try DurableRecord(binaryForm: bytes) }
+            let bytes = DurableRecord.entry(Self.entry(index)).binaryEncoding
+            #expect(throws: FormatError.self) { try DurableRecord(binaryEncoding: bytes) }
         }
-        let bytes = DurableRecord.vote(term: .max, votedFor: nil).binaryForm
-        #expect(throws: FormatError.self) { try DurableRecord(binaryForm: bytes) }
+        let bytes = DurableRecord.vote(term: .max, votedFor: nil).binaryEncoding
+        #expect(throws: FormatError.self) { try DurableRecord(binaryEncoding: bytes) }
     }
 
     @Test func brokenRecords_throwAndNeverTrap() throws {
         var mutator = Mutator(seed: 11, alphabet: Array(0...255))
-        let records = Self.kinds.map { DurableRecord.entry(Self.entry(2, $0)).binaryForm }
+        let records = Self.kinds.map { DurableRecord.entry(Self.entry(2, $0)).binaryEncoding }
         for round in 0..<20_000 {
             var builder = try DurableStateBuilder()
-            try? builder.add(DurableRecord.entry(Self.entry(1)).binaryForm)
+            try? builder.add(DurableRecord.entry(Self.entry(1)).binaryEncoding)
             try? builder.add(mutator.mutate(records[round % records.count]))
             _ = try? builder.finish()
         }

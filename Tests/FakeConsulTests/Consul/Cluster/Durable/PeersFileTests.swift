@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -90,10 +90,10 @@ struct PeersFileTests {
 
     @Test func recover_isRejected_withoutRaftData() throws {
         let world = try TestWorld(servers: 3, clients: 1)
-        expectEqual(world.refusal(.recover("c1")), "recover: only works on servers, not on c1")
+        expectEqual(world.errorMessage(.recover("c1")), "recover: only works on servers, not on c1")
         try world.inject(.crash(["s2", "s3"]))
         try world.inject(.restart("s1", wipingData: true))
-        expectEqual(world.refusal(.recover("s1")), "s1 cannot be recovered: it has no Raft data")
+        expectEqual(world.errorMessage(.recover("s1")), "s1 cannot be recovered: it has no Raft data")
     }
 
     @Test(arguments: [

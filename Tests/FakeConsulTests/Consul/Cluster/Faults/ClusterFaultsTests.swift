@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -45,7 +45,7 @@ struct ClusterFaultsTests {
     /// Each datacenter has a node s1, but only one agent has that name.
     @Test func name_isOneAgent_amongSeveralDatacenters() throws {
         let world = try TestWorld(datacenters: "dc1=1,dc2=1")
-        _ = world.ask(agent: "s1.dc2", "GET", "/v1/status/leader")
+        _ = world.sendImmediately(agent: "s1.dc2", "GET", "/v1/status/leader")
         let asked = { world.world.journalReader.count(JournalMatch(RequestMatch(agent: $0))) }
         expectEqual(asked("s1"), 0)
         expectEqual(asked("s1.dc2"), 1)
@@ -102,7 +102,7 @@ struct ClusterFaultsTests {
         world.advance(by: .seconds(15))
         world.undo(pause)
         world.advance(by: .seconds(1))
-        expectEqual(world.answer(to: beat)?.status, .ok)
+        expectEqual(world.takeResponse(to: beat)?.status, .ok)
         expectEqual(world["c1"].local.state.check("web")?.status, .passing)
     }
 
@@ -111,10 +111,10 @@ struct ClusterFaultsTests {
         expectEqual(process("s2"), .frozen)
 
         let request = world.submit("GET", "/v1/status/leader", at: "s2")
-        expectNil(world.answer(to: request))
+        expectNil(world.takeResponse(to: request))
 
         world.undo(pause)
-        expect(world.wait { world.answer(to: request) != nil })
+        expect(world.wait { world.takeResponse(to: request) != nil })
 
         try world.inject(.pause("s2"))
         try world.inject(.resume("s2"))
@@ -206,8 +206,8 @@ struct ClusterFaultsTests {
         let candidate = world.follower
         try expectEqual(world.cluster.forceElection(of: .named(candidate.name)), [candidate.name])
         expect(world.wait(.seconds(5)) { world.leader === candidate })
-        #expect(throws: FaultRefusal.self) { try world.cluster.forceElection(of: .leader) }
-        #expect(throws: FaultRefusal.self) { try world.cluster.forceElection(of: "c1") }
+        #expect(throws: FaultError.self) { try world.cluster.forceElection(of: .leader) }
+        #expect(throws: FaultError.self) { try world.cluster.forceElection(of: "c1") }
     }
 
     // MARK: Errors
@@ -216,13 +216,13 @@ struct ClusterFaultsTests {
         try world.inject(.crash("s3"))
         let before = world.cluster.state
         let stream = world.cluster.random.faults
-        expectEqual(world.refusal(.crash("s9"))?.contains("the agents are s1"), true)
-        expectEqual(world.refusal(.crash("s1"), for: .seconds(-1)), "for: must be above zero, not -1s")
-        expectEqual(world.refusal(.pause("s3")), "s3 cannot pause: it is not running")
-        expectEqual(world.refusal(.resume("s1")), "nothing to resume: s1 is not paused")
-        expectEqual(world.refusal(.resume(["s1", "s2"])), "nothing to resume: s1, s2 are not paused")
-        expectEqual(world.refusal(.partition([["s1"], [.servers]])), "groups: s1 is in two groups")
-        expect(world.refusal(.partition([[.follower], ["s9"]])) != nil)
+        expectEqual(world.errorMessage(.crash("s9"))?.contains("the agents are s1"), true)
+        expectEqual(world.errorMessage(.crash("s1"), for: .seconds(-1)), "for: must be above zero, not -1s")
+        expectEqual(world.errorMessage(.pause("s3")), "s3 cannot pause: it is not running")
+        expectEqual(world.errorMessage(.resume("s1")), "nothing to resume: s1 is not paused")
+        expectEqual(world.errorMessage(.resume(["s1", "s2"])), "nothing to resume: s1, s2 are not paused")
+        expectEqual(world.errorMessage(.partition([["s1"], [.servers]])), "groups: s1 is in two groups")
+        expect(world.errorMessage(.partition([[.follower], ["s9"]])) != nil)
         expectEqual(world.cluster.state, before)
 
         var a = stream

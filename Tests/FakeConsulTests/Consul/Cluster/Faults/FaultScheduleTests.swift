@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -46,7 +46,7 @@ struct FaultScheduleTests {
         for _ in 0..<60 {
             let lifetime: Duration? = random.chance(Ratio(1, in: 2)) ? nil : random.duration(upTo: .seconds(20))
             let fault = try Self.fault(&random)
-            if let id = try? world.inject(fault, for: fault.isMomentary ? nil : lifetime) {
+            if let id = try? world.inject(fault, for: fault.isInstantaneous ? nil : lifetime) {
                 injected.append(id)
             }
             if random.chance(Ratio(1, in: 4)), let id = random.pick(from: injected) {
@@ -65,7 +65,7 @@ struct FaultScheduleTests {
         let state = world.cluster.state
         expect(state.faults.isEmpty)
         expect(state.links.isEmpty)
-        expect(world.cluster.agents.allSatisfy { $0.faults == AgentFaults() && $0.wrongClock == nil })
+        expect(world.cluster.agents.allSatisfy { $0.faults == AgentFaults() && $0.skewedClock == nil })
         expect(world.cluster.serverAgents.allSatisfy { $0.server?.raft.diskFailure == nil })
         expect(state.agents.allSatisfy { $0.process == .running })
     }

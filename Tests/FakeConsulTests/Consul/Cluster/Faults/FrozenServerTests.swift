@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -42,7 +42,7 @@ struct FrozenServerTests {
         let read = world.submit("GET", "/v1/status/leader", at: leader.name)
         world.advance(by: .seconds(3))
         expect(!leader.isLeader)
-        expectEqual(world.answer(to: read)?.text.hasPrefix(#""""#), true)
+        expectEqual(world.takeResponse(to: read)?.text.hasPrefix(#""""#), true)
     }
 
     @Test func leader_staysTheLeader_afterAShortFreeze() throws {
@@ -76,7 +76,7 @@ struct FrozenServerTests {
         let info = try require(world.send("GET", "/v1/session/info/\(id)?stale", at: "c1"))
         expectEqual(info.status, 200)
 
-        return (!info.text.contains(id), world.answer(to: write)?.text ?? "")
+        return (!info.text.contains(id), world.takeResponse(to: write)?.text ?? "")
     }
 
     /// Real servers lost the session in 4 of 16 runs, and responded with "leadership lost" in 0 of 15.
@@ -149,6 +149,6 @@ struct FrozenServerTests {
         try world.inject(.pause("c1"), for: .seconds(3))
         let read = world.submit("GET", "/v1/agent/checks", at: "c1")
         world.advance(by: .seconds(4))
-        expectEqual(world.answer(to: read)?.text.contains("TTL expired"), true)
+        expectEqual(world.takeResponse(to: read)?.text.contains("TTL expired"), true)
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -219,8 +219,8 @@ struct GracefulRestartTests {
     }
 
     @Test func lifetime_isRejected() throws {
-        let refusal = try TestWorld().refusal(.restart(.all, graceful: true), for: .seconds(5))
-        expectEqual(refusal, "for: cannot be used with restart: set the downtime with down")
+        let expectedError = try TestWorld().errorMessage(.restart(.all, graceful: true), for: .seconds(5))
+        expectEqual(expectedError, "for: cannot be used with restart: set the downtime with down")
     }
 
     // MARK: Starting empty
@@ -242,7 +242,7 @@ struct GracefulRestartTests {
         world.advance(by: .seconds(19))
         expect(world.isWaiting(query))
 
-        let response = try require(world.answer(to: query, within: .seconds(3))?.response)
+        let response = try require(world.takeResponse(to: query, within: .seconds(3))?.response)
         expectEqual(response.text, "new")
         try expectLessThan(require(response.headers[.consulIndex].flatMap { Int($0) }), old)
     }

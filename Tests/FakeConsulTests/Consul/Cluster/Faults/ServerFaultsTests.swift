@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -60,7 +60,7 @@ struct ServerFaultsTests {
 
     @Test func clockSkew_changesTheDateHeader_untilUndone() throws {
         func date(_ name: String) -> String? {
-            world.answer(to: world.submit("GET", "/v1/agent/services", at: name))?.headers[.date]
+            world.takeResponse(to: world.submit("GET", "/v1/agent/services", at: name))?.headers[.date]
         }
 
         expectNil(date("s1"))
@@ -110,10 +110,10 @@ struct ServerFaultsTests {
     @Test func leaderWithAFullDisk_failsTheWrite_andStepsDown() throws {
         let old = try require(world.leader)
         try world.inject(.fillDisk(.leader))
-        let answer = world.send("PUT", "/v1/kv/a", "1", at: old.name)
-        expectEqual(answer?.status, 500)
+        let response = world.send("PUT", "/v1/kv/a", "1", at: old.name)
+        expectEqual(response?.status, 500)
         expectEqual(
-            answer?.text,
+            response?.text,
             "raft apply failed: write /consul/data/raft/raft.db: no space left on device"
         )
         expect(world.wait { world.leader != nil && world.leader !== old })
@@ -124,9 +124,9 @@ struct ServerFaultsTests {
         let fill = try world.inject(.fillDisk(.followers))
         let write = world.submit("PUT", "/v1/kv/a", "1", at: leaderName)
         world.advance(by: .seconds(3))
-        expectNil(world.answer(to: write))
+        expectNil(world.takeResponse(to: write))
         world.undo(fill)
-        expect(world.wait(.seconds(30)) { world.answer(to: write) != nil })
+        expect(world.wait(.seconds(30)) { world.takeResponse(to: write) != nil })
     }
 
     /// Raft writes an entry on the leader first, and then on the followers.
@@ -150,7 +150,7 @@ struct ServerFaultsTests {
 
         world.advance(by: .seconds(8))
         // All queued entries are written in one batch.
-        expect(writes.allSatisfy { world.answer(to: $0) != nil })
+        expect(writes.allSatisfy { world.takeResponse(to: $0) != nil })
 
         world.advance(by: .seconds(60))
         expect(world.leader === leader)
@@ -167,11 +167,11 @@ struct ServerFaultsTests {
         let second = world.send("PUT", "/v1/kv/second", "1", at: leader)
         expectEqual(second?.status, 500)
         expectEqual(second?.text, "raft apply failed: timed out enqueuing operation")
-        expectNil(world.answer(to: first))
+        expectNil(world.takeResponse(to: first))
         expectEqual(leaderName, leader)
 
         world.undo(slow)
-        expect(world.wait { world.answer(to: first) != nil })
+        expect(world.wait { world.takeResponse(to: first) != nil })
         expectEqual(world.value(of: "first", at: leader), "1")
         expectNil(world.value(of: "second", at: leader))
     }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -42,8 +42,8 @@ struct ClusterGossipTests {
         expectEqual(harness.cluster.wanMembers(seenBy: harness["s2"])?.count, 3)
         expectNil(harness.cluster.wanMembers(seenBy: harness["c1"]))
 
-        let answer = try require(harness.send("GET", "/v1/agent/members?wan=1", at: "c1"))
-        expectEqual(answer.text, "null")
+        let response = try require(harness.send("GET", "/v1/agent/members?wan=1", at: "c1"))
+        expectEqual(response.text, "null")
     }
 
     @Test func deadClient_failsInTheCatalog_andComesBack() throws {
@@ -166,7 +166,7 @@ struct ClusterGossipTests {
         expectGreaterThan(gone, .milliseconds(200))
         expectLessThan(gone, .milliseconds(800))
 
-        let (response, at) = try require(harness.answer(to: id, within: .seconds(60)))
+        let (response, at) = try require(harness.takeResponse(to: id, within: .seconds(60)))
         expectEqual(response.status, .ok)
         expectGreaterThan(at - start, .milliseconds(3_300))
         expectLessThan(at - start, .milliseconds(3_800))
@@ -188,8 +188,8 @@ struct ClusterGossipTests {
         )
         expectLessThan(elected, .seconds(1))
 
-        let answer = try require(harness.answer(to: id, within: .seconds(60)))
-        expectEqual(answer.response.status.code, 200)
+        let response = try require(harness.takeResponse(to: id, within: .seconds(60)))
+        expectEqual(response.response.status.code, 200)
 
         let took = harness.now - start
         expectGreaterThan(took, .milliseconds(12_600))
@@ -285,9 +285,9 @@ struct ClusterGossipTests {
         let harness = try settled()
         expectNil(harness.cluster.gossip.nextDeadline)
         harness.advance(by: .seconds(130))
-        let autopilot: AutopilotRounds = try require(harness.leader?.server?.leadership?.duty())
-        expectNil(autopilot.checking)
-        expectNil(autopilot.deciding)
+        let autopilot: AutopilotRoutine = try require(harness.leader?.server?.leadership?.routine())
+        expectNil(autopilot.nextHealthCheck)
+        expectNil(autopilot.nextReconciliation)
     }
 
     @Test func agent_countsItsPeers() throws {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -24,14 +24,14 @@ struct JoinTests {
         let port = String(world.world.cluster.agents[0].identity.serfLANPort)
         let address = address.replacing("SERF", with: port)
         let failure = failure.replacing("SERF", with: port)
-        let answer = world.text("PUT", "/v1/agent/join/\(address)")
+        let response = world.text("PUT", "/v1/agent/join/\(address)")
 
         if failure.isEmpty {
-            expectEqual(answer.status, 200)
-            expect(answer.text.isEmpty)
+            expectEqual(response.status, 200)
+            expect(response.text.isEmpty)
         } else {
-            expectEqual(answer.status, 500)
-            expectEqual(answer.text, Self.multi + failure + "\n\n")
+            expectEqual(response.status, 500)
+            expectEqual(response.text, Self.multi + failure + "\n\n")
         }
     }
 
@@ -56,8 +56,8 @@ struct JoinTests {
         let world = try TestWorld(servers: 3, clients: 1, json: #"{"retry_join":["other"]}"#)
         world.advance(by: .seconds(5))
         let lines = Self.lines(world.world.cluster)
-        let words = "[INFO]  agent: Join cluster completed. Synced with initial agents: cluster=LAN num_agents=3"
-        expect(lines.contains { $0.hasSuffix(words) }, "\(lines)")
+        let message = "[INFO]  agent: Join cluster completed. Synced with initial agents: cluster=LAN num_agents=3"
+        expect(lines.contains { $0.hasSuffix(message) }, "\(lines)")
     }
 
     /// An agent outside of the allowed networks still finds the others, but they ignore it.
@@ -70,8 +70,8 @@ struct JoinTests {
 
         world.advance(by: .seconds(60))
         let cluster = world.cluster
-        let words = "memberlist: Rejected node c1 (127.0.0.4): 127.0.0.4 is not allowed"
+        let message = "memberlist: Rejected node c1 (127.0.0.4): 127.0.0.4 is not allowed"
         expectEqual(cluster.agents.map { cluster.members(seenBy: $0).count }, [3, 3, 3, 4])
-        expect(cluster.agents[0].log.entries(from: 0).contains { $0.text.contains(words) })
+        expect(cluster.agents[0].log.entries(from: 0).contains { $0.text.contains(message) })
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -24,10 +24,10 @@ struct KnownMembersTests {
 
             world.onEffect = { [unowned self] effect in
                 switch effect {
-                case .meet(let number, _, let address, _):
+                case .connectToProcess(let number, _, let address, _):
                     contacts.append(address)
                     world.world.report(
-                        .reported(
+                        .effectCompleted(
                             number,
                             "dial tcp \(address): connect: connection refused"
                         )

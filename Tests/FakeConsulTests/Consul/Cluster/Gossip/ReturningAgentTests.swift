@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -36,8 +36,8 @@ struct ReturningAgentTests {
 
         /// The tag of the healthy instance; empty if there is none.
         var healthy: String {
-            let answer = world.send("GET", "/v1/health/service/web?passing", at: "c2")?.text ?? ""
-            return ["old", "new"].first { answer.contains("\"\($0)\"") } ?? ""
+            let response = world.send("GET", "/v1/health/service/web?passing", at: "c2")?.text ?? ""
+            return ["old", "new"].first { response.contains("\"\($0)\"") } ?? ""
         }
 
         /// Returns how long it takes until the healthy instance is the wanted one, to a tenth of a second.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -40,7 +40,7 @@ struct RateLimitRetryTests {
         }
 
         for _ in 0..<20 {
-            expectEqual(world.askDNS("consul.service.consul", at: "c1")?.code, .noError)
+            expectEqual(world.queryDNS("consul.service.consul", at: "c1")?.code, .noError)
         }
 
         expectGreaterThan(world.now - start, .seconds(19))
@@ -48,9 +48,9 @@ struct RateLimitRetryTests {
 
     @Test func read_failsAfterTheHoldTimeout_whenTheLimitNeverAllowsIt() throws {
         let world = try cluster(#""read_rate":0"#)
-        let answer = try require(world.send("GET", "/v1/kv/a", at: "c1"))
-        expectEqual(answer.status, 429)
-        expect(answer.seconds, isIn: 7.0...21.1, "\(answer.seconds)")
+        let response = try require(world.send("GET", "/v1/kv/a", at: "c1"))
+        expectEqual(response.status, 429)
+        expect(response.seconds, isIn: 7.0...21.1, "\(response.seconds)")
     }
 
     /// A real cluster accepted 8 writes a second, and rejected 1.2 to 1.6% of them and 3% of the renewals.
@@ -143,7 +143,7 @@ struct RateLimitRetryTests {
 
         world.advance(by: .seconds(2))
         expectEqual(world.value(of: "a", at: leader.name), nil)
-        expectEqual(world.answer(to: id, within: .seconds(2))?.response.status, .ok)
+        expectEqual(world.takeResponse(to: id, within: .seconds(2))?.response.status, .ok)
     }
 
     @Test func clientAgent_reachesItsServerAgain_afterItWasKilledBeforeARetry() throws {
@@ -164,15 +164,15 @@ struct RateLimitRetryTests {
         try world.inject(.crash("s1"))
         try world.inject(.crash("s2"))
         world.advance(by: .seconds(30))
-        let answer = try require(world.send("PUT", "/v1/kv/a", at: "s3"))
-        expectEqual(answer.text, "No cluster leader")
-        expectAtMost(answer.after, .milliseconds(1))
+        let response = try require(world.send("PUT", "/v1/kv/a", at: "s3"))
+        expectEqual(response.text, "No cluster leader")
+        expectAtMost(response.after, .milliseconds(1))
     }
 
     /// A server checks its own limit before it forwards a call, and only a client agent retries that error.
     @Test func write_failsImmediately_atAFollowerThatExceedsItsOwnLimit() throws {
         let world = try cluster(#""write_rate":2"#)
         let ids = (0..<21).map { _ in world.submit("PUT", "/v1/kv/a", at: world.follower.name) }
-        expectEqual(ids.last.flatMap { world.answer(to: $0) }?.status, .tooManyRequests)
+        expectEqual(ids.last.flatMap { world.takeResponse(to: $0) }?.status, .tooManyRequests)
     }
 }

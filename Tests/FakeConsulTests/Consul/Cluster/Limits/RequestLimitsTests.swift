@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -100,7 +100,7 @@ struct RequestLimitsTests {
         for (method, target, name) in names {
             _ = world.send(method, target, body: method == "PUT" ? Array("{}".utf8) : [])
             let last = world.world.cluster.agents[0].log.entries(from: 0).last {
-                $0.line.part.hasSuffix("rate-limit")
+                $0.line.module.hasSuffix("rate-limit")
             }
             expectEqual(last?.line.values.first?.text, name)
         }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -39,7 +39,7 @@ struct TokenBucketTests {
     /// A clock that goes back takes nothing away, and gives nothing.
     @Test func earlierTime_givesNothing() {
         var bucket = TokenBucket(rate: .perSecond(1), burst: 1)
-        let answers = passes(&bucket, at: [.zero, .seconds(-10)])
-        expectEqual(answers, [true, false])
+        let responses = passes(&bucket, at: [.zero, .seconds(-10)])
+        expectEqual(responses, [true, false])
     }
 }

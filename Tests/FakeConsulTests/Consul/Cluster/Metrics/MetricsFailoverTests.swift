@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -87,7 +87,7 @@ struct MetricsFailoverTests {
 
         // A client agent's calls fail.
         let client = lab.clients.lowerBound
-        _ = lab.ask("GET", "/v1/kv/a", at: client)
+        _ = lab.request("GET", "/v1/kv/a", at: client)
         let failed = lab.scrape(client).values
             .filter { $0.key.hasPrefix("consul_client_rpc_failed") }
             .map(\.value)
@@ -121,7 +121,7 @@ struct MetricsFailoverTests {
 
         expectLessThan(contact(), 100)
         lab.act { cluster in
-            cluster.links.usual.latency = .milliseconds(150)
+            cluster.links.defaultQuality.latency = .milliseconds(150)
             cluster.topologyChanged()
         }
 
@@ -132,8 +132,8 @@ struct MetricsFailoverTests {
     @Test func sameSeed_sameMetrics() {
         func text() -> String {
             let lab = settled()
-            _ = lab.ask("PUT", "/v1/kv/a", "x", at: 0)
-            return lab.ask("GET", "/v1/agent/metrics?format=prometheus", at: 0).text
+            _ = lab.request("PUT", "/v1/kv/a", "x", at: 0)
+            return lab.request("GET", "/v1/agent/metrics?format=prometheus", at: 0).text
         }
 
         let first = text()

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -17,9 +17,9 @@ struct MetricsFamiliesTests {
         var all: [String: Recorded] = [:]
         let lines = SourceFile.text(at: "fixtures/facts/metrics.txt").split(separator: "\n")
         for line in lines where !line.hasPrefix("#") {
-            let words = line.split(separator: " ").map(String.init)
-            let labels = words.count > 3 ? words[3].split(separator: ",").map(String.init) : []
-            all[words[0]] = Recorded(type: words[1], agents: words[2], labels: Set(labels))
+            let message = line.split(separator: " ").map(String.init)
+            let labels = message.count > 3 ? message[3].split(separator: ",").map(String.init) : []
+            all[message[0]] = Recorded(type: message[1], agents: message[2], labels: Set(labels))
         }
 
         return all
@@ -32,12 +32,12 @@ struct MetricsFamiliesTests {
                 "agent/services", "catalog/nodes", "catalog/services", "health/service/web", "kv/a", "session/list",
                 "status/leader",
             ] {
-                _ = lab.ask("GET", "/v1/" + path, at: agent)
+                _ = lab.request("GET", "/v1/" + path, at: agent)
             }
 
-            _ = lab.ask("PUT", "/v1/kv/a", "x", at: agent)
-            _ = lab.ask("PUT", "/v1/session/create", "{}", at: agent)
-            _ = lab.ask("PUT", "/v1/txn", #"[{"KV": {"Verb": "get", "Key": "a"}}]"#, at: agent)
+            _ = lab.request("PUT", "/v1/kv/a", "x", at: agent)
+            _ = lab.request("PUT", "/v1/session/create", "{}", at: agent)
+            _ = lab.request("PUT", "/v1/txn", #"[{"KV": {"Verb": "get", "Key": "a"}}]"#, at: agent)
         }
     }
 

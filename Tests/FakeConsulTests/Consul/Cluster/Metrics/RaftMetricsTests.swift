@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -13,9 +13,9 @@ struct RaftMetricsTests {
             .split(separator: "\n")
             .filter { !$0.hasPrefix("#") }
             .compactMap { line in
-                let words = line.split(separator: " ").map(String.init)
-                guard words[2].split(separator: ",").contains(Substring(release)) else { return nil }
-                return ([words[0], words[1]] + words.dropFirst(3)).joined(separator: " ")
+                let message = line.split(separator: " ").map(String.init)
+                guard message[2].split(separator: ",").contains(Substring(release)) else { return nil }
+                return ([message[0], message[1]] + message.dropFirst(3)).joined(separator: " ")
             }
     }
 
@@ -64,7 +64,7 @@ struct RaftMetricsTests {
 
         let before = count("wal_log_entries_written")
         for number in 0..<10 {
-            _ = lab.ask("PUT", "/v1/kv/\(number)", "x", at: 0)
+            _ = lab.request("PUT", "/v1/kv/\(number)", "x", at: 0)
         }
 
         let written = count("wal_log_entries_written")
@@ -113,9 +113,9 @@ struct UnreadableMetricsTests {
     @Test(arguments: ["1.16", "1.22"], [0, 2, 7, 9])
     func metricsOfANewServer_fail_untilItLeads(_ release: String, _ second: Int) throws {
         let world = try server(release, at: second)
-        let answer = world.send("GET", "/v1/agent/metrics")
-        expectEqual(answer.status, .internalServerError)
-        expectEqual(String(decoding: answer.body, as: UTF8.self), "json: unsupported value: NaN")
+        let response = world.send("GET", "/v1/agent/metrics")
+        expectEqual(response.status, .internalServerError)
+        expectEqual(String(decoding: response.body, as: UTF8.self), "json: unsupported value: NaN")
 
         let other = try server(release, at: second)
         let elected = wait(other) { other.scrape["consul_mesh_active_root_ca_expiry"]?.isNaN == false }
@@ -132,7 +132,7 @@ struct UnreadableMetricsTests {
         // The stream begins, and ends without data.
         let stream = world.submit("GET", "/v1/agent/metrics/stream")
         expectEqual(waitForMetrics(world), .seconds(20 - second))
-        expectNil(world.pieces[stream])
+        expectNil(world.chunks[stream])
     }
 
     @Test(arguments: ["1.16", "1.22"], 0..<10)
@@ -148,12 +148,12 @@ struct UnreadableMetricsTests {
         lab.run(for: .seconds(30))
         lab.run(until: Metrics.start(of: Metrics.number(of: lab.now) + 1) + .seconds(4))
         let old = try require(lab.leader)
-        lab.act { $0.tell($0.agents[old]) { _ = try? $0.transferLeadership(to: nil) } }
+        lab.act { $0.withRaft($0.agents[old]) { _ = try? $0.transferLeadership(to: nil) } }
         lab.run(for: .seconds(2))
         expectNotEqual(lab.leader, old)
 
         func status() -> Int {
-            lab.ask("GET", "/v1/agent/metrics", at: old).status
+            lab.request("GET", "/v1/agent/metrics", at: old).status
         }
 
         expectEqual(status(), 200)

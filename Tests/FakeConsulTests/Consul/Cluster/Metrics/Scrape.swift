@@ -19,13 +19,13 @@ struct Scrape {
     init(_ text: String) {
         var last = ""
         for line in text.split(separator: "\n") {
-            let words = line.split(separator: " ")
+            let message = line.split(separator: " ")
             if line.hasPrefix("# TYPE ") {
-                last = String(words[2])
-                families[last] = Family(type: String(words[3]))
+                last = String(message[2])
+                families[last] = Family(type: String(message[3]))
             }
 
-            guard !line.hasPrefix("#"), let value = words.last else { continue }
+            guard !line.hasPrefix("#"), let value = message.last else { continue }
 
             let series = String(line.dropLast(value.count + 1))
             let number = Double(value) ?? .nan
@@ -54,7 +54,7 @@ extension ClusterLab {
     static let telemetry = #""telemetry": {"prometheus_retention_time": "1h", "disable_hostname": true}"#
 
     func scrape(_ agent: Int) -> Scrape {
-        Scrape(ask("GET", "/v1/agent/metrics?format=prometheus", at: agent).text)
+        Scrape(request("GET", "/v1/agent/metrics?format=prometheus", at: agent).text)
     }
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -38,9 +38,9 @@ struct RPCNetworkTests {
     /// Calls the target, which responds immediately.
     private func call(timeout: Duration = .zero) {
         let id = RequestID(slot: RequestID.internalSlot, serial: 1)
-        let caller = Caller.itself(source, id: id, purpose: "test", at: machines.now)
-        network.call(target, from: source, for: caller, timeout: timeout) { answer in
-            answer(.success(.init(.empty, facts: nil)))
+        let caller = Caller.internalCaller(source, id: id, purpose: "test", at: machines.now)
+        network.call(target, from: source, for: caller, timeout: timeout) { response in
+            response(.success(.init(.empty, readInfo: nil)))
         } complete: { [outcomes] outcome in
             switch outcome {
             case .success: outcomes.texts.append("answer")

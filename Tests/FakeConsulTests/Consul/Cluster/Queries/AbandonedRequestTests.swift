@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -28,7 +28,7 @@ struct AbandonedRequestTests {
         let id = world.submit("GET", "/v1/\(target)index=999999&wait=12s", at: "c1")
         world.advance(by: .milliseconds(200))
         expect(!world.change { $0.clientHungUp(id) })
-        expectEqual(world.cluster.parked.memberCount, 0)
+        expectEqual(world.cluster.parked.waiterCount, 0)
     }
 
     @Test func writeThatWaitsForARetry_stillTakesEffect() throws {

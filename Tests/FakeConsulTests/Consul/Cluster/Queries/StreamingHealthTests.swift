@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -33,10 +33,10 @@ struct StreamingHealthTests {
         try require(world[agent].streamConnections.streams.first).server
     }
 
-    private func result(of id: RequestID, in world: TestWorld, within limit: Duration) throws -> Answer {
+    private func result(of id: RequestID, in world: TestWorld, within limit: Duration) throws -> TimedResponse {
         let start = world.now
-        let (response, time) = try require(world.answer(to: id, within: limit))
-        return Answer(response, after: time - start)
+        let (response, time) = try require(world.takeResponse(to: id, within: limit))
+        return TimedResponse(response, after: time - start)
     }
 
     @Test func watcher_gets503Immediately_whenItsServerIsKilled() throws {
@@ -53,7 +53,7 @@ struct StreamingHealthTests {
         let index = try require(world.send("GET", path + "?cached", at: "c1")?.header("X-Consul-Index"))
         let next = world.submit("GET", "\(path)?index=\(index)", at: "c1")
         try register("web-2", in: world, at: try streamServer(world).name)
-        expectEqual(world.answer(to: next)?.text.contains("web-2"), true)
+        expectEqual(world.takeResponse(to: next)?.text.contains("web-2"), true)
     }
 
     @Test func watcher_endsAfterItsWait_whenAnotherServerIsKilled() throws {
@@ -61,9 +61,9 @@ struct StreamingHealthTests {
         let id = watch(world, "wait=40s")
         let server = try streamServer(world)
         world.cluster.crash(try require(world.cluster.serverAgents.first { $0 !== server }))
-        let answer = try result(of: id, in: world, within: .seconds(60))
-        expectEqual(answer.status, 200)
-        expectEqual(answer.after, .seconds(39))
+        let response = try result(of: id, in: world, within: .seconds(60))
+        expectEqual(response.status, 200)
+        expectEqual(response.after, .seconds(39))
     }
 
     @Test(arguments: [false, true])
@@ -77,19 +77,19 @@ struct StreamingHealthTests {
             world.cluster.terminate(server)
         }
 
-        let answer = try result(of: id, in: world, within: .seconds(30))
-        expectEqual(answer.status, 500)
-        expectEqual(answer.text, "subscription closed by server, server is shutting down")
+        let response = try result(of: id, in: world, within: .seconds(30))
+        expectEqual(response.status, 500)
+        expectEqual(response.text, "subscription closed by server, server is shutting down")
     }
 
     @Test func watcher_gets503AfterTheKeepAliveTimeout_whenItsServerIsFrozen() throws {
         let world = try cluster()
         let id = watch(world)
         world.cluster.freeze(try streamServer(world))
-        let answer = try result(of: id, in: world, within: .seconds(60))
-        expectEqual(answer.status, 503)
-        expectEqual(answer.text, "keepalive ping failed to receive ACK within timeout")
-        expect(answer.seconds, isIn: 38.9...39.1, "\(answer.seconds)")
+        let response = try result(of: id, in: world, within: .seconds(60))
+        expectEqual(response.status, 503)
+        expectEqual(response.text, "keepalive ping failed to receive ACK within timeout")
+        expect(response.seconds, isIn: 38.9...39.1, "\(response.seconds)")
     }
 
     @Test func watcher_getsTheChange_whenAShortPartitionEnds() throws {
@@ -120,10 +120,10 @@ struct StreamingHealthTests {
 
         var errors: [String] = []
         for _ in 0..<4 {
-            let answer = try require(world.send("GET", path + "?index=999999", at: "c1"))
-            expectEqual(answer.status, 503)
-            expect(answer.seconds, isIn: 9.6...16, "\(answer.seconds)")
-            errors.append(answer.text)
+            let response = try require(world.send("GET", path + "?index=999999", at: "c1"))
+            expectEqual(response.status, 503)
+            expect(response.seconds, isIn: 9.6...16, "\(response.seconds)")
+            errors.append(response.text)
         }
 
         let refused = #"connection error: desc = "transport: Error while dialing: dial tcp "#
@@ -211,8 +211,8 @@ struct StreamingHealthTests {
     // MARK: Tokens
 
     @Test func unknownToken_getsAnEmptyList_untilTheAgentHasTriedFiveTimes() throws {
-        let world = try TestWorld(json: ACLBearer.configuration(defaultPolicy: "deny"))
-        let headers = [("X-Consul-Token", ACLBearer.unknownSecret)]
+        let world = try TestWorld(json: ACLTestToken.configuration(defaultPolicy: "deny"))
+        let headers = [("X-Consul-Token", ACLTestToken.unknownSecret)]
         let short = world.submit("GET", path + "?index=1&wait=1s", headers: headers)
         let long = world.submit("GET", path + "?index=1&wait=1m", headers: headers)
         let empty = try result(of: short, in: world, within: .seconds(1))
@@ -227,9 +227,9 @@ struct StreamingHealthTests {
 
     @Test(arguments: [("1.18.2", 200), ("1.19.0", 403)])
     func deletedToken_endsAShortWait_dependingOnTheRelease(release: String, status: Int) throws {
-        let acl = ACLBearer.configuration(defaultPolicy: "deny").dropLast()
+        let acl = ACLTestToken.configuration(defaultPolicy: "deny").dropLast()
         let world = try TestWorld(json: #"\#(acl),"simulation":{"consul_version":"\#(release)"}}"#)
-        let manager = [("X-Consul-Token", ACLBearer.secret)]
+        let manager = [("X-Consul-Token", ACLTestToken.secret)]
         let token = try JSONParser.parse(
             world.send(
                 "PUT",

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -28,7 +28,7 @@ struct UnchangedResultTests {
 
         let late = world.submit("GET", target)
         world.write("/v1/kv/a", "x")
-        expectEqual(world.answer(to: early)?.status, .ok)
+        expectEqual(world.takeResponse(to: early)?.status, .ok)
         expect(world.isWaiting(late))
     }
 
@@ -37,7 +37,7 @@ struct UnchangedResultTests {
         world.write("/v1/config", #"{"Kind":"service-defaults","Name":"web-2"}"#)
         expect(world.isWaiting(id))
         world.write("/v1/config", #"{"Kind":"service-resolver","Name":"web","ConnectTimeout":"9s"}"#)
-        expectEqual(world.answer(to: id)?.status, .ok)
+        expectEqual(world.takeResponse(to: id)?.status, .ok)
     }
 
     @Test(arguments: ["health/service/proxy", "catalog/service/proxy", "catalog/node-services/n"])
@@ -54,6 +54,6 @@ struct UnchangedResultTests {
         expect(world.isWaiting(id))
 
         world.write("/v1/config", #"{"Kind":"service-defaults","Name":"web","Protocol":"grpc"}"#)
-        expectEqual(world.answer(to: id)?.text.contains("grpc"), true)
+        expectEqual(world.takeResponse(to: id)?.text.contains("grpc"), true)
     }
 }

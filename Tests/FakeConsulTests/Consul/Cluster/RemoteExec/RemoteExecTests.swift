@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -17,7 +17,7 @@ struct RemoteExecTests {
 
     /// Leaves a job as the client does, and returns the orders for its command.
     @discardableResult
-    private func exec(_ job: String, at world: TestWorld? = nil) -> [CommandOrder] {
+    private func exec(_ job: String, at world: TestWorld? = nil) -> [RemoteCommandAction] {
         let world = world ?? self.world
         _ = world.text("PUT", "/v1/kv/_rexec/\(session)/job?acquire=\(session)", job)
         _ = world.text("PUT", "/v1/event/fire/_rexec", #"{"Prefix":"_rexec","Session":"\#(session)"}"#)
@@ -25,8 +25,8 @@ struct RemoteExecTests {
     }
 
     private func value(_ name: String) -> String? {
-        let answer = world.text("GET", "/v1/kv/_rexec/\(session)/node1/\(name)?raw")
-        return answer.status == 200 ? answer.text : nil
+        let response = world.text("GET", "/v1/kv/_rexec/\(session)/node1/\(name)?raw")
+        return response.status == 200 ? response.text : nil
     }
 
     @Test func command_isRun_andItsOutputAndStatusAreStored() throws {
@@ -36,7 +36,7 @@ struct RemoteExecTests {
         let id = try require(world.commands.first?.id)
         world.commandReported(id, .output(Array("up\n".utf8)))
         expectEqual(value("out/00000"), "up\n")
-        expectEqual(world.commands.last?.order, .goOn)
+        expectEqual(world.commands.last?.order, .readMore)
 
         // A silent command still runs.
         world.advance(by: .seconds(2))

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -23,9 +23,9 @@ struct DNSSettingsTests {
         let settings = try settings(#"{"domain": "Test-Domain", "alt_domain": "alt.Example."}"#)
         expectEqual(settings.domain, "test-domain.")
         expectEqual(settings.alternateDomain, "alt.example.")
-        expect(settings.isOwn("web.service.test-domain."))
-        expect(settings.isOwn("x.alt.example."))
-        expect(!settings.isOwn("web.service.consul."))
+        expect(settings.isInZone("web.service.test-domain."))
+        expect(settings.isInZone("x.alt.example."))
+        expect(!settings.isInZone("web.service.consul."))
         try expectEqual(self.settings("{}").alternateDomain, ".")
     }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -31,17 +31,17 @@ struct DNSTextTests {
     }
 
     @Test func name_endsWithADot() {
-        expectEqual(DNSText.complete("a.b"), "a.b.")
-        expectEqual(DNSText.complete("a.b."), "a.b.")
-        expectEqual(DNSText.complete(""), ".")
-        expectEqual(DNSText.complete(#"a\."#), #"a\.."#)
+        expectEqual(DNSText.fullyQualified("a.b"), "a.b.")
+        expectEqual(DNSText.fullyQualified("a.b."), "a.b.")
+        expectEqual(DNSText.fullyQualified(""), ".")
+        expectEqual(DNSText.fullyQualified(#"a\."#), #"a\.."#)
     }
 
     @Test func validHostNames_haveNoDotsOrUnderscores() {
-        expect(DNSText.isFit("node-1"))
-        expect(!DNSText.isFit("a.b"))
-        expect(!DNSText.isFit("a_b"))
-        expect(!DNSText.isFit("é"))
+        expect(DNSText.isValidHostName("node-1"))
+        expect(!DNSText.isValidHostName("a.b"))
+        expect(!DNSText.isValidHostName("a_b"))
+        expect(!DNSText.isValidHostName("é"))
     }
 
     @Test(arguments: [

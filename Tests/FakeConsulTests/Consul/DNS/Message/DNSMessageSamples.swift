@@ -5,7 +5,7 @@
 /// Messages of every kind of record.
 enum DNSSamples {
     static func question(_ name: String, _ type: DNSType = .a, id: UInt16 = 0x1234) -> DNSMessage {
-        DNSMessage(id: id, asking: DNSName(name), type)
+        DNSMessage(id: id, querying: DNSName(name), type)
     }
 
     static var everything: DNSMessage {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -15,7 +15,7 @@ struct DNSNameTests {
         expectEqual(name.text, "web.service.consul.")
         expectEqual(name, DNSName("web.service.consul."))
         expectEqual(name.labels, ["web", "service", "consul"])
-        expect(name.isSound)
+        expect(name.isValid)
     }
 
     @Test func root_isALoneDot() {
@@ -40,7 +40,7 @@ struct DNSNameTests {
 
     @Test(arguments: ["a..b", ".a", String(repeating: "x", count: 64) + ".consul"])
     func name_isInvalid_whenALabelIsEmptyOrTooLong(_ text: String) {
-        expect(!DNSName(text).isSound)
+        expect(!DNSName(text).isValid)
     }
 
     @Test func backslashAtTheEnd_isIgnored() {

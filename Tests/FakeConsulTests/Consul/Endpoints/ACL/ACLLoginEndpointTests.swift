@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -23,7 +23,7 @@ struct ACLLoginEndpointTests {
             "ClaimMappings":{"sub":"user","/team/name":"team"},"ListClaimMappings":{"groups":"groups"}}
             """
 
-        return acl.ask(
+        return acl.send(
             "PUT",
             "/v1/acl/auth-method",
             #"{"Name":"jwt","Type":"jwt"\#(more),"Config":\#(config)}"#
@@ -49,7 +49,7 @@ struct ACLLoginEndpointTests {
             }
         }
 
-        return acl.ask("PUT", "/v1/acl/binding-rule", String(decoding: json.bytes, as: UTF8.self))
+        return acl.send("PUT", "/v1/acl/binding-rule", String(decoding: json.bytes, as: UTF8.self))
     }
 
     private func claims(
@@ -64,7 +64,7 @@ struct ACLLoginEndpointTests {
 
     private func login(_ claims: String, meta: String = "{}") -> (status: Int, text: String) {
         let body = #"{"AuthMethod":"jwt","BearerToken":"\#(signer.token(claims))","Meta":\#(meta)}"#
-        return acl.ask("POST", "/v1/acl/login", body, token: "")
+        return acl.send("POST", "/v1/acl/login", body, token: "")
     }
 
     @Test func login_appliesTheBindingRules() throws {
@@ -73,14 +73,14 @@ struct ACLLoginEndpointTests {
         expectEqual(bind("node", "n-${value.user}").status, 200)
         expectEqual(bind("service", "nobody", #"value.user == "Bob""#).status, 200)
 
-        let answer = login(claims(), meta: #"{"b":"2","a":"1"}"#)
-        expectEqual(answer.status, 200, "\(answer.text)")
-        expect(answer.text, contains: #""ServiceName": "ann-red""#)
-        expect(answer.text, contains: #""NodeName": "n-ann""#)
-        expect(!answer.text.contains("nobody"))
-        expect(answer.text, contains: #"token created via login: {\"a\":\"1\",\"b\":\"2\"}"#)
-        expect(answer.text, contains: #""AuthMethod": "jwt""#)
-        expect(answer.text, contains: #""Local": true"#)
+        let response = login(claims(), meta: #"{"b":"2","a":"1"}"#)
+        expectEqual(response.status, 200, "\(response.text)")
+        expect(response.text, contains: #""ServiceName": "ann-red""#)
+        expect(response.text, contains: #""NodeName": "n-ann""#)
+        expect(!response.text.contains("nobody"))
+        expect(response.text, contains: #"token created via login: {\"a\":\"1\",\"b\":\"2\"}"#)
+        expect(response.text, contains: #""AuthMethod": "jwt""#)
+        expect(response.text, contains: #""Local": true"#)
     }
 
     @Test(arguments: [
@@ -100,16 +100,16 @@ struct ACLLoginEndpointTests {
     @Test func login_grantsPoliciesAndTemplates_inNewerReleases() throws {
         let test = try Self(release: "1.22")
         expectEqual(test.makeMethod().status, 200)
-        expectEqual(test.acl.ask("PUT", "/v1/acl/policy", #"{"Name":"red"}"#).status, 200)
+        expectEqual(test.acl.send("PUT", "/v1/acl/policy", #"{"Name":"red"}"#).status, 200)
         expectEqual(test.bind("policy", "${value.team}").status, 200)
         expectEqual(
             test.bind("templated-policy", "builtin/service", variable: "${value.user}").status,
             200
         )
 
-        let answer = test.login(test.claims())
-        expect(answer.text, contains: #""Name": "red""#, "\(answer.text)")
-        expect(answer.text, contains: #""name": "ann""#, "\(answer.text)")
+        let response = test.login(test.claims())
+        expect(response.text, contains: #""Name": "red""#, "\(response.text)")
+        expect(response.text, contains: #""name": "ann""#, "\(response.text)")
     }
 
     @Test func login_isRejected_whenNoRuleMatches() {
@@ -129,16 +129,16 @@ struct ACLLoginEndpointTests {
             "error validating claims: square/go-jose/jwt: validation failed, token is expired (exp)"
         )
         expectEqual(
-            acl.ask("POST", "/v1/acl/login", #"{"AuthMethod":"jwt","BearerToken":"a.b"}"#).text,
+            acl.send("POST", "/v1/acl/login", #"{"AuthMethod":"jwt","BearerToken":"a.b"}"#).text,
             "error parsing token: square/go-jose: compact JWS format must have three parts"
         )
         expect(
-            acl.ask("POST", "/v1/acl/login", #"{"AuthMethod":"none","BearerToken":"x"}"#) == (
+            acl.send("POST", "/v1/acl/login", #"{"AuthMethod":"none","BearerToken":"x"}"#) == (
                 403,
                 "ACL not found: auth method \"none\" not found"
             )
         )
-        expectEqual(acl.ask("POST", "/v1/acl/login", #"{"AuthMethod":"jwt"}"#).text, "missing jwt")
+        expectEqual(acl.send("POST", "/v1/acl/login", #"{"AuthMethod":"jwt"}"#).text, "missing jwt")
     }
 
     @Test func loginToken_isInvalid_afterItsTTLOrLogout() {
@@ -146,21 +146,21 @@ struct ACLLoginEndpointTests {
         _ = bind("service", "web")
         let first = JSONValue.reading(Array(login(claims()).text.utf8))?["SecretID"]?.text ?? ""
         let second = JSONValue.reading(Array(login(claims()).text.utf8))?["SecretID"]?.text ?? ""
-        expectEqual(acl.ask("POST", "/v1/acl/logout", token: first).text, "true\n")
-        expectEqual(acl.ask("GET", "/v1/acl/token/self", token: first).status, 403)
-        expect(acl.ask("POST", "/v1/acl/logout") == (403, "Permission denied: token wasn't created via login"))
+        expectEqual(acl.send("POST", "/v1/acl/logout", token: first).text, "true\n")
+        expectEqual(acl.send("GET", "/v1/acl/token/self", token: first).status, 403)
+        expect(acl.send("POST", "/v1/acl/logout") == (403, "Permission denied: token wasn't created via login"))
 
         acl.world.advance(by: .seconds(122))
-        expectEqual(acl.ask("GET", "/v1/acl/token/self", token: second).status, 403)
+        expectEqual(acl.send("GET", "/v1/acl/token/self", token: second).status, 403)
     }
 
     @Test func deletedMethod_removesItsRulesAndTokens() {
         _ = makeMethod()
         _ = bind("service", "web")
         let secret = JSONValue.reading(Array(login(claims()).text.utf8))?["SecretID"]?.text ?? ""
-        expectEqual(acl.ask("DELETE", "/v1/acl/auth-method/jwt").text, "true\n")
-        expectEqual(acl.ask("GET", "/v1/acl/binding-rules").text, "[]\n")
-        expectEqual(acl.ask("GET", "/v1/acl/token/self", token: secret).status, 403)
+        expectEqual(acl.send("DELETE", "/v1/acl/auth-method/jwt").text, "true\n")
+        expectEqual(acl.send("GET", "/v1/acl/binding-rules").text, "[]\n")
+        expectEqual(acl.send("GET", "/v1/acl/token/self", token: secret).status, 403)
     }
 
     // MARK: Validation
@@ -206,7 +206,7 @@ struct ACLLoginEndpointTests {
         ),
     ])
     func methods_areRejected_withConsulsMessages(body: String, message: String) {
-        expect(acl.ask("PUT", "/v1/acl/auth-method", body) == (500, message))
+        expect(acl.send("PUT", "/v1/acl/auth-method", body) == (500, message))
     }
 
     @Test func rules_areRejected_withConsulsMessages() {
@@ -256,13 +256,13 @@ struct ACLLoginEndpointTests {
         type: String,
         name: String,
         variable: String?,
-        refusal: String
+        message: String
     ) throws {
         let test = try Self(release: "1.22")
         _ = test.makeMethod()
         expectEqual(
             test.bind(type, name, variable: variable).text,
-            "Invalid Binding Rule: invalid BindName or BindVars: " + refusal
+            "Invalid Binding Rule: invalid BindName or BindVars: " + message
         )
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -29,12 +29,12 @@ struct ACLTokenListTests {
 
         for (description, members) in tokens {
             expectEqual(
-                acl.ask("PUT", "/v1/acl/token", #"{"Description":"\#(description)",\#(members)}"#).status,
+                acl.send("PUT", "/v1/acl/token", #"{"Description":"\#(description)",\#(members)}"#).status,
                 200
             )
         }
 
-        let list = try JSONParser.parse(Array(acl.ask("GET", "/v1/acl/tokens?servicename=WEB").text.utf8))
+        let list = try JSONParser.parse(Array(acl.send("GET", "/v1/acl/tokens?servicename=WEB").text.utf8))
         // The built-in tokens count as one without a description.
         let descriptions = list.elements
             .map { $0.text("Description") }

@@ -14,7 +14,7 @@ struct ACLWorld {
     }
 
     /// Sends a request, and returns the response's status and body.
-    func ask(
+    func send(
         _ method: String,
         _ target: String,
         _ body: String = "",
@@ -33,7 +33,7 @@ struct ACLWorld {
         _ body: String = "",
         token: String = ACLWorld.management
     ) -> String {
-        JSONValue.reading(Array(ask(method, target, body, token: token).text.utf8))?[name]?.text ?? ""
+        JSONValue.reading(Array(send(method, target, body, token: token).text.utf8))?[name]?.text ?? ""
     }
 
     /// Creates a token with these rules, and returns its secret.

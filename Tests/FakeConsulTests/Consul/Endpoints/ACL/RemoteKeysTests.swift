@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -44,10 +44,10 @@ struct RemoteKeysTests {
 
     /// Returns the body of the response, without the prefixes that forwarding adds to errors.
     private func send(_ method: String, _ target: String, _ body: String) -> String {
-        let answer = world.send(method, "\(target)?token=\(Self.root)", body, at: "c1")
-        return answer?.status == 200
+        let response = world.send(method, "\(target)?token=\(Self.root)", body, at: "c1")
+        return response?.status == 200
             ? "OK"
-            : answer?.text.replacing("rpc error making call: ", with: "") ?? "no response"
+            : response?.text.replacing("rpc error making call: ", with: "") ?? "no response"
     }
 
     private static let keySetConfig = #""JWKSURL":"\#(keysURL)","BoundAudiences":["consul.io"]"#
@@ -231,7 +231,7 @@ struct RemoteKeysTests {
         world.change { $0.report(.fetched(agent: agent, request, result)) }
 
         for id in ids {
-            expectEqual(world.answer(to: id, within: .seconds(1))?.response.status.code, 200)
+            expectEqual(world.takeResponse(to: id, within: .seconds(1))?.response.status.code, 200)
         }
     }
 

@@ -8,19 +8,19 @@ import Foundation
 final class ACLMatrix {
     let world: TestWorld
     let defaultPolicy: String
-    private var tokens: [(bearer: ACLBearer, secret: String, accessor: String)] = []
+    private var tokens: [(bearer: ACLTestToken, secret: String, accessor: String)] = []
     private var saved: [String: String] = [:]
     private let router = Router(World.routes)
 
     init(defaultPolicy: String) throws {
         self.defaultPolicy = defaultPolicy
-        world = try TestWorld(json: ACLBearer.configuration(defaultPolicy: defaultPolicy))
+        world = try TestWorld(json: ACLTestToken.configuration(defaultPolicy: defaultPolicy))
 
         for step in Self.objects {
             perform(step)
         }
 
-        tokens.append((.management, ACLBearer.secret, ""))
+        tokens.append((.management, ACLTestToken.secret, ""))
         for bearer in bearers {
             tokens.append(try token(for: bearer))
         }
@@ -29,8 +29,8 @@ final class ACLMatrix {
     }
 
     /// With the default policy `allow`, a third of the policies is enough to show what rules restrict.
-    private var bearers: [ACLBearer] {
-        let all = ACLBearer.policies
+    private var bearers: [ACLTestToken] {
+        let all = ACLTestToken.policies
         return defaultPolicy == "deny" ? all : stride(from: 0, to: all.count, by: 3).map { all[$0] }
     }
 
@@ -50,14 +50,14 @@ final class ACLMatrix {
         .instance,
     ]
 
-    private func token(for bearer: ACLBearer) throws -> (ACLBearer, String, String) {
+    private func token(for bearer: ACLTestToken) throws -> (ACLTestToken, String, String) {
         let rules = JSONValue.string(bearer.rules).canonical
-        let asked = #"{"Name": "\#(bearer.name)", "Rules": \#(rules)}"#
-        let policy = send("PUT", "/v1/acl/policy", ACLBearer.secret, asked)
+        let requested = #"{"Name": "\#(bearer.name)", "Rules": \#(rules)}"#
+        let policy = send("PUT", "/v1/acl/policy", ACLTestToken.secret, requested)
         guard policy.status == .ok else { throw Mismatch("\(bearer.name): \(policy.text)") }
 
         let body = #"{"Policies": [{"Name": "\#(bearer.name)"}]}"#
-        let token = try JSONParser.parse(send("PUT", "/v1/acl/token", ACLBearer.secret, body).body)
+        let token = try JSONParser.parse(send("PUT", "/v1/acl/token", ACLTestToken.secret, body).body)
         return (bearer, token.at("/SecretID")?.text ?? "", token.at("/AccessorID")?.text ?? "")
     }
 
@@ -74,9 +74,9 @@ final class ACLMatrix {
     /// Tests a row with every token, and returns the problems.
     func problems(of row: ACLRow) -> [String] {
         var problems: [String] = []
-        func expect(_ who: String, _ secret: String, _ expectation: ACLExpectation) {
+        func expect(_ tokenName: String, _ secret: String, _ expectation: ACLExpectation) {
             // An agent that has left no longer responds.
-            if row.path == "/v1/agent/leave" && !expectation.isRefusal {
+            if row.path == "/v1/agent/leave" && !expectation.isDenial {
                 return
             }
 
@@ -84,13 +84,13 @@ final class ACLMatrix {
                 perform(step)
             }
 
-            let answer = send(row.method, row.path, secret, row.body)
-            if let problem = expectation.problem(with: answer) {
-                problems.append("\(row.method) \(row.path) by \(who), default \(defaultPolicy): \(problem)")
+            let response = send(row.method, row.path, secret, row.body)
+            if let problem = expectation.problem(with: response) {
+                problems.append("\(row.method) \(row.path) by \(tokenName), default \(defaultPolicy): \(problem)")
             }
         }
 
-        expect("an unknown token", ACLBearer.unknownSecret, .ofUnknownToken(row))
+        expect("an unknown token", ACLTestToken.unknownSecret, .ofUnknownToken(row))
         expect("nobody", "", .of(row, .anonymous, accessor: nil, defaultPolicy))
 
         for token in tokens {
@@ -105,9 +105,9 @@ final class ACLMatrix {
     }
 
     private func perform(_ step: ACLStep) {
-        let answer = send(step.method, step.path, ACLBearer.secret, step.body)
+        let response = send(step.method, step.path, ACLTestToken.secret, step.body)
         guard let (name, pointer) = step.saves else { return }
-        saved[name] = (try? JSONParser.parse(answer.body))?.at(pointer)?.text ?? "unsaved"
+        saved[name] = (try? JSONParser.parse(response.body))?.at(pointer)?.text ?? "unsaved"
     }
 
     private func send(
@@ -124,10 +124,10 @@ final class ACLMatrix {
             body: Array(saved.fill(body).utf8)
         )
 
-        let answer = world.answer(to: id, within: .seconds(30))?.0
+        let response = world.takeResponse(to: id, within: .seconds(30))?.0
         world.hangUp(id)
-        guard let answer else { return Response(status: HTTPStatus(504)) }
-        return answer
+        guard let response else { return Response(status: HTTPStatus(504)) }
+        return response
     }
 }
 

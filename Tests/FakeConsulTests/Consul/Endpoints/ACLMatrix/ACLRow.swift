@@ -13,7 +13,7 @@ struct ACLRow: Sendable {
     /// The response to an unknown token, if it is not 403 with `ACL not found`.
     var unknown: (status: Int, text: String)?
     /// The response to a request without a token, if it is a special case.
-    var nobody: (status: Int, text: String)?
+    var anonymous: (status: Int, text: String)?
 
     init(
         _ method: String,
@@ -23,7 +23,7 @@ struct ACLRow: Sendable {
         status: Int = 200,
         before: [ACLStep] = [],
         unknown: (Int, String)? = nil,
-        nobody: (Int, String)? = nil
+        anonymous: (Int, String)? = nil
     ) {
         self.method = method
         self.path = path
@@ -32,7 +32,7 @@ struct ACLRow: Sendable {
         self.status = status
         self.before = before
         self.unknown = unknown.map { (status: $0.0, text: $0.1) }
-        self.nobody = nobody.map { (status: $0.0, text: $0.1) }
+        self.anonymous = anonymous.map { (status: $0.0, text: $0.1) }
     }
 }
 
@@ -59,17 +59,17 @@ enum ACLRowRule: Sendable {
     /// Any existing token, or no token.
     case known
     /// All of these. The error names the first missing one.
-    case needs([ACLNeed])
+    case needs([ACLPermission])
     /// All of these. The error names none of them.
-    case needsSilently([ACLNeed])
+    case needsSilently([ACLPermission])
     /// This permission. The error has an empty body.
-    case needsWithoutWords(String)
+    case needsWithEmptyError(String)
     /// This permission. The error names it, but always with an empty accessor ID.
-    case needsOfNobody(String)
+    case needsWithEmptyAccessor(String)
     /// The first, or else all of the others.
-    case needsEither(String, else: [ACLNeed])
+    case needsEither(String, else: [ACLPermission])
     /// The same as `needs`, but the denial is one of a transaction's errors.
-    case needsInTransaction([ACLNeed])
+    case needsInTransaction([ACLPermission])
     /// All of these are required for the text to appear in the response. The response reports filtered results unless
     /// all of `complete` are granted. If `complete` is nil, it never does.
     case shows(String, [String], complete: [String]?, hiddenStatus: Int)
@@ -78,11 +78,11 @@ enum ACLRowRule: Sendable {
     case finds(String, String, complete: [String])
 
     static func needs(_ permission: String, _ name: String = "") -> ACLRowRule {
-        .needs([ACLNeed(permission, name)])
+        .needs([ACLPermission(permission, name)])
     }
 
     static func needsSilently(_ permission: String) -> ACLRowRule {
-        .needsSilently([ACLNeed(permission, "")])
+        .needsSilently([ACLPermission(permission, "")])
     }
 
     static func shows(_ text: String, _ permissions: String..., hiddenStatus: Int = 200) -> ACLRowRule {
@@ -95,7 +95,7 @@ enum ACLRowRule: Sendable {
 }
 
 /// A permission as errors name it, and the resource that it applies to.
-struct ACLNeed: Sendable {
+struct ACLPermission: Sendable {
     /// For instance `key:read`.
     let permission: String
     let name: String
@@ -106,5 +106,5 @@ struct ACLNeed: Sendable {
     }
 
     /// The part of the error message that follows the token.
-    var words: String { "lacks permission '\(permission)'" + (name.isEmpty ? "" : " on \"\(name)\"") }
+    var message: String { "lacks permission '\(permission)'" + (name.isEmpty ? "" : " on \"\(name)\"") }
 }

@@ -8,7 +8,7 @@ extension ACLRow {
             ACLRow(
                 method,
                 "/debug/pprof/\(name)",
-                .needsWithoutWords("operator:read"),
+                .needsWithEmptyError("operator:read"),
                 unknown: (403, "")
             )
         }
@@ -51,14 +51,14 @@ extension ACLRow {
         ACLRow(
             "PUT",
             "/v1/agent/service/register",
-            .needs([ACLNeed("service:write", "y"), ACLNeed("service:write", "x")]),
+            .needs([ACLPermission("service:write", "y"), ACLPermission("service:write", "x")]),
             body: #"{"ID": "x", "Name": "y"}"#,
             before: [ACLStep("PUT", "/v1/agent/service/register", #"{"Name": "x"}"#)]
         ),
         ACLRow(
             "PUT",
             "/v1/agent/service/register",
-            .needs([ACLNeed("service:write", "p"), ACLNeed("service:write", "d")]),
+            .needs([ACLPermission("service:write", "p"), ACLPermission("service:write", "d")]),
             body: #"""
                 {"Name": "p", "Kind": "connect-proxy", "Port": 1, "Proxy": {"DestinationServiceName": "d"}}
                 """#

@@ -41,7 +41,7 @@ extension ACLRow {
         ACLRow(
             "PUT",
             "/v1/catalog/register",
-            .needs([ACLNeed("service:write", "web"), ACLNeed("node:write", "n9")]),
+            .needs([ACLPermission("service:write", "web"), ACLPermission("node:write", "n9")]),
             body: #"{"Node": "n9", "Address": "10.0.0.9", "Service": {"Service": "web"}}"#,
             before: [.without("n9")]
         ),
@@ -70,9 +70,9 @@ extension ACLRow {
             "PUT",
             "/v1/catalog/register",
             .needs([
-                ACLNeed("service:write", "p"),
-                ACLNeed("service:write", "d"),
-                ACLNeed("node:write", "n9"),
+                ACLPermission("service:write", "p"),
+                ACLPermission("service:write", "d"),
+                ACLPermission("node:write", "n9"),
             ]),
             body: #"""
                 {"Node": "n9", "Address": "10.0.0.9", "Service": {"Kind": "connect-proxy", "Service": "p", "Port": 1,
@@ -90,14 +90,14 @@ extension ACLRow {
         ACLRow(
             "PUT",
             "/v1/catalog/deregister",
-            .needsEither("node:write", else: [ACLNeed("service:write", "web")]),
+            .needsEither("node:write", else: [ACLPermission("service:write", "web")]),
             body: #"{"Node": "n1", "ServiceID": "web"}"#,
             before: [.instance]
         ),
         ACLRow(
             "PUT",
             "/v1/catalog/deregister",
-            .needsEither("node:write", else: [ACLNeed("service:write", "web")]),
+            .needsEither("node:write", else: [ACLPermission("service:write", "web")]),
             body: #"{"Node": "n1", "CheckID": "c"}"#,
             before: [.instance]
         ),

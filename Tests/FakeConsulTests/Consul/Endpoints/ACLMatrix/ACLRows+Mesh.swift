@@ -119,7 +119,7 @@ extension ACLRow {
             before: [.instance]
         ),
         ACLRow("GET", "/v1/internal/ui/exported-services?peer=p", .known),
-        ACLRow("GET", "/v1/internal/ui/catalog-overview", .needsOfNobody("operator:read")),
+        ACLRow("GET", "/v1/internal/ui/catalog-overview", .needsWithEmptyAccessor("operator:read")),
         ACLRow("GET", "/v1/internal/ui/gateway-services-nodes/gate", .needs("service:read", "gate")),
         ACLRow("GET", "/v1/internal/ui/gateway-intentions/gate", .needs("service:read", "gate")),
         ACLRow(

@@ -17,13 +17,13 @@ extension ACLRow {
         ACLRow(
             "PUT",
             "/v1/txn",
-            .needsInTransaction([ACLNeed("key:write", "a")]),
+            .needsInTransaction([ACLPermission("key:write", "a")]),
             body: #"[{"KV": {"Verb": "set", "Key": "a", "Value": "MQ=="}}]"#
         ),
         ACLRow(
             "PUT",
             "/v1/txn",
-            .needsInTransaction([ACLNeed("key:read", "a")]),
+            .needsInTransaction([ACLPermission("key:read", "a")]),
             body: #"[{"KV": {"Verb": "check-session", "Key": "a"}}]"#,
             before: [.pair]
         ),
@@ -31,7 +31,7 @@ extension ACLRow {
         ACLRow(
             "PUT",
             "/v1/txn",
-            .needsInTransaction([ACLNeed("node:write", "n1")]),
+            .needsInTransaction([ACLPermission("node:write", "n1")]),
             body: #"[{"Node": {"Verb": "set", "Node": {"Node": "n1", "Address": "10.0.0.1"}}}]"#
         ),
         ACLRow(
@@ -44,7 +44,7 @@ extension ACLRow {
         ACLRow(
             "PUT",
             "/v1/txn",
-            .needsInTransaction([ACLNeed("service:write", "web")]),
+            .needsInTransaction([ACLPermission("service:write", "web")]),
             body: #"[{"Service": {"Verb": "set", "Node": "n1", "Service": {"Service": "web", "Port": 80}}}]"#,
             before: [.instance]
         ),
@@ -58,7 +58,7 @@ extension ACLRow {
         ACLRow(
             "PUT",
             "/v1/txn",
-            .needsInTransaction([ACLNeed("node:write", "n1")]),
+            .needsInTransaction([ACLPermission("node:write", "n1")]),
             body: #"[{"Check": {"Verb": "set", "Check": {"Node": "n1", "Name": "nc"}}}]"#,
             before: [.instance]
         ),

@@ -10,7 +10,7 @@ extension ACLRow {
             "/v1/acl/token/self",
             .known,
             unknown: (403, "token does not exist: ACL not found"),
-            nobody: (403, "token does not exist: ACL not found")
+            anonymous: (403, "token does not exist: ACL not found")
         ),
         ACLRow("GET", "/v1/acl/token/${t}", .needs("acl:read"), before: [.token]),
         ACLRow("PUT", "/v1/acl/token", .needs("acl:write"), body: "{}"),
@@ -132,7 +132,7 @@ extension ACLRow {
         "/v1/acl/logout",
         .open,
         status: 0,
-        nobody: (401, "Supplied token does not exist")
+        anonymous: (401, "Supplied token does not exist")
     )
 }
 

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
 
 struct ACLNamesTests {
-    private func refusal(_ name: String) -> String? {
+    private func errorMessage(_ name: String) -> String? {
         do {
             try ACLNames.validatePolicy(name)
             return nil
@@ -17,23 +17,23 @@ struct ACLNamesTests {
 
     @Test(arguments: ["a", "A-b_9", "team/app", "team/", String(repeating: "x", count: 128)])
     func policyNames_mayHaveOneSlash(name: String) {
-        expectNil(refusal(name))
+        expectNil(errorMessage(name))
     }
 
     @Test func policyNames_areRejected_withConsulsError() {
         let tooLong = String(repeating: "x", count: 129)
         expectEqual(
-            refusal(tooLong),
+            errorMessage(tooLong),
             "Invalid Policy: invalid Name. Length must be greater than 0 and less than 128"
         )
         expectEqual(
-            refusal("builtin/x"),
+            errorMessage("builtin/x"),
             "Invalid Policy: invalid Name. Names cannot be prefixed with '/' or 'builtin/'"
         )
 
         for name in ["a/b/c", "a b", "ä"] {
             expectEqual(
-                refusal(name),
+                errorMessage(name),
                 "Invalid Policy: invalid Name. " + "Only alphanumeric characters, a single '/', '-' and '_' are allowed"
             )
         }

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
 
 struct ACLRulesTests {
-    private func refusal(_ text: String, isStrict: Bool = false) -> String? {
+    private func errorMessage(_ text: String, isStrict: Bool = false) -> String? {
         do {
             _ = try ACLRules(parsing: text, isStrict: isStrict)
             return nil
@@ -25,9 +25,9 @@ struct ACLRulesTests {
     }
 
     @Test func parsing_readsGlobalRules() throws {
-        let text = ACLRules.Whole.allCases.map { "\($0.rawValue) = \"write\"" }.joined(separator: "\n")
+        let text = ACLRules.GlobalKind.allCases.map { "\($0.rawValue) = \"write\"" }.joined(separator: "\n")
         let rules = try ACLRules(parsing: text)
-        for whole in ACLRules.Whole.allCases {
+        for whole in ACLRules.GlobalKind.allCases {
             expectEqual(rules[whole], "write", "\(whole)")
         }
     }
@@ -51,14 +51,14 @@ struct ACLRulesTests {
 
     @Test func parsing_rejectsInvalidSyntax_withConsulsError() {
         expectEqual(
-            refusal("key {"),
+            errorMessage("key {"),
             "Failed to parse ACL rules: At 1:7: object expected closing RBRACE got: EOF"
         )
 
         let text = "key \"a\" { policy = }"
         let cause = "Failed to parse ACL rules: At 1:"
-        expectEqual(refusal(text), cause + "21: object expected closing RBRACE got: EOF")
-        expectEqual(refusal(text, isStrict: true), cause + "20: Unknown token: 1:20 RBRACE }")
+        expectEqual(errorMessage(text), cause + "21: object expected closing RBRACE got: EOF")
+        expectEqual(errorMessage(text, isStrict: true), cause + "20: Unknown token: 1:20 RBRACE }")
     }
 
     @Test(arguments: [
@@ -79,6 +79,6 @@ struct ACLRulesTests {
         ("operator = \"list\"", "Invalid operator policy: \"list\""),
     ])
     func parsing_rejectsInvalidRules_withConsulsError(text: String, message: String) {
-        expectEqual(refusal(text), message)
+        expectEqual(errorMessage(text), message)
     }
 }

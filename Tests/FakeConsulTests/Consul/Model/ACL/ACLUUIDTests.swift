@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
 
 struct ACLUUIDTests {
-    private func refusal(_ text: String) -> String? {
+    private func errorMessage(_ text: String) -> String? {
         do {
             _ = try UUIDText.tableKey(text)
             return nil
@@ -22,17 +22,17 @@ struct ACLUUIDTests {
     }
 
     @Test func invalidIDs_areRejected_withTheStateStoresError() {
-        expectEqual(refusal("x"), "UUID must be 36 characters")
+        expectEqual(errorMessage("x"), "UUID must be 36 characters")
         expectEqual(
-            refusal("6a-253d2-1785-24fd-91c2-f8e78c745511"),
+            errorMessage("6a-253d2-1785-24fd-91c2-f8e78c745511"),
             "UUID should have maximum of 4 \"-\"; got 5"
         )
         expectEqual(
-            refusal("6a1253d21785-24fd-91c2-f8e78c745511x"),
+            errorMessage("6a1253d21785-24fd-91c2-f8e78c745511x"),
             "Input (without hyphens) must be even length"
         )
         expectEqual(
-            refusal("6a1253d2-1785-24fd-91c2-f8e78c74551g"),
+            errorMessage("6a1253d2-1785-24fd-91c2-f8e78c74551g"),
             "Invalid UUID: encoding/hex: invalid byte: U+0067 'g'"
         )
     }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -14,7 +14,7 @@ struct BindNameTemplateTests {
         ("${ serviceaccount.name }-$${x}", "web-${x}"),
     ])
     func variables_areInterpolated(text: String, filled: String) throws {
-        try expectEqual(BindNameTemplate.filled(text, with: variables), filled)
+        try expectEqual(BindNameTemplate.interpolate(text, with: variables), filled)
     }
 
     @Test(arguments: [
@@ -23,6 +23,6 @@ struct BindNameTemplateTests {
         ("${value.user", "parse error at 1:13: expected \"}\" but found end of string"),
     ])
     func invalidTemplate_isRejected(text: String, message: String) {
-        #expect(throws: FormatError(message)) { try BindNameTemplate.filled(text, with: variables) }
+        #expect(throws: FormatError(message)) { try BindNameTemplate.interpolate(text, with: variables) }
     }
 }

@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
 
 struct ConfigEntryTests {
-    private func decode(_ json: String, _ release: ConsulRelease = .standard) throws -> ConfigEntry {
+    private func decode(_ json: String, _ release: ConsulRelease = .defaultRelease) throws -> ConfigEntry {
         try ConfigEntry.decode(try JSONParser.parse(Array(json.utf8)), release)
     }
 
-    private func refusal(of json: String) throws -> String? {
+    private func errorMessage(of json: String) throws -> String? {
         do {
             var entry = try decode(json)
             try entry.normalize()
@@ -132,8 +132,8 @@ struct ConfigEntryTests {
             "Services[0]: must have at least one consumer"
         ),
     ])
-    func invalidEntry_isRejectedWithConsulsError(json: String, refusal: String) throws {
-        try expectEqual(self.refusal(of: json), refusal)
+    func invalidEntry_isRejectedWithConsulsError(json: String, errorMessage: String) throws {
+        try expectEqual(self.errorMessage(of: json), errorMessage)
     }
 
     @Test func binaryEncoding_roundTrips() throws {
@@ -145,16 +145,17 @@ struct ConfigEntryTests {
             var entry = try decode(json)
             try entry.normalize()
             entry.indexes = RaftIndexes(create: 3, modify: 5)
-            let read = try ConfigEntry(binaryForm: entry.binaryForm)
+            let read = try ConfigEntry(binaryEncoding: entry.binaryEncoding)
             expect(read.equalsIgnoringIndexes(as: entry))
             expectEqual(read.indexes, entry.indexes)
         }
     }
 
     @Test func truncatedBinaryEncoding_isRejected() throws {
-        let bytes = try decode(#"{"Kind":"service-resolver","Name":"a","Subsets":{"v1":{"Filter":"x==y"}}}"#).binaryForm
+        let bytes = try decode(#"{"Kind":"service-resolver","Name":"a","Subsets":{"v1":{"Filter":"x==y"}}}"#)
+            .binaryEncoding
         for length in 0..<bytes.count {
-            #expect(throws: FormatError.self) { _ = try ConfigEntry(binaryForm: Array(bytes[..<length])) }
+            #expect(throws: FormatError.self) { _ = try ConfigEntry(binaryEncoding: Array(bytes[..<length])) }
         }
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -8,7 +8,7 @@ import Testing
 /// Cases from `consul agent/envoyextensions` that the recorded case config/extensions does not cover.
 struct EnvoyExtensionRuleTests {
     /// Returns the error for a service whose only extension has these members, or nil if Consul would accept it.
-    private func refusal(of name: String, _ arguments: String, more: String = "") throws -> String? {
+    private func errorMessage(of name: String, _ arguments: String, more: String = "") throws -> String? {
         let json = """
             {"Kind": "service-defaults", "Name": "web",
              "EnvoyExtensions": [{"Name": "builtin/\(name)", "Arguments": \(arguments)\(more)}]}
@@ -25,10 +25,10 @@ struct EnvoyExtensionRuleTests {
     }
 
     @Test func lua_isChecked() throws {
-        try expectNil(refusal(of: "lua", #"{"Listener": "outbound", "Script": "x"}"#))
+        try expectNil(errorMessage(of: "lua", #"{"Listener": "outbound", "Script": "x"}"#))
         let gateway = #"{"Listener": "outbound", "Script": "x", "ProxyType": "api-gateway"}"#
         try expectEqual(
-            refusal(of: "lua", gateway)?.contains(#"unexpected ProxyType "api-gateway""#),
+            errorMessage(of: "lua", gateway)?.contains(#"unexpected ProxyType "api-gateway""#),
             true
         )
 
@@ -36,7 +36,7 @@ struct EnvoyExtensionRuleTests {
             "error decoding extension arguments: decoding failed due to the following error(s):\n\n"
             + "'Script' expected type 'string', got unconvertible type 'float64'"
         try expectEqual(
-            refusal(of: "lua", #"{"Listener": "outbound", "Script": 5}"#)?.contains(number),
+            errorMessage(of: "lua", #"{"Listener": "outbound", "Script": 5}"#)?.contains(number),
             true
         )
     }
@@ -46,21 +46,21 @@ struct EnvoyExtensionRuleTests {
             #"{"Protocol": "http", "ListenerType": "inbound", "PluginConfig": {"VmConfig": \#(machine)}}"#
         }
 
-        try expectNil(refusal(of: "wasm", arguments(#"{"Code": {"Local": {"Filename": "f"}}}"#)))
+        try expectNil(errorMessage(of: "wasm", arguments(#"{"Code": {"Local": {"Filename": "f"}}}"#)))
         let uri = #"{"Service": {"Name": "s"}, "URI": "http://s/f", "Timeout": "y"}"#
         let remote = arguments(#"{"Runtime": "x", "Code": {"Remote": {"HttpURI": \#(uri), "SHA256": "0"}}}"#)
-        let refusals =
+        let errorMessages =
             "2 errors occurred:\n\t* unsupported runtime \"x\"\n\t* failed to parse HttpURI.Timeout \"y\" as "
             + "a duration: time: invalid duration \"y\"\n\n"
-        try expectEqual(refusal(of: "wasm", remote)?.contains(refusals), true)
+        try expectEqual(errorMessage(of: "wasm", remote)?.contains(errorMessages), true)
     }
 
     @Test func authorization_isChecked() throws {
         let local = #"{"Config": {"GrpcService": {"Target": {"URI": "localhost:9191"}}}}"#
-        try expectNil(refusal(of: "ext-authz", local))
+        try expectNil(errorMessage(of: "ext-authz", local))
 
         let far = #"{"Config": {"HttpService": {"Target": {"URI": "example.com:80"}}, "StatusOnError": 499}}"#
-        let text = try refusal(of: "ext-authz", far)
+        let text = try errorMessage(of: "ext-authz", far)
         expectEqual(text?.contains(#"failed to validate Config.HttpService: 1 error occurred:"#), true)
         expectEqual(
             text?.contains(#"invalid host for Target.URI "example.com:80": expected "localhost","#),
@@ -76,23 +76,23 @@ struct EnvoyExtensionRuleTests {
 
         let cluster = #""ResourceFilter": {"ResourceType": "cluster", "TrafficDirection": "outbound"}"#
         let sound = patch(cluster + #", "Op": "add", "Path": "/respect_dns_ttl", "Value": true"#)
-        try expectNil(refusal(of: "property-override", sound))
+        try expectNil(errorMessage(of: "property-override", sound))
 
-        for (members, words) in [
+        for (members, message) in [
             (#""Op": "add""#, "invalid Patches[0]: field ResourceFilter is required"),
             (cluster, "field Op is required"),
             (cluster + #", "Op": "remove", "Path": "/a", "Value": 1"#, "field Value is not supported for remove"),
             (cluster + #", "Op": "remove", "Path": "/a//b""#, "empty field name in path"),
         ] {
-            try expectEqual(refusal(of: "property-override", patch(members))?.contains(words), true)
+            try expectEqual(errorMessage(of: "property-override", patch(members))?.contains(message), true)
         }
     }
 
     @Test func versions_areConstraints() throws {
         let lua = #"{"Listener": "inbound", "Script": "x"}"#
-        try expectNil(refusal(of: "lua", lua, more: #", "EnvoyVersion": ">= 1.25.0, < 2""#))
+        try expectNil(errorMessage(of: "lua", lua, more: #", "EnvoyVersion": ">= 1.25.0, < 2""#))
 
-        let refused = try refusal(of: "lua", lua, more: #", "ConsulVersion": "1.16,new""#)
+        let refused = try errorMessage(of: "lua", lua, more: #", "ConsulVersion": "1.16,new""#)
         expectEqual(
             refused?.contains("invalid EnvoyExtensions[0].ConsulVersion: Malformed constraint: new"),
             true

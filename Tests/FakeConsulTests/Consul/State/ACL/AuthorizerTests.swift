@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -9,10 +9,10 @@ struct AuthorizerTests {
     private let holder = Authorizer(accessorID: "6c7bdcb8-0a46-4c53-9f7f-0d9d0e0a5b11", fallback: .deny)
 
     @Test func denial_namesTokenAccessAndResource() {
-        let refusal = holder.denial(.read, .key(KVKey(Array("a/b".utf8))))
-        expectEqual(refusal.status, .forbidden)
+        let errorMessage = holder.denial(.read, .key(KVKey(Array("a/b".utf8))))
+        expectEqual(errorMessage.status, .forbidden)
         expectEqual(
-            refusal.message,
+            errorMessage.message,
             "Permission denied: token with AccessorID '6c7bdcb8-0a46-4c53-9f7f-0d9d0e0a5b11' "
                 + "lacks permission 'key:read' on \"a/b\""
         )

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -18,11 +18,11 @@ struct AuthorizerWritesTests {
         _ = store.apply(RegisterCommand(node: node, service: service, checks: [check]), index: 5)
     }
 
-    private func refusal(
+    private func errorMessage(
         _ rules: String,
         _ vet: (Authorizer) throws(ConsulError) -> Void
     ) throws -> String? {
-        let authorizer = try GuardedTests.bearer(rules)
+        let authorizer = try ACLFilterableTests.bearer(rules)
         do throws(ConsulError) {
             try vet(authorizer)
         } catch {
@@ -43,7 +43,7 @@ struct AuthorizerWritesTests {
         let service = NodeService(id: "web1", name: "web")
         let command = RegisterCommand(node: known, service: service)
         try expectNil(
-            refusal(rules) { (a) throws(ConsulError) in
+            errorMessage(rules) { (a) throws(ConsulError) in
                 try a.vet(command, against: store.catalog)
             }
         )
@@ -51,13 +51,13 @@ struct AuthorizerWritesTests {
         var moved = command
         moved.node.address = "10.0.0.2"
         try expectEqual(
-            refusal(rules) { (a) throws(ConsulError) in try a.vet(moved, against: store.catalog) },
+            errorMessage(rules) { (a) throws(ConsulError) in try a.vet(moved, against: store.catalog) },
             lacks("node:write", "n1")
         )
 
         moved.skipNodeUpdate = true
         try expectNil(
-            refusal(rules) { (a) throws(ConsulError) in
+            errorMessage(rules) { (a) throws(ConsulError) in
                 try a.vet(moved, against: store.catalog)
             }
         )
@@ -65,7 +65,7 @@ struct AuthorizerWritesTests {
 
     @Test func service_withAnotherServicesID_isDeniedWithoutDetails() throws {
         let command = RegisterCommand(node: known, service: NodeService(id: "web1", name: "other"))
-        let text = try refusal(#"service "other" { policy = "write" }"#) { (a) throws(ConsulError) in
+        let text = try errorMessage(#"service "other" { policy = "write" }"#) { (a) throws(ConsulError) in
             try a.vet(command, against: store.catalog)
         }
         expectEqual(text, "Permission denied")
@@ -75,21 +75,21 @@ struct AuthorizerWritesTests {
         var check = HealthCheck(node: "n1", id: "c2")
         var command = RegisterCommand(node: known, checks: [check])
         try expectEqual(
-            refusal("") { (a) throws(ConsulError) in try a.vet(command, against: store.catalog) },
+            errorMessage("") { (a) throws(ConsulError) in try a.vet(command, against: store.catalog) },
             lacks("node:write", "n1")
         )
 
         check.serviceID = "web1"
         command.checks = [check]
         try expectEqual(
-            refusal("") { (a) throws(ConsulError) in try a.vet(command, against: store.catalog) },
+            errorMessage("") { (a) throws(ConsulError) in try a.vet(command, against: store.catalog) },
             lacks("service:write", "web")
         )
 
         check.serviceID = "none"
         command.checks = [check]
         try expectEqual(
-            refusal("") { (a) throws(ConsulError) in try a.vet(command, against: store.catalog) },
+            errorMessage("") { (a) throws(ConsulError) in try a.vet(command, against: store.catalog) },
             "Unknown service ID 'none' for check ID 'c2'"
         )
     }
@@ -98,17 +98,17 @@ struct AuthorizerWritesTests {
         let service = DeregisterCommand(node: "n1", serviceID: "none")
         let check = DeregisterCommand(node: "n1", checkID: "none")
         try expectEqual(
-            refusal("") { (a) throws(ConsulError) in try a.vet(service, against: store.catalog) },
+            errorMessage("") { (a) throws(ConsulError) in try a.vet(service, against: store.catalog) },
             "Unknown service ID 'none'"
         )
         try expectEqual(
-            refusal("") { (a) throws(ConsulError) in try a.vet(check, against: store.catalog) },
+            errorMessage("") { (a) throws(ConsulError) in try a.vet(check, against: store.catalog) },
             "Unknown check ID 'none'"
         )
 
         let rules = #"node "n1" { policy = "write" }"#
         try expectNil(
-            refusal(rules) { (a) throws(ConsulError) in
+            errorMessage(rules) { (a) throws(ConsulError) in
                 try a.vet(service, against: store.catalog)
             }
         )
@@ -116,6 +116,6 @@ struct AuthorizerWritesTests {
 
     @Test func consulService_needsNoPermissionOfItsOwn() throws {
         let service = NodeService(id: "consul", name: "consul")
-        try expectNil(refusal("") { (a) throws(ConsulError) in try a.vet(service) })
+        try expectNil(errorMessage("") { (a) throws(ConsulError) in try a.vet(service) })
     }
 }

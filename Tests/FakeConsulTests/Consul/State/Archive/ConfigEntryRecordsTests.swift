@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -15,7 +15,7 @@ struct ConfigEntryRecordsTests {
     }
 
     private static func bytes(_ entry: ConfigEntry) -> [UInt8] {
-        return entry.binaryForm
+        return entry.binaryEncoding
     }
 
     @Test(arguments: ConfigKind.allCases)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -138,7 +138,7 @@ struct PeeringRecordsTests {
         expectEqual(state.peerings.trustBundles.all.count, 1)
         expectEqual(state.peerings.trustBundles.index, 8)
 
-        let (again, before, after) = try Samples.again(state)
+        let (again, before, after) = try Samples.roundTrip(state)
         expectEqual(before, after)
         expectEqual(again.peerings.trustBundles.all, state.peerings.trustBundles.all)
     }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -34,7 +34,7 @@ struct SnapshotArchiveTests {
         return Gzip.store(writer.finish())
     }
 
-    private func refusal(_ file: [UInt8]) -> String {
+    private func errorMessage(_ file: [UInt8]) -> String {
         do throws(FormatError) {
             _ = try SnapshotArchive.read(file)
             return "none"
@@ -63,18 +63,18 @@ struct SnapshotArchiveTests {
     }
 
     @Test func invalidArchive_isRejectedWithConsulsMessages() throws {
-        expectEqual(refusal([]), "failed to decompress snapshot: EOF")
-        expectEqual(refusal(Array("junk".utf8)), "failed to decompress snapshot: unexpected EOF")
+        expectEqual(errorMessage([]), "failed to decompress snapshot: EOF")
+        expectEqual(errorMessage(Array("junk".utf8)), "failed to decompress snapshot: unexpected EOF")
         expectEqual(
-            refusal([UInt8](repeating: 1, count: 20)),
+            errorMessage([UInt8](repeating: 1, count: 20)),
             "failed to decompress snapshot: gzip: invalid header"
         )
         expectEqual(
-            refusal(Gzip.store(Array("junk".utf8))),
+            errorMessage(Gzip.store(Array("junk".utf8))),
             "failed to read snapshot file: failed reading snapshot: unexpected EOF"
         )
         expectEqual(
-            refusal(Gzip.store([])),
+            errorMessage(Gzip.store([])),
             "failed to read snapshot file: failed checking integrity of snapshot: " + "file missing for \"meta.json\""
         )
     }
@@ -83,20 +83,20 @@ struct SnapshotArchiveTests {
         let prefix = "failed to read snapshot file: "
         let integrity = prefix + "failed checking integrity of snapshot: "
         expectEqual(
-            refusal(try file { $0[1].1 += [0] }),
+            errorMessage(try file { $0[1].1 += [0] }),
             integrity + "hash check failed for \"state.bin\""
         )
         expectEqual(
-            refusal(try file { $0.append(("x", [])) }),
+            errorMessage(try file { $0.append(("x", [])) }),
             prefix + "unexpected file \"x\" in snapshot"
         )
         expectEqual(
-            refusal(try file { $0[2].1 = Array("nonsense\n".utf8) }),
+            errorMessage(try file { $0[2].1 = Array("nonsense\n".utf8) }),
             integrity + "input does not match format"
         )
-        expectEqual(refusal(try file { $0.remove(at: 2) }), integrity + "file missing for \"meta.json\"")
+        expectEqual(errorMessage(try file { $0.remove(at: 2) }), integrity + "file missing for \"meta.json\"")
         expectEqual(
-            refusal(try file { $0[0].1 = Array("{".utf8) }),
+            errorMessage(try file { $0[0].1 = Array("{".utf8) }),
             prefix + "failed to decode snapshot metadata: unexpected end of JSON input"
         )
     }
@@ -105,7 +105,7 @@ struct SnapshotArchiveTests {
     @Test func archiveBomb_isRejected_withoutBeingExpanded() {
         let zeros = GzipTests.compressedZeros
         expect(
-            refusal(Array(repeatElement(zeros, count: 20_000).joined())),
+            errorMessage(Array(repeatElement(zeros, count: 20_000).joined())),
             hasSuffix: "file missing for \"meta.json\""
         )
 
@@ -120,11 +120,11 @@ struct SnapshotArchiveTests {
             148..<156,
             with: Array((String(repeating: "0", count: 7 - sum.count) + sum).utf8) + [0]
         )
-        expect(refusal(Gzip.store(header)), contains: "decompressed data exceeds")
+        expect(errorMessage(Gzip.store(header)), contains: "decompressed data exceeds")
     }
 
     @Test func trailingData_isRejected() throws {
         let tar = try Gzip.decompress(archive.bytes(modified: 0), limit: 1 << 20)
-        expectEqual(refusal(Gzip.store(tar + [0, 0, 0])), "3 unread uncompressed bytes remain")
+        expectEqual(errorMessage(Gzip.store(tar + [0, 0, 0])), "3 unread uncompressed bytes remain")
     }
 }

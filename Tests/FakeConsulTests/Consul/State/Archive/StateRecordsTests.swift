@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -28,7 +28,7 @@ struct StateRecordsTests {
     }
 
     private func bytes(_ snapshot: StateSnapshot) -> [UInt8] {
-        return snapshot.binaryForm
+        return snapshot.binaryEncoding
     }
 
     @Test func state_roundTrips() throws {

@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
 
 /// A snapshot with an object of every kind.
 struct WholeSnapshotTests {
-    private let every: EveryObject
+    private let every: CompleteStateFixture
     private let file: [UInt8]
 
     init() throws {
-        every = try EveryObject()
-        file = EveryObject.get("/v1/snapshot", from: every.world).body
+        every = try CompleteStateFixture()
+        file = CompleteStateFixture.get("/v1/snapshot", from: every.world).body
     }
 
     /// Consul checks that an archive has exactly the expected files, and verifies their checksums, the size, the
@@ -63,7 +63,7 @@ struct WholeSnapshotTests {
             ]
         )
 
-        for kind in ConfigKind.all(.standard) {
+        for kind in ConfigKind.all(.defaultRelease) {
             expect(entries.contains(kind), "\(kind)")
         }
 
@@ -102,7 +102,7 @@ struct WholeSnapshotTests {
 
     static func tables(of state: StateSnapshot) -> [(name: String, bytes: [UInt8])] {
         func table(_ name: String, _ value: some BinaryCodable) -> (name: String, bytes: [UInt8]) {
-            return (name, value.binaryForm)
+            return (name, value.binaryEncoding)
         }
 
         return [
@@ -129,12 +129,12 @@ struct WholeSnapshotTests {
 
     /// Another cluster returns the same bodies and indexes as the first.
     @Test func freshCluster_returnsTheSameResponses() throws {
-        let fresh = try EveryObject.emptyWorld()
-        expectEqual(EveryObject.restore(file, in: fresh).status, .ok)
+        let fresh = try CompleteStateFixture.emptyWorld()
+        expectEqual(CompleteStateFixture.restore(file, in: fresh).status, .ok)
 
-        for target in Self.targets + ConfigKind.all(.standard).map({ "/v1/config/\($0.rawValue)" }) {
-            let before = EveryObject.get(target, from: every.world)
-            let after = EveryObject.get(target, from: fresh)
+        for target in Self.targets + ConfigKind.all(.defaultRelease).map({ "/v1/config/\($0.rawValue)" }) {
+            let before = CompleteStateFixture.get(target, from: every.world)
+            let after = CompleteStateFixture.get(target, from: fresh)
             expectEqual(before.status, .ok, "\(target)")
             let texts = [before, after].map { $0.text }
             expectEqual(texts[1], texts[0], "\(target)")

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -54,7 +54,7 @@ struct ConfigEntryTableTests {
     @Test func binaryForm_readsBackAsWritten() throws {
         var table = try table()
         table.remove(ConfigEntryTable.key(.serviceResolver, "a"), index: 9)
-        let read = try ConfigEntryTable(binaryForm: table.binaryForm)
+        let read = try ConfigEntryTable(binaryEncoding: table.binaryEncoding)
         expectEqual(read.index, 9)
         expectEqual(read.all.map(\.name), ["Z", "b"])
         expectEqual(read.linking(to: "c").map(\.name), ["Z", "b"])

@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
 
 struct SortedTreeTests {
-    private struct Stamp: Stamped, Equatable {
-        var stamp: UInt64
+    private struct TestValue: ChangeIndexed, Equatable {
+        var changeIndex: UInt64
     }
 
-    private typealias Tree = SortedTree<KVKey, Stamp>
+    private typealias Tree = SortedTree<KVKey, TestValue>
 
     /// The reference implementation: a dictionary that is sorted on demand.
     private struct Model {
@@ -35,9 +35,12 @@ struct SortedTreeTests {
         let expected = model.entries(prefix)
         let entries = Array(tree.entries(withPrefix: prefix))
         #expect(entries.map(\.key) == expected.map(\.key), sourceLocation: sourceLocation)
-        #expect(entries.map(\.value.stamp) == expected.map(\.value), sourceLocation: sourceLocation)
+        #expect(entries.map(\.value.changeIndex) == expected.map(\.value), sourceLocation: sourceLocation)
         #expect(tree.containsKey(withPrefix: prefix) == !expected.isEmpty, sourceLocation: sourceLocation)
-        #expect(tree.maxStamp(withPrefix: prefix) == expected.map(\.value).max() ?? 0, sourceLocation: sourceLocation)
+        #expect(
+            tree.maxChangeIndex(withPrefix: prefix) == expected.map(\.value).max() ?? 0,
+            sourceLocation: sourceLocation
+        )
         #expect(
             tree.lastKey(before: .key(prefix)) == model.sorted.last { $0.key < prefix }?.key,
             sourceLocation: sourceLocation
@@ -69,16 +72,16 @@ struct SortedTreeTests {
             case 1:
                 kept.append((tree, model))
             case 2...12:
-                expectEqual(tree.remove(key)?.stamp, model.values.removeValue(forKey: key))
+                expectEqual(tree.remove(key)?.changeIndex, model.values.removeValue(forKey: key))
             default:
-                let stamp = random.below(5) == 0 ? random.below(100) : UInt64(step)
+                let changeIndex = random.below(5) == 0 ? random.below(100) : UInt64(step)
                 expectEqual(
-                    tree.insert(Stamp(stamp: stamp), for: key)?.stamp,
-                    model.values.updateValue(stamp, forKey: key)
+                    tree.insert(TestValue(changeIndex: changeIndex), for: key)?.changeIndex,
+                    model.values.updateValue(changeIndex, forKey: key)
                 )
             }
 
-            expectEqual(tree[key]?.stamp, model.values[key])
+            expectEqual(tree[key]?.changeIndex, model.values[key])
             if step % 20 == 0 {
                 expectSame(tree, model, self.key(&random).prefix(3))
             }
@@ -96,14 +99,14 @@ struct SortedTreeTests {
         var inDisorder = Tree()
         let count: UInt64 = 6_000
         for number in 1...count {
-            inOrder.insert(Stamp(stamp: number), for: key(number))
-            inDisorder.insert(Stamp(stamp: number), for: key(number &* 1_009 % 6_007))
+            inOrder.insert(TestValue(changeIndex: number), for: key(number))
+            inDisorder.insert(TestValue(changeIndex: number), for: key(number &* 1_009 % 6_007))
         }
 
         expectEqual(inOrder.count, 6_000)
         expectEqual(inDisorder.count, 6_000)
-        expectEqual(inOrder[key(2_345)]?.stamp, 2_345)
-        expectEqual(inOrder.map(\.value.stamp), Array(1...count))
+        expectEqual(inOrder[key(2_345)]?.changeIndex, 2_345)
+        expectEqual(inOrder.map(\.value.changeIndex), Array(1...count))
 
         let keys = inDisorder.map(\.key)
         expect(zip(keys, keys.dropFirst()).allSatisfy { $0 < $1 })
@@ -115,7 +118,7 @@ struct SortedTreeTests {
         }
 
         expect(inDisorder.isEmpty)
-        expectEqual(inDisorder.maxStamp(withPrefix: .empty), 0)
+        expectEqual(inDisorder.maxChangeIndex(withPrefix: .empty), 0)
     }
 
     private func key(_ number: UInt64) -> KVKey {
@@ -126,21 +129,21 @@ struct SortedTreeTests {
     @Test func copy_isUnchanged_whenTheOriginalChanges() {
         var tree = Tree()
         for number in 1...1_000 as ClosedRange<UInt64> {
-            tree.insert(Stamp(stamp: number), for: key(number))
+            tree.insert(TestValue(changeIndex: number), for: key(number))
         }
 
         let copy = tree
         tree.removeAll(withPrefix: "key/0005")
-        tree.insert(Stamp(stamp: 5_000), for: key(1))
-        expectEqual(copy.map(\.value.stamp), Array(1...1_000))
+        tree.insert(TestValue(changeIndex: 5_000), for: key(1))
+        expectEqual(copy.map(\.value.changeIndex), Array(1...1_000))
         expectEqual(tree.count, 900)
-        expectEqual(tree.maxStamp(withPrefix: .empty), 5_000)
+        expectEqual(tree.maxChangeIndex(withPrefix: .empty), 5_000)
     }
 
     @Test func iteration_startsAtItsBound() {
         var tree = Tree()
         for text in ["a", "a/b", "a/c", "b", "c"] {
-            tree.insert(Stamp(stamp: 1), for: KVKey(text))
+            tree.insert(TestValue(changeIndex: 1), for: KVKey(text))
         }
 
         func keys(from bound: Tree.Bound) -> [String] {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -44,7 +44,7 @@ struct ConnectCommandTests {
             at: 3
         )
 
-        guard case .refused("there must be exactly one active CA") = result else {
+        guard case .rejected("there must be exactly one active CA") = result else {
             throw CryptoError("not refused")
         }
 
@@ -77,11 +77,11 @@ struct ConnectCommandTests {
             .issueLeaf,
         ])
 
-        let read = try Command(binaryForm: command.binaryForm)
+        let read = try Command(binaryEncoding: command.binaryEncoding)
         expectEqual("\(read)", "\(command)")
 
         test.apply(read, at: 8)
-        let (snapshot, before, after) = try Samples.again(test.store.snapshot)
+        let (snapshot, before, after) = try Samples.roundTrip(test.store.snapshot)
         expectEqual(before, after)
         expectEqual(snapshot.connect.roots, test.store.connect.roots)
         expectEqual(snapshot.connect.providerState("p")?.createIndex, 8)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -12,7 +12,7 @@ struct ImportedCatalogsTests {
     private func apply(_ command: Command, index: UInt64) throws -> CommandResult {
         // Round-trips the command through the log's encoding, as a follower receives it.
         store.apply(
-            try Command(binaryForm: command.binaryForm),
+            try Command(binaryEncoding: command.binaryEncoding),
             index: index,
             at: Instant(nanoseconds: 0)
         )
@@ -76,7 +76,7 @@ struct ImportedCatalogsTests {
     @Test func snapshot_keepsThePeerOfImports() throws {
         try register("web", index: 1)
         let other = StateStore()
-        other.restore(try StateSnapshot(binaryForm: store.snapshot.binaryForm))
+        other.restore(try StateSnapshot(binaryEncoding: store.snapshot.binaryEncoding))
         var watch = WatchSet(isRecording: false)
         let found = other.checkServiceNodes("web", ofPeer: "dc2", watch: &watch)
         let instance = try require(found.value.first)

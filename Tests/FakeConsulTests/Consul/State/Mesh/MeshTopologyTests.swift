@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -33,7 +33,7 @@ struct MeshTopologyTests {
         tables.topology.link("web", to: ["db"], by: "a", index: 3)
         tables.manualVIPs.set(["10.0.0.1"], of: "web")
         tables.gatewayServices.insert(.sample(port: 80), index: 7)
-        let read = try MeshTables(binaryForm: tables.binaryForm)
+        let read = try MeshTables(binaryEncoding: tables.binaryEncoding)
         expectEqual(read.topology.upstreams(of: "web").map(\.upstream), ["db"])
         expectEqual(read.topology.index, 3)
         expectEqual(read.manualVIPs.owner(of: "10.0.0.1"), "web")

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -8,8 +8,8 @@ import Testing
 struct PeeringCommandTests {
     private let test = TestStore()
 
-    private func refusal(_ command: PeeringCommand, at index: UInt64) -> String? {
-        if case .refused(let message) = test.apply(.peering(command), at: index) {
+    private func errorMessage(_ command: PeeringCommand, at index: UInt64) -> String? {
+        if case .rejected(let message) = test.apply(.peering(command), at: index) {
             return message
         }
         return nil
@@ -29,7 +29,7 @@ struct PeeringCommandTests {
     }
 
     @Test func newPeering_isPending() {
-        expectNil(refusal(.write(Peering(id: "id", name: "other"), generated("s")), at: 2))
+        expectNil(errorMessage(.write(Peering(id: "id", name: "other"), generated("s")), at: 2))
         let peering = test.store.peerings["OTHER"]
         expectEqual(peering?.state, .pending)
         expectEqual(peering?.createIndex, 2)
@@ -39,7 +39,7 @@ struct PeeringCommandTests {
     }
 
     @Test func peeringSecrets_areExchangedOnce() {
-        expectNil(refusal(.write(Peering(id: "id", name: "other"), generated("s")), at: 2))
+        expectNil(errorMessage(.write(Peering(id: "id", name: "other"), generated("s")), at: 2))
         func change(
             _ kind: PeeringSecretsChange.Kind,
             establishment: String = "",
@@ -57,74 +57,74 @@ struct PeeringCommandTests {
         }
 
         expectEqual(
-            refusal(change(.exchange, establishment: "x", pending: "p"), at: 3),
+            errorMessage(change(.exchange, establishment: "x", pending: "p"), at: 3),
             "failed to write peering secret: invalid establishment secret"
         )
-        expectNil(refusal(change(.exchange, establishment: "s", pending: "p"), at: 4))
+        expectNil(errorMessage(change(.exchange, establishment: "s", pending: "p"), at: 4))
         expectEqual(
-            refusal(change(.exchange, establishment: "s", pending: "q"), at: 5),
+            errorMessage(change(.exchange, establishment: "s", pending: "q"), at: 5),
             "failed to write peering secret: invalid establishment secret: peering was already established"
         )
         expectEqual(
-            refusal(change(.promotePending, active: "q"), at: 6),
+            errorMessage(change(.promotePending, active: "q"), at: 6),
             "failed to write peering secret: invalid pending stream secret"
         )
-        expectNil(refusal(change(.promotePending, active: "p"), at: 7))
+        expectNil(errorMessage(change(.promotePending, active: "p"), at: 7))
         expectEqual(
             test.store.peerings.secrets(of: "id"),
             PeeringSecrets(peerID: "id", activeStream: "p")
         )
         expectEqual(
-            refusal(change(.establish, active: "p"), at: 8),
+            errorMessage(change(.establish, active: "p"), at: 8),
             "failed to write peering secret: an accepting peer should not have called Establish RPC"
         )
     }
 
     @Test func write_isRejected_whenItChangesAnotherPeering() {
-        expectNil(refusal(.write(dialing, nil), at: 2))
+        expectNil(errorMessage(.write(dialing, nil), at: 2))
         expectEqual(
-            refusal(.write(Peering(id: "id", name: "other"), nil), at: 3),
+            errorMessage(.write(Peering(id: "id", name: "other"), nil), at: 3),
             "Cannot switch peering dialing mode from true to false"
         )
 
         var second = dialing
         second.id = "id2"
         expectEqual(
-            refusal(.write(second, nil), at: 4),
+            errorMessage(.write(second, nil), at: 4),
             "A peering already exists with the name \"other\" and a different ID \"id\""
         )
         expectEqual(
-            refusal(.delete(name: "other"), at: 5),
+            errorMessage(.delete(name: "other"), at: 5),
             "cannot delete a peering without first marking for deletion"
         )
         expectEqual(test.store.peerings.index, 2)
     }
 
     @Test func markedPeering_losesItsSecrets_andRejectsWrites() {
-        expectNil(refusal(.write(dialing, nil), at: 2))
+        expectNil(errorMessage(.write(dialing, nil), at: 2))
         let secret = PeeringSecretsChange(
             kind: .establish,
             secrets: PeeringSecrets(peerID: "id", activeStream: "a")
         )
-        expectNil(refusal(.writeSecrets(secret), at: 3))
+        expectNil(errorMessage(.writeSecrets(secret), at: 3))
 
         var marked = dialing
         marked.state = .deleting
         marked.deletedAt = Instant(nanoseconds: 1)
-        expectNil(refusal(.write(marked, nil), at: 4))
+        expectNil(errorMessage(.write(marked, nil), at: 4))
         expectNil(test.store.peerings.secrets(of: "id"))
         expectEqual(
-            refusal(.write(dialing, nil), at: 5),
+            errorMessage(.write(dialing, nil), at: 5),
             "cannot write to peering that is marked for deletion"
         )
-        expectNil(refusal(.delete(name: "other"), at: 6))
+        expectNil(errorMessage(.delete(name: "other"), at: 6))
         expect(test.store.peerings.all.isEmpty)
         expectEqual(test.store.peerings.index, 6)
     }
 
     @Test func snapshot_keepsPeerings() throws {
-        expectNil(refusal(.write(dialing, nil), at: 2))
-        let (snapshot, before, after) = try Samples.again(test.store.snapshot)
+        expectNil(errorMessage(.write(dialing, nil), at: 2))
+        let (snapshot, before, after) = try Samples.roundTrip(test.store.snapshot)
         expectEqual(before, after)
         expectEqual(snapshot.peerings.all, test.store.peerings.all)
     }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -10,15 +10,15 @@ struct CommandRunTests {
     /// Runs a command, and consumes each chunk of its output immediately.
     ///
     /// - Parameter limit: the amount of output after which nothing more is consumed.
-    private func news(of command: RemoteCommand, until limit: Int = .max) -> [CommandNews] {
+    private func events(of command: RemoteCommand, until limit: Int = .max) -> [RemoteCommandEvent] {
         let loop = EventLoop()
-        var news: [CommandNews] = []
+        var events: [RemoteCommandEvent] = []
         let tasks = ExternalTasks(loop: loop)
         let id = CommandID(number: 1)
-        tasks.carryOut(.run(command), of: id) { item in
-            news.append(item)
+        tasks.perform(.run(command), of: id) { item in
+            events.append(item)
             switch item {
-            case .output where news.count < limit: tasks.carryOut(.goOn, of: id) { _ in }
+            case .output where events.count < limit: tasks.perform(.readMore, of: id) { _ in }
             case .output: loop.schedule(after: .milliseconds(20)) { loop.stop() }
             case .exit, .failed: loop.stop()
             }
@@ -28,7 +28,7 @@ struct CommandRunTests {
         loop.run()
         loop.cancel(guardian)
         tasks.cancelAll()
-        return news
+        return events
     }
 
     @Test(arguments: [
@@ -37,12 +37,12 @@ struct CommandRunTests {
         .script(Array("#!/bin/sh\necho out; echo err >&2; exit 3\n".utf8)),
     ])
     func command_reportsItsOutputAndStatus(_ command: RemoteCommand) {
-        expectEqual(news(of: command), [.output(Array("out\nerr\n".utf8)), .exit(3)])
+        expectEqual(events(of: command), [.output(Array("out\nerr\n".utf8)), .exit(3)])
     }
 
     @Test func longOutput_comesInChunks() {
-        let news = news(of: .line("head -c 10000 /dev/zero"))
-        let sizes = news.map {
+        let events = events(of: .line("head -c 10000 /dev/zero"))
+        let sizes = events.map {
             if case .output(let piece) = $0 {
                 piece.count
             } else {
@@ -54,14 +54,14 @@ struct CommandRunTests {
 
     /// A command with endless output blocks until its output is consumed.
     @Test func output_isHeldBack_untilItIsTaken() {
-        expectEqual(news(of: .line("yes"), until: 3).count, 3)
+        expectEqual(events(of: .line("yes"), until: 3).count, 3)
     }
 
     @Test func failure_isReportedWithGosMessage() {
         expectEqual(
-            news(of: .program(["/no/such"])),
+            events(of: .program(["/no/such"])),
             [.failed("fork/exec /no/such: no such file or directory")]
         )
-        expectEqual(news(of: .line("kill -9 $$")), [.exit(-1)])
+        expectEqual(events(of: .line("kill -9 $$")), [.exit(-1)])
     }
 }

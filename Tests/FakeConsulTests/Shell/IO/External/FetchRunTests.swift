@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsulTestSupport
 import Foundation
-import TestSupport
 import Testing
 
 @testable import FakeConsul
@@ -30,7 +30,7 @@ struct FetchRunTests {
 
     @Test func closedPort_givesGosError() throws {
         let request = FetchRequest(url: "http://127.0.0.1:1/x")
-        expectEqual(try ProbeBench().fetch(request), .refused(request))
+        expectEqual(try ProbeBench().fetch(request), .connectionRefused(request))
     }
 
     @Test(.enabled(if: TLSFixtures.hasLibrary))

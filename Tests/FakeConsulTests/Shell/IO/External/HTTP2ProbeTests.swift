@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -10,13 +10,13 @@ private final class FrameServer: ReadinessHandler {
     let port: UInt16
     private let loop: EventLoop
     private let descriptor: Int32
-    private let answer: [UInt8]
+    private let response: [UInt8]
     private var streams: [SocketStream] = []
 
     /// Each client gets the settings, the response, and an echo of its PING.
-    init(loop: EventLoop, answer: [UInt8]) throws {
+    init(loop: EventLoop, response: [UInt8]) throws {
         self.loop = loop
-        self.answer = answer
+        self.response = response
         descriptor = try ListenAddress.tcp(ip: "127.0.0.1", port: 0).open()
         port = SocketAddress(boundTo: descriptor)?.port ?? 0
         expect(loop.watch(descriptor, self))
@@ -35,15 +35,15 @@ private final class FrameServer: ReadinessHandler {
             payload: Array("fakeping".utf8)
         )
 
-        stream.send(HTTP2Frame(type: HTTP2Frame.settings).bytes + answer + echo.bytes)
+        stream.send(HTTP2Frame(type: HTTP2Frame.settings).bytes + response + echo.bytes)
     }
 }
 
 @Suite(.live)
 struct HTTP2ProbeTests {
-    private func result(_ answer: [UInt8], _ kind: (String) -> ProbeRequest.Kind) throws -> ProbeResult? {
+    private func result(_ response: [UInt8], _ kind: (String) -> ProbeRequest.Kind) throws -> ProbeResult? {
         let bench = try ProbeBench()
-        let server = try FrameServer(loop: bench.loop, answer: answer)
+        let server = try FrameServer(loop: bench.loop, response: response)
         var result = bench.result(of: ProbeRequest(kind: kind("127.0.0.1:\(server.port)")))
         result?.output.replace("\(server.port)", with: "PORT")
         return result
@@ -78,8 +78,8 @@ struct HTTP2ProbeTests {
 
     @Test func ping_isCritical_whenNothingListens() throws {
         let result = try ProbeBench().result(of: ProbeRequest(kind: .h2Ping(address: "127.0.0.1:1")))
-        let words = "Failed to dial to 127.0.0.1:1: dial tcp 127.0.0.1:1: connect: connection refused"
-        expectEqual(result, ProbeResult(status: .critical, output: words))
+        let message = "Failed to dial to 127.0.0.1:1: dial tcp 127.0.0.1:1: connect: connection refused"
+        expectEqual(result, ProbeResult(status: .critical, output: message))
     }
 
     @Test func ping_isCritical_whenTheServerSpeaksHTTP1() throws {
@@ -90,25 +90,25 @@ struct HTTP2ProbeTests {
     }
 
     @Test func grpc_passes_whenServing() throws {
-        let answer = data([0x08, 1]) + trailers([("grpc-status", "0")])
+        let response = data([0x08, 1]) + trailers([("grpc-status", "0")])
         try expectEqual(
-            result(answer) { .grpc(target: $0 + "/svc") },
+            result(response) { .grpc(target: $0 + "/svc") },
             ProbeResult(status: .passing, output: "gRPC check 127.0.0.1:PORT/svc: success")
         )
     }
 
     @Test func grpc_isCritical_whenNotServing() throws {
-        let answer = data([0x08, 2]) + trailers([("grpc-status", "0")])
+        let response = data([0x08, 2]) + trailers([("grpc-status", "0")])
         try expectEqual(
-            result(answer) { .grpc(target: $0) },
+            result(response) { .grpc(target: $0) },
             ProbeResult(status: .critical, output: "gRPC 127.0.0.1:PORT serving status: NOT_SERVING")
         )
     }
 
     @Test func grpc_isCritical_withTheServersMessage() throws {
-        let answer = trailers([("grpc-status", "5"), ("grpc-message", "unknown%20service")])
+        let response = trailers([("grpc-status", "5"), ("grpc-message", "unknown%20service")])
         try expectEqual(
-            result(answer) { .grpc(target: $0) },
+            result(response) { .grpc(target: $0) },
             ProbeResult(status: .critical, output: "rpc error: code = NotFound desc = unknown service")
         )
     }

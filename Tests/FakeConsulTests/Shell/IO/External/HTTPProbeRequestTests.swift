@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -36,9 +36,9 @@ struct HTTPProbeRequestTests {
 
     @Test func headers_cannotForgeARequest() throws {
         let value = try request("http://web", [HTTPProbeHeader(name: "A", values: ["b\r\nC: d"])])
-        expectEqual(value.refusal, "net/http: invalid header field value for \"A\"")
+        expectEqual(value.validationError, "net/http: invalid header field value for \"A\"")
         let name = try request("http://web", [HTTPProbeHeader(name: "A b", values: [""])])
-        expectEqual(name.refusal, "net/http: invalid header field name \"A b\"")
+        expectEqual(name.validationError, "net/http: invalid header field name \"A b\"")
     }
 
     @Test func redirect_changesTheMethod_orKeepsIt() throws {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -17,7 +17,7 @@ struct HTTPProbeRunTests {
         (302, .critical, "302 Found"),
         (404, .critical, "404 Not Found"),
     ])
-    func status_followsTheCode(_ code: Int, _ status: HealthStatus, _ words: String) throws {
+    func status_followsTheCode(_ code: Int, _ status: HealthStatus, _ message: String) throws {
         let bench = try ProbeBench()
         let result = try require(bench.result(of: bench.http("/status/\(code)")))
         expectEqual(result.status, status)
@@ -25,7 +25,7 @@ struct HTTPProbeRunTests {
         let body = code == 204 ? "" : "status \(code)"
         expectEqual(
             result.output,
-            "HTTP GET http://127.0.0.1:\(bench.port)/status/\(code): \(words) Output: \(body)"
+            "HTTP GET http://127.0.0.1:\(bench.port)/status/\(code): \(message) Output: \(body)"
         )
     }
 
@@ -106,10 +106,10 @@ struct HTTPProbeRunTests {
         let bench = try ProbeBench()
         var request = bench.http("/silent")
         request.timeout = .milliseconds(5)
-        let words = "context deadline exceeded (Client.Timeout exceeded while awaiting headers)"
+        let message = "context deadline exceeded (Client.Timeout exceeded while awaiting headers)"
         expectEqual(
             bench.result(of: request)?.output,
-            "Get \"http://127.0.0.1:\(bench.port)/silent\": \(words)"
+            "Get \"http://127.0.0.1:\(bench.port)/silent\": \(message)"
         )
     }
 
@@ -140,9 +140,9 @@ struct HTTPProbeRunTests {
         ("http://h/%zz", "", "parse \"http://h/%zz\": invalid URL escape \"%zz\""),
         ("http://h/", "G T", "net/http: invalid method \"G T\""),
     ])
-    func failure_hasGosMessage(_ url: String, _ method: String, _ words: String) throws {
+    func failure_hasGosMessage(_ url: String, _ method: String, _ message: String) throws {
         let bench = try ProbeBench()
         let result = bench.result(of: ProbeRequest(kind: .http(HTTPProbe(url: url, method: method))))
-        expectEqual(result, ProbeResult(status: .critical, output: words))
+        expectEqual(result, ProbeResult(status: .critical, output: message))
     }
 }

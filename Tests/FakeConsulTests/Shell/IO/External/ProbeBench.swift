@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import LibC
+import FakeConsulLibC
 
 @testable import FakeConsul
 
@@ -13,7 +13,7 @@ final class ProbeBench: HTTPService {
     private var server: HTTPServer?
     private let tasks: ExternalTasks
     private var result: ProbeResult?
-    private var answer: Response?
+    private var response: Response?
 
     init(tls: TLSAcceptor? = nil, contexts: ProbeTLSContexts = ProbeTLSContexts()) throws {
         tasks = ExternalTasks(loop: loop, tls: contexts)
@@ -40,7 +40,7 @@ final class ProbeBench: HTTPService {
     }
 
     /// Returns the service's response to a relayed request, or nil if the service is unreachable.
-    func answer(to path: String, of port: UInt16? = nil) throws -> Response? {
+    func response(to path: String, of port: UInt16? = nil) throws -> Response? {
         let url = try ClientURL(parsing: "http://127.0.0.1:\(port ?? self.port)\(path)")
         let request = RelayRequest(
             url: url,
@@ -51,8 +51,8 @@ final class ProbeBench: HTTPService {
         )
 
         let guardian = loop.schedule(after: .seconds(5)) { [loop] in loop.stop() }
-        tasks.start(request, as: RequestID(slot: 0, serial: 1)) { [unowned self] answer in
-            self.answer = answer
+        tasks.start(request, as: RequestID(slot: 0, serial: 1)) { [unowned self] response in
+            self.response = response
             loop.stop()
         }
 
@@ -60,7 +60,7 @@ final class ProbeBench: HTTPService {
         loop.cancel(guardian)
         tasks.cancelAll()
         server?.closeAll()
-        return answer
+        return response
     }
 
     /// Fetches a document from the service.
@@ -92,18 +92,18 @@ final class ProbeBench: HTTPService {
     /// `/stream`, `/huge`.
     func received(_ request: Request, id: RequestID, at listener: ListenerID) {
         asked.append(request)
-        let words = request.rawPath.split(separator: "/").map(String.init)
-        switch words.first {
+        let message = request.rawPath.split(separator: "/").map(String.init)
+        switch message.first {
         case "status":
-            let code = Int(words.last ?? "") ?? 0
+            let code = Int(message.last ?? "") ?? 0
             server?[id]?.respond(Response(status: HTTPStatus(code), body: Array("status \(code)".utf8)))
         case "gzip":
             let hello = (try? Base64.standard.decode("H4sIAAAAAAAA/8tIzcnJBwCGphA2BQAAAA==")) ?? []
-            let body = hello.dropLast(Int(words.last ?? "") ?? 0)
+            let body = hello.dropLast(Int(message.last ?? "") ?? 0)
             let headers = HTTPHeaders([(.contentEncoding, "gzip")])
             server?[id]?.respond(Response(status: .ok, headers: headers, body: Array(body)))
         case "to":
-            redirect(id, to: "/" + words.dropFirst().joined(separator: "/"))
+            redirect(id, to: "/" + message.dropFirst().joined(separator: "/"))
         case "loop":
             redirect(id, to: "/loop")
         case "large":
@@ -112,7 +112,7 @@ final class ProbeBench: HTTPService {
             server?[id]?.respond(Response(body: [UInt8](repeating: 32, count: FetchRun.maxBodySize + 1)))
         case "stream":
             server?[id]?.beginStream(Response())
-            server?[id]?.sendPiece(Array("begun".utf8))
+            server?[id]?.sendChunk(Array("begun".utf8))
         case "empty":
             server?[id]?.hangUp(.emptyReply)
         default:

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -9,9 +9,9 @@ import Testing
 struct RelayRunTests {
     @Test func response_isTheServersOwn() throws {
         let bench = try ProbeBench()
-        let answer = try require(bench.answer(to: "/status/404?x=1"))
-        expectEqual(answer.status, .notFound)
-        expectEqual(String(decoding: answer.body, as: UTF8.self), "status 404")
+        let response = try require(bench.response(to: "/status/404?x=1"))
+        expectEqual(response.status, .notFound)
+        expectEqual(String(decoding: response.body, as: UTF8.self), "status 404")
 
         let asked = try require(bench.asked.first)
         expectEqual(asked.headers[.host], "metrics")
@@ -21,20 +21,20 @@ struct RelayRunTests {
 
     @Test func redirect_isNotFollowed() throws {
         let bench = try ProbeBench()
-        let answer = try require(bench.answer(to: "/to/status/200"))
-        expect(answer.status.code, isIn: 300...399)
+        let response = try require(bench.response(to: "/to/status/200"))
+        expect(response.status.code, isIn: 300...399)
         expectEqual(bench.asked.count, 1)
     }
 
     @Test func largeBody_comesWhole() throws {
         let bench = try ProbeBench()
-        let answer = try require(bench.answer(to: "/large"))
-        expectGreaterThan(answer.body.count, 4096)
-        expectEqual(String(decoding: answer.body.suffix(3), as: UTF8.self), "end")
+        let response = try require(bench.response(to: "/large"))
+        expectGreaterThan(response.body.count, 4096)
+        expectEqual(String(decoding: response.body.suffix(3), as: UTF8.self), "end")
     }
 
     @Test func closedPort_givesNoResponse() throws {
         let bench = try ProbeBench()
-        try expectNil(bench.answer(to: "/", of: 1))
+        try expectNil(bench.response(to: "/", of: 1))
     }
 }

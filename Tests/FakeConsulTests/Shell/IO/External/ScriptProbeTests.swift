@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -54,7 +54,7 @@ struct ScriptProbeTests {
         (["no-such-command"], "exec: \"no-such-command\": executable file not found in $PATH"),
         ([], "need an executable to run"),
     ])
-    func failure_hasGosMessage(_ arguments: [String], _ words: String) throws {
-        try expectEqual(result(arguments), ProbeResult(status: .critical, output: words))
+    func failure_hasGosMessage(_ arguments: [String], _ message: String) throws {
+        try expectEqual(result(arguments), ProbeResult(status: .critical, output: message))
     }
 }

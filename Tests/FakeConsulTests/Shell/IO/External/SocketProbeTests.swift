@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -32,10 +32,10 @@ struct SocketProbeTests {
         ("127.0.0.1:99999", "dial tcp: address 99999: invalid port"),
         ("127.0.0.1:web", "dial tcp: lookup tcp/web: unknown port"),
     ])
-    func tcp_isCritical_withGosMessage(_ address: String, _ words: String) throws {
+    func tcp_isCritical_withGosMessage(_ address: String, _ message: String) throws {
         let bench = try ProbeBench()
         let result = bench.result(of: ProbeRequest(kind: .tcp(address: address)))
-        expectEqual(result, ProbeResult(status: .critical, output: words))
+        expectEqual(result, ProbeResult(status: .critical, output: message))
     }
 
     @Test func udp_passes_whenAnythingComesBack() throws {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -43,8 +43,8 @@ struct TLSProbeTests {
 
         let second = try bench()
         let other = https(second, ProbeTLS(serverName: "other.example", usesAgentTLS: true))?.output
-        let words = "x509: certificate is valid for server.dc1.consul, localhost, not other.example"
-        expectEqual(other?.contains(words), true)
+        let message = "x509: certificate is valid for server.dc1.consul, localhost, not other.example"
+        expectEqual(other?.contains(message), true)
 
         let third = try bench(verifies: true)
         let refused = https(third, ProbeTLS(skipsVerification: true))?.output
@@ -89,7 +89,7 @@ struct TLSProbeTests {
 
         let two = try bench()
         let grpc = two.result(of: ProbeRequest(kind: .grpc(target: "127.0.0.1:\(two.port)/x", tls: agentTLS)))
-        let words = "authentication handshake failed: remote error: tls: no application protocol"
-        expectEqual(grpc?.output.contains(words), true)
+        let message = "authentication handshake failed: remote error: tls: no application protocol"
+        expectEqual(grpc?.output.contains(message), true)
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -47,8 +47,8 @@ struct AgentCertificateTests {
         expectEqual(leaf.issuer, issuer.subject)
         expectEqual(leaf.authorityKeyID, issuer.subjectKeyID)
         try expectEqual(PrivateKey(pem: pair.key).publicKey, leaf.publicKey)
-        expect(issuer.isAuthority)
-        expect(!leaf.isAuthority)
+        expect(issuer.isCA)
+        expect(!leaf.isCA)
         expectNotEqual(leaf.publicKey, issuer.publicKey)
         expectEqual(leaf.notAfter - leaf.notBefore, 30 * 86_400)
         expectEqual(issuer.notAfter - issuer.notBefore, 365 * 86_400)
@@ -123,16 +123,16 @@ struct AgentCertificateTests {
     ])
     func constrainedAuthority_signsForItsDomainsOnly(_ name: String, _ isPermitted: Bool) throws {
         let authority = try authority(permitting: ["localhost", "example.com"])
-        let refusal = refusal { () throws(CryptoError) in
+        let errorMessage = errorMessage { () throws(CryptoError) in
             try server(of: authority, dnsNames: ["localhost", name])
         }
-        let words =
+        let message =
             "x509: a root or intermediate certificate is not authorized to sign for this name: DNS name "
             + "\"\(name)\" is not permitted by any constraint"
-        expectEqual(refusal, isPermitted ? "" : words)
+        expectEqual(errorMessage, isPermitted ? "" : message)
     }
 
-    private func refusal(_ work: () throws(CryptoError) -> AgentCertificate) -> String {
+    private func errorMessage(_ work: () throws(CryptoError) -> AgentCertificate) -> String {
         do throws(CryptoError) {
             _ = try work()
             return ""
@@ -144,16 +144,16 @@ struct AgentCertificateTests {
     @Test func certificateThatClientsWouldReject_isNotMade() throws {
         let authority = try authority()
         expect(
-            refusal { () throws(CryptoError) in try server(of: authority, days: -1) },
+            errorMessage { () throws(CryptoError) in try server(of: authority, days: -1) },
             contains: "has expired"
         )
 
         let old = try self.authority(days: -1)
-        expect(refusal { () throws(CryptoError) in try server(of: old) }, contains: "has expired")
+        expect(errorMessage { () throws(CryptoError) in try server(of: old) }, contains: "has expired")
 
         let leaf = try server(of: authority)
         expectEqual(
-            refusal { () throws(CryptoError) in try server(of: leaf) },
+            errorMessage { () throws(CryptoError) in try server(of: leaf) },
             "x509: certificate signed by unknown authority (possibly because of \"x509: invalid signature: "
                 + "parent certificate cannot sign this kind of certificate\" while trying to verify candidate "
                 + "authority certificate \"server.dc1.consul\")"
@@ -163,26 +163,26 @@ struct AgentCertificateTests {
     @Test func brokenInput_isRejected() throws {
         let authority = try authority()
         expectEqual(
-            refusal { () throws(CryptoError) in
+            errorMessage { () throws(CryptoError) in
                 try server(of: authority, ipAddresses: ["127.0.0.1", "home"])
             },
             "failed to parse certificate"
         )
         expect(
-            refusal { () throws(CryptoError) in try server(of: authority, days: 4_000_000) },
+            errorMessage { () throws(CryptoError) in try server(of: authority, days: 4_000_000) },
             contains: "time"
         )
 
         let mixed = AgentCertificate(certificate: authority.certificate, key: try self.authority().key)
         expect(
-            refusal { () throws(CryptoError) in try server(of: mixed) },
+            errorMessage { () throws(CryptoError) in try server(of: mixed) },
             hasSuffix: "x509: provided PrivateKey doesn't match parent's PublicKey"
         )
 
         for (certificate, key) in [("", authority.key), (authority.certificate, "")] {
             let pair = AgentCertificate(certificate: certificate, key: key)
             expect(
-                refusal { () throws(CryptoError) in try server(of: pair) },
+                errorMessage { () throws(CryptoError) in try server(of: pair) },
                 hasSuffix: "no PEM-encoded data found"
             )
         }
@@ -207,11 +207,11 @@ struct AgentCertificateTests {
 
         while asked < client.output.count || answered < server.output.count {
             let question = Array(client.output[asked...])
-            let answer = Array(server.output[answered...])
+            let response = Array(server.output[answered...])
             asked = client.output.count
             answered = server.output.count
             question.withUnsafeBytes { _ = server.receive($0) { _ in } }
-            answer.withUnsafeBytes { _ = client.receive($0) { _ in } }
+            response.withUnsafeBytes { _ = client.receive($0) { _ in } }
         }
 
         return client.isEstablished && server.isEstablished

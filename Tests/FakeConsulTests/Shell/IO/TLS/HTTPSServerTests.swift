@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -55,7 +55,7 @@ struct HTTPSServerTests {
         try client.send("GET /park HTTP/1.1\r\nHost: x\r\n\r\n")
         expect(server.eventually { owner, _ in owner.parkedCount == 1 })
 
-        _ = server.onLoop { owner, _ in owner.answerParked("woken") }
+        _ = server.onLoop { owner, _ in owner.respondToParked("woken") }
         expect(client.read(until: "woken"), hasSuffix: "woken")
 
         do {

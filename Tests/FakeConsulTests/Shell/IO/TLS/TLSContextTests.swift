@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
 
 @Suite(.enabled(if: TLSFixtures.hasLibrary))
 struct TLSContextTests {
-    private func refusal(_ settings: AgentConfiguration.TLS.Listener) -> String {
+    private func errorMessage(_ settings: AgentConfiguration.TLS.Listener) -> String {
         do throws(IOError) {
             _ = try TLSContext.server(settings, TLSMaterial(settings))
             return ""
@@ -19,25 +19,25 @@ struct TLSContextTests {
     @Test func keyOfAnotherCertificate_isRejected() throws {
         let front = "Failed to load cert/key pair: "
         var settings = TLSFixtures.settings()
-        expectEqual(refusal(settings), "")
+        expectEqual(errorMessage(settings), "")
 
         settings.keyFile = TLSFixtures.path("server2-key.pem")
-        expectEqual(refusal(settings), front + "tls: private key does not match public key")
+        expectEqual(errorMessage(settings), front + "tls: private key does not match public key")
 
         settings.keyFile = TLSFixtures.path("rsa-key.pem")
-        expectEqual(refusal(settings), front + "tls: private key type does not match public key type")
+        expectEqual(errorMessage(settings), front + "tls: private key type does not match public key type")
 
         let folder = TemporaryDirectory()
         let broken = "-----BEGIN CERTIFICATE-----\nAQID\n-----END CERTIFICATE-----\n"
         settings.certFile = folder.path + "/cert.pem"
         try Files.replace(settings.certFile, with: Array(broken.utf8), syncs: false)
-        expectEqual(refusal(settings), front + "x509: malformed certificate")
+        expectEqual(errorMessage(settings), front + "x509: malformed certificate")
 
         settings = TLSFixtures.settings()
         settings.keyFile = folder.path + "/key.pem"
         let key = "-----BEGIN PRIVATE KEY-----\nAQID\n-----END PRIVATE KEY-----\n"
         try Files.replace(settings.keyFile, with: Array(key.utf8), syncs: false)
-        expectEqual(refusal(settings), front + "tls: failed to parse private key")
+        expectEqual(errorMessage(settings), front + "tls: failed to parse private key")
     }
 
     @Test func everySuiteOfConsuls_isKnown() {
@@ -51,7 +51,7 @@ struct TLSContextTests {
                 "AES_256_GCM_SHA384",
             ] {
                 settings.cipherSuites = ["TLS_ECDHE_\(key)_WITH_\(cipher)"]
-                expectEqual(refusal(settings), "", "\(settings.cipherSuites)")
+                expectEqual(errorMessage(settings), "", "\(settings.cipherSuites)")
             }
         }
 

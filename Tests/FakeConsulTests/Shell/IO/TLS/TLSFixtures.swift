@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -99,6 +99,6 @@ final class TLSTestClient {
         if case .failed(let reason) = progress {
             failure = reason
         }
-        return progress == .goesOn
+        return progress == .inProgress
     }
 }

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
 
 struct TLSMaterialTests {
-    private func refusal(_ settings: AgentConfiguration.TLS.Listener) -> String {
+    private func errorMessage(_ settings: AgentConfiguration.TLS.Listener) -> String {
         do throws(IOError) {
             _ = try TLSMaterial(settings)
             return ""
@@ -46,38 +46,38 @@ struct TLSMaterialTests {
         let empty = folder.path + "/empty"
         try Files.replace(empty, with: Array("nothing of PEM's".utf8), syncs: false)
         expectEqual(
-            refusal(settings(cert: "/absent.pem", key: key)),
+            errorMessage(settings(cert: "/absent.pem", key: key)),
             front + "open /absent.pem: no such file or directory"
         )
         expectEqual(
-            refusal(settings(cert: empty, key: key)),
+            errorMessage(settings(cert: empty, key: key)),
             front + "tls: failed to find any PEM data in certificate input"
         )
         expectEqual(
-            refusal(settings(cert: cert, key: empty)),
+            errorMessage(settings(cert: cert, key: empty)),
             front + "tls: failed to find any PEM data in key input"
         )
         expectEqual(
-            refusal(settings(cert: key, key: cert)),
+            errorMessage(settings(cert: key, key: cert)),
             front
                 + "tls: failed to find certificate PEM data in certificate input, but did find a private key; PEM inputs "
                 + "may have been switched"
         )
         expectEqual(
-            refusal(settings(cert: cert, key: cert)),
+            errorMessage(settings(cert: cert, key: cert)),
             front + "tls: found a certificate rather than a key in the PEM for the private key"
         )
         expectEqual(
-            refusal(settings(ca: "/absent.pem")),
+            errorMessage(settings(ca: "/absent.pem")),
             "Error loading from /absent.pem: open /absent.pem: no such file or directory"
         )
-        expectEqual(refusal(settings(ca: empty)), "failed to parse PEM nothing of PEM's")
-        expect(refusal(settings(cert: cert)).isEmpty)
+        expectEqual(errorMessage(settings(ca: empty)), "failed to parse PEM nothing of PEM's")
+        expect(errorMessage(settings(cert: cert)).isEmpty)
     }
 
     @Test func directory_givesAllItsAuthorities() throws {
         let folder = TemporaryDirectory()
-        expectEqual(refusal(settings(caPath: folder.path)), "Error loading from CAPath: no CAs found")
+        expectEqual(errorMessage(settings(caPath: folder.path)), "Error loading from CAPath: no CAs found")
 
         for name in ["ca", "other-ca"] {
             let inner = name == "ca" ? folder.path : folder.path + "/inner"
@@ -92,7 +92,7 @@ struct TLSMaterialTests {
     /// The deployment guide's configuration names files that are not there.
     @Test func configuration_isRejectedByConsul_forEachMissingFileOnce() throws {
         var configuration = try load(["-dev"]).configuration
-        expect(TLSMaterial.refusals(of: configuration).isEmpty)
+        expect(TLSMaterial.validationErrors(of: configuration).isEmpty)
 
         var settings = AgentConfiguration.TLS.Listener()
         settings.caFile = "/none/ca.pem"
@@ -101,7 +101,7 @@ struct TLSMaterialTests {
         settings.verifyIncoming = true
         configuration.tls = AgentConfiguration.TLS(internalRPC: settings, https: settings, grpc: settings)
         expectEqual(
-            TLSMaterial.refusals(of: configuration),
+            TLSMaterial.validationErrors(of: configuration),
             [
                 "Failed to load cert/key pair: open /none/cert.pem: no such file or directory",
                 "Error loading from /none/ca.pem: open /none/ca.pem: no such file or directory",
@@ -114,25 +114,25 @@ struct TLSMaterialTests {
         var configuration = try load(["-dev"]).configuration
         configuration.tls.internalRPC = TLSFixtures.settings(verifies: true)
         configuration.tls.internalRPC.keyFile = ""
-        expectEqual(TLSMaterial.refusals(of: configuration).count, 1)
+        expectEqual(TLSMaterial.validationErrors(of: configuration).count, 1)
         configuration.autoEncrypt.tls = true
-        expect(TLSMaterial.refusals(of: configuration).isEmpty)
+        expect(TLSMaterial.validationErrors(of: configuration).isEmpty)
     }
 
     @Test func verification_needsAuthorities() {
         var settings = TLSFixtures.settings(ca: "", verifies: true)
-        expectEqual(refusal(settings), "VerifyIncoming set but no CA certificates were provided")
+        expectEqual(errorMessage(settings), "VerifyIncoming set but no CA certificates were provided")
 
         settings = TLSFixtures.settings(verifies: true)
         settings.keyFile = ""
         expectEqual(
-            refusal(settings),
+            errorMessage(settings),
             "VerifyIncoming requires either a Cert and Key pair in the configuration file, or "
                 + "auto_encrypt/auto_config be enabled"
         )
 
         settings = TLSFixtures.settings(ca: "")
         settings.verifyOutgoing = true
-        expectEqual(refusal(settings), "VerifyOutgoing set but no CA certificates were provided")
+        expectEqual(errorMessage(settings), "VerifyOutgoing set but no CA certificates were provided")
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -45,7 +45,7 @@ struct DataDirectoryTests {
         let directory = try directory()
         try expect(directory.openRaft().isEmpty)
 
-        try directory.keep(.append(DurableRecord.vote(term: 2, votedFor: nil).binaryForm))
+        try directory.store(.append(DurableRecord.vote(term: 2, votedFor: nil).binaryEncoding))
         try directory.flush()
         directory.close()
         try expectEqual(DataDirectory(directory.path).openRaft().raft.term, 2)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsulTestSupport
 import Foundation
-import TestSupport
 import Testing
 
 @testable import FakeConsul
@@ -11,11 +11,11 @@ struct RaftFilesTests {
 
     private func entry(_ index: LogIndex) -> DurableChange {
         let command = Command.kv("set", KVPair(key: KVKey("k\(index)"), value: [1]))
-        return .append(DurableRecord.entry(LogEntryBinaryTests.entry(index, .command(command))).binaryForm)
+        return .append(DurableRecord.entry(LogEntryBinaryTests.entry(index, .command(command))).binaryEncoding)
     }
 
     private func snapshot(at index: LogIndex) -> [UInt8] {
-        let mark = SnapshotMark(
+        let mark = RaftSnapshotMeta(
             index: index,
             term: 1,
             configuration: LogEntryBinaryTests.configuration,
@@ -24,7 +24,7 @@ struct RaftFilesTests {
 
         let test = TestStore()
         test.set("in-snapshot", at: index)
-        return DurableSnapshot(mark: mark, state: test.store.snapshot).binaryForm
+        return DurableSnapshot(mark: mark, state: test.store.snapshot).binaryEncoding
     }
 
     private func open() throws -> (RaftFiles, DurableState) {
@@ -36,13 +36,13 @@ struct RaftFilesTests {
     private func fill() throws {
         let (files, _) = try open()
         for index in 1...3 as ClosedRange<LogIndex> {
-            try files.keep(entry(index))
+            try files.store(entry(index))
         }
         try files.flush()
         files.close()
     }
 
-    private func refusal() -> String? {
+    private func errorMessage() -> String? {
         do {
             _ = try open()
             return nil
@@ -55,8 +55,8 @@ struct RaftFilesTests {
         let (files, state) = try open()
         expect(state.isEmpty)
 
-        try files.keep(.append(DurableRecord.vote(term: 4, votedFor: ServerID("x")).binaryForm))
-        try files.keep(entry(1))
+        try files.store(.append(DurableRecord.vote(term: 4, votedFor: ServerID("x")).binaryEncoding))
+        try files.store(entry(1))
         expectEqual(folder.content("log"), RaftFiles.logHeader)
 
         try files.flush()
@@ -66,7 +66,7 @@ struct RaftFilesTests {
         expectEqual(kept.raft.votedFor, ServerID("x"))
         expectEqual(kept.raft.log.lastIndex, 1)
 
-        try again.keep(entry(2))
+        try again.store(entry(2))
         try again.flush()
         again.close()
         try expectEqual(open().1.raft.log.lastIndex, 2)
@@ -78,14 +78,14 @@ struct RaftFilesTests {
         folder.write(folder.content("log").dropLast(5), to: "log")
         let (files, state) = try open()
         expectEqual(state.raft.log.lastIndex, 2)
-        expectGreaterThan(files.cutBytes, 0)
+        expectGreaterThan(files.truncatedBytes, 0)
 
-        try files.keep(entry(3))
+        try files.store(entry(3))
         try files.flush()
         files.close()
         let (again, whole) = try open()
         expectEqual(whole.raft.log.lastIndex, 3)
-        expectEqual(again.cutBytes, 0)
+        expectEqual(again.truncatedBytes, 0)
     }
 
     @Test func damagedLog_isRejected_andLeftAsItIs() throws {
@@ -94,16 +94,16 @@ struct RaftFilesTests {
         log[RaftFiles.logHeader.count + 14] ^= 1
         folder.write(log, to: "log")
         let path = folder.path + "/log"
-        expectEqual(refusal(), "\(path) is damaged: no valid record at byte \(RaftFiles.logHeader.count)")
+        expectEqual(errorMessage(), "\(path) is damaged: no valid record at byte \(RaftFiles.logHeader.count)")
         expectEqual(folder.content("log"), log)
     }
 
     @Test func foreignFiles_areRejected() throws {
         try fill()
         folder.write(Array("fake-consul raft log 999\n".utf8), to: "log")
-        expectEqual(refusal(), "\(folder.path)/log was not written by this version of fake-consul")
+        expectEqual(errorMessage(), "\(folder.path)/log was not written by this version of fake-consul")
         folder.write([], to: "log")
-        expectEqual(refusal()?.hasSuffix("was not written by this version of fake-consul"), true)
+        expectEqual(errorMessage()?.hasSuffix("was not written by this version of fake-consul"), true)
     }
 
     @Test func snapshot_takesThePlaceOfTheLog() throws {
@@ -111,8 +111,8 @@ struct RaftFilesTests {
         let (files, _) = try open()
         guard case .append(let record) = entry(4) else { return }
 
-        try files.keep(.replace(snapshot: snapshot(at: 3), records: [record]))
-        try files.keep(entry(5))
+        try files.store(.replace(snapshot: snapshot(at: 3), records: [record]))
+        try files.store(entry(5))
         try files.flush()
         files.close()
         let state = try open().1
@@ -127,7 +127,7 @@ struct RaftFilesTests {
         try fill()
         let older = folder.content("log")
         let (files, _) = try open()
-        try files.keep(.replace(snapshot: snapshot(at: 2), records: []))
+        try files.store(.replace(snapshot: snapshot(at: 2), records: []))
         files.close()
         folder.write(older, to: "log")
         let state = try open().1
@@ -138,27 +138,27 @@ struct RaftFilesTests {
 
     @Test func damagedSnapshot_andMissingFiles_areRejected() throws {
         let (files, _) = try open()
-        try files.keep(.replace(snapshot: snapshot(at: 9), records: []))
-        try files.keep(entry(10))
+        try files.store(.replace(snapshot: snapshot(at: 9), records: []))
+        try files.store(entry(10))
         try files.flush()
         files.close()
         let good = folder.content("snapshot")
         folder.write(good.dropLast(3), to: "snapshot")
-        expectEqual(refusal(), "\(folder.path)/snapshot is damaged: its checksum is wrong")
+        expectEqual(errorMessage(), "\(folder.path)/snapshot is damaged: its checksum is wrong")
 
         try Files.remove(folder.path + "/snapshot")
-        expectEqual(refusal(), "\(folder.path)/log is damaged: the entries from 1 to 9 are missing")
+        expectEqual(errorMessage(), "\(folder.path)/log is damaged: the entries from 1 to 9 are missing")
 
         folder.write(good, to: "snapshot")
         try Files.remove(folder.path + "/log")
-        expectEqual(refusal(), "\(folder.path)/log is missing")
+        expectEqual(errorMessage(), "\(folder.path)/log is missing")
     }
 
     @Test func directory_isForOneAtATime() throws {
         let (files, _) = try open()
-        expectEqual(refusal(), "\(folder.path) is in use by another agent")
+        expectEqual(errorMessage(), "\(folder.path) is in use by another agent")
         files.close()
-        expectNil(refusal())
+        expectNil(errorMessage())
     }
 
     /// A child process has all open files until it runs its command.
@@ -173,15 +173,15 @@ struct RaftFilesTests {
         let inherited = dup(try require(descriptors.first))
         defer { closeDescriptor(inherited) }
         files.close()
-        expectNil(refusal())
+        expectNil(errorMessage())
     }
 
     @Test func wiped_isEmpty() throws {
         try fill()
         let (files, _) = try open()
-        try files.keep(.replace(snapshot: snapshot(at: 3), records: []))
+        try files.store(.replace(snapshot: snapshot(at: 3), records: []))
         try files.wipe()
-        try files.keep(entry(1))
+        try files.store(entry(1))
         try files.flush()
         files.close()
         let state = try open().1

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsulLibC
+import FakeConsulTestSupport
 import Foundation
-import LibC
-import TestSupport
 import Testing
 
 @testable import FakeConsul
@@ -28,8 +28,8 @@ final class ConnectProxyTests {
              "LocalServiceAddress": "\(host)", "LocalServicePort": \(application)}}
             """
 
-        let answer = await consul.send("PUT", "/v1/agent/service/register", body: Array(proxy.utf8))
-        try require(answer.status == 200, "\(answer.text)")
+        let response = await consul.send("PUT", "/v1/agent/service/register", body: Array(proxy.utf8))
+        try require(response.status == 200, "\(response.text)")
         let options = [
             ["-sidecar-for=db-1"],
             [
@@ -51,7 +51,7 @@ final class ConnectProxyTests {
         }
 
         try await consul.wait(until: "web reaches db", within: .seconds(30)) {
-            try ask("/v1/status/leader").contains("200 OK")
+            try sendRequest("/v1/status/leader").contains("200 OK")
         }
     }
 
@@ -75,23 +75,23 @@ final class ConnectProxyTests {
     }
 
     /// Sends a request to `db`, and returns everything until the connection ends.
-    private func ask(_ path: String, putting body: String? = nil) throws -> String {
+    private func sendRequest(_ path: String, putting body: String? = nil) throws -> String {
         let client = try TestClient(port: port)
         let head = "\(body == nil ? "GET" : "PUT") \(path) HTTP/1.1\r\nHost: db\r\nConnection: close\r\n"
         try client.send(head + "Content-Length: \(body?.utf8.count ?? 0)\r\n\r\n" + (body ?? ""))
-        let answer = client.readToEnd()
+        let response = client.readToEnd()
         var byte: UInt8 = 0
         expectEqual(recv(client.descriptor, &byte, 1, 0), 0, "the connection is still open")
 
-        return answer
+        return response
     }
 
     @Test func proxy_passesBytesBothWays_untilTheApplicationHangsUp() async throws {
         // More than the proxy queues for one side.
         let value = (0..<80_000).map { "\($0) " }.joined()
-        try expect(ask("/v1/kv/k", putting: value), contains: "200 OK")
+        try expect(sendRequest("/v1/kv/k", putting: value), contains: "200 OK")
         await expectEqual(consul.kv.get("k")?.text, value)
-        try expect(ask("/v1/kv/k?raw"), hasSuffix: "\r\n\r\n" + value)
+        try expect(sendRequest("/v1/kv/k?raw"), hasSuffix: "\r\n\r\n" + value)
     }
 
     @Test func application_seesTheHangUp_ofItsClient() async throws {
@@ -103,16 +103,18 @@ final class ConnectProxyTests {
         try client?.send("GET /v1/kv/none?index=1000000&wait=9m HTTP/1.1\r\nHost: db\r\n\r\n")
         try await consul.wait(until: "the query waits", within: .seconds(60)) { await query() != nil }
         client = nil
-        try await consul.wait(until: "the query has ended", within: .seconds(60)) { await query()?.wake == .hangUp }
+        try await consul.wait(until: "the query has ended", within: .seconds(60)) {
+            await query()?.wakeReason == .hangUp
+        }
     }
 
     @Test func deniedIntention_blocks() async throws {
         let intention = "/v1/connect/intentions/exact?source=web&destination=db"
         let denial = await consul.send("PUT", intention, body: Array(#"{"Action": "deny"}"#.utf8))
         expectEqual(denial.status, 200)
-        try expectEqual(ask("/v1/status/leader"), "")
+        try expectEqual(sendRequest("/v1/status/leader"), "")
         await expectEqual(consul.send("DELETE", intention).status, 200)
-        try expect(ask("/v1/status/leader"), contains: "200 OK")
+        try expect(sendRequest("/v1/status/leader"), contains: "200 OK")
     }
 
     @Test func registration_endsWithTheProxy() async throws {

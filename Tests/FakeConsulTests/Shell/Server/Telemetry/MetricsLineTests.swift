@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -16,7 +16,7 @@ struct MetricsLineTests {
             labels: ["method", "path"],
             of: .agents,
             from: .use,
-            words: [],
+            wildcardValues: [],
             old: false
         )
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-import TestSupport
+import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
@@ -42,12 +42,12 @@ struct MetricsSenderTests {
                 _ = loop.watch(accepted, self)
             }
 
-            var room = [UInt8](repeating: 0, count: 65536)
+            var buffer = [UInt8](repeating: 0, count: 65536)
             let source = isStream ? connection : descriptor
-            while let count = try? room.withUnsafeMutableBytes({ try Sockets.receive(source, into: $0) }),
+            while let count = try? buffer.withUnsafeMutableBytes({ try Sockets.receive(source, into: $0) }),
                 count > 0
             {
-                text += String(decoding: room.prefix(count), as: UTF8.self)
+                text += String(decoding: buffer.prefix(count), as: UTF8.self)
             }
         }
     }
@@ -75,15 +75,15 @@ struct MetricsSenderTests {
             collectors.allSatisfy { $0.text.contains("api.http") && $0.text.contains("server.isLeader") }
         }
 
-        func look() {
+        func poll() {
             if isDone() {
                 loop.stop()
             } else {
-                loop.schedule(after: .milliseconds(2), look)
+                loop.schedule(after: .milliseconds(2), poll)
             }
         }
 
-        look()
+        poll()
         loop.schedule(after: .seconds(5)) { loop.stop() }
         loop.run()
         expect(isDone())

@@ -34,7 +34,7 @@
     private var memory: AgentMemory
 
     /// False for a client agent in a large cluster whose log and metrics have never been read. See `Cluster.track`.
-    var isFollowed: Bool
+    var isTracked: Bool
 
     /// The agent's files, which survive a restart.
     var disk = LocalFiles()
@@ -42,14 +42,14 @@
     /// The combined effect of the active faults. It persists across restarts.
     var faults = AgentFaults()
     /// Returns the time on the agent's clock; nil if the clock is not skewed.
-    var wrongClock: (() -> Instant)?
+    var skewedClock: (() -> Instant)?
 
     var machine: MachineID { MachineID(number) }
 
     /// The host name, which is part of gauge names. In a simulated cluster, each agent has its own machine, named after
     /// its node.
     var hostName: String {
-        let name = configuration.facts.hostName
+        let name = configuration.environment.hostName
         return configuration.simulation.isCluster || name.isEmpty ? identity.nodeName : name
     }
 
@@ -75,7 +75,7 @@
         self.configuration = configuration
         requests = RequestSettings(configuration)
         self.server = server
-        isFollowed = server != nil || configuration.telemetry.sendsMetrics
+        isTracked = server != nil || configuration.telemetry.sendsMetrics
         memory = AgentMemory(of: identity, configuration, random: random, startingAt: now)
     }
 
@@ -108,7 +108,7 @@
 extension Machines {
     /// Schedules work for an agent's process. The work is dropped if that process has exited by then.
     @discardableResult
-    func later(_ delay: Duration, at agent: Agent, _ work: @escaping () -> Void) -> EventID {
+    func runAfter(_ delay: Duration, at agent: Agent, _ work: @escaping () -> Void) -> EventID {
         let incarnation = agent.incarnation
         return schedule(at: now + delay, on: agent.machine) {
             if agent.incarnation == incarnation {
@@ -212,7 +212,7 @@ enum KeyringFile: String {
 struct RequestSettings: Sendable {
     /// Sorted by name.
     let responseHeaders: [(name: HTTPHeader, value: String)]
-    let answersPrettily: Bool
+    let prettyPrintsResponses: Bool
     let translatesWANAddresses: Bool
     let defaultACLPolicy: String
     let acl: ACLSettings
@@ -235,7 +235,7 @@ struct RequestSettings: Sendable {
         responseHeaders = configuration.http.responseHeaders.sorted { $0.key < $1.key }.map {
             (HTTPHeader(canonicalizing: $0.key.utf8), $0.value)
         }
-        answersPrettily = configuration.isDevMode
+        prettyPrintsResponses = configuration.isDevMode
         translatesWANAddresses = configuration.addresses.translateWAN
         defaultACLPolicy = configuration.acl.defaultPolicy
         acl = ACLSettings(configuration)

@@ -5,10 +5,10 @@ struct AgentACLCache: Sendable, ACLSource {
     /// A cached response. The value is nil if the servers have no such object.
     struct Entry<Value: Sendable>: Sendable {
         var value: Value?
-        var heardAt: Instant
+        var fetchedAt: Instant
 
         func isFresh(at now: Instant, for ttl: Duration) -> Bool {
-            now - heardAt < ttl
+            now - fetchedAt < ttl
         }
     }
 
@@ -16,14 +16,14 @@ struct AgentACLCache: Sendable, ACLSource {
     private var policies: [KVKey: Entry<ACLPolicy>] = [:]
     private var roles: [KVKey: Entry<ACLRole>] = [:]
 
-    private struct Known: Sendable {
+    private struct CachedAuthorizer: Sendable {
         let token: ACLToken
         let fallback: Authorizer.Fallback
         let authorizer: Authorizer
     }
 
     /// The compiled permissions of tokens. Every change of the cached policies and roles clears them.
-    private var authorizers: [KVKey: Known] = [:]
+    private var authorizers: [KVKey: CachedAuthorizer] = [:]
 
     /// The maximum number of entries of each kind. Consul's client agents keep fewer, but evict only the least used.
     private static let capacity = 1024
@@ -38,7 +38,7 @@ struct AgentACLCache: Sendable, ACLSource {
         _ metrics: inout Metrics
     ) throws(ConsulError) -> ACLToken? {
         let known = tokens[KVKey(secret)]
-        if let known, let token = known.value, now - known.heardAt <= settings.tokenTTL {
+        if let known, let token = known.value, now - known.fetchedAt <= settings.tokenTTL {
             metrics.count(.aclCacheHit, at: now)
             return try token.unexpired(at: now)
         }
@@ -65,8 +65,8 @@ struct AgentACLCache: Sendable, ACLSource {
     }
 
     private mutating func keep(_ token: ACLToken, at now: Instant) {
-        Self.makeRoom(in: &tokens)
-        tokens[token.key] = Entry(value: token, heardAt: now)
+        Self.evictIfFull(in: &tokens)
+        tokens[token.key] = Entry(value: token, fetchedAt: now)
     }
 
     /// Returns the permissions of a token in the agent's datacenter, from the cache or from a server.
@@ -87,8 +87,8 @@ struct AgentACLCache: Sendable, ACLSource {
         }
 
         let authorizer = token.authorizer(from: self, in: datacenter, fallback: fallback)
-        Self.makeRoom(in: &authorizers)
-        authorizers[token.key] = Known(token: token, fallback: fallback, authorizer: authorizer)
+        Self.evictIfFull(in: &authorizers)
+        authorizers[token.key] = CachedAuthorizer(token: token, fallback: fallback, authorizer: authorizer)
         return authorizer
     }
 
@@ -129,7 +129,7 @@ struct AgentACLCache: Sendable, ACLSource {
         for ttl: Duration,
         _ settings: ACLSettings,
         at now: Instant,
-        _ authorizers: inout [KVKey: Known],
+        _ authorizers: inout [KVKey: CachedAuthorizer],
         from store: StateStore?,
         _ read: (ACLTables, String) -> Record?
     ) -> Bool {
@@ -140,8 +140,8 @@ struct AgentACLCache: Sendable, ACLSource {
             }
 
             if let store {
-                makeRoom(in: &entries)
-                entries[.uuid(link.id)] = Entry(value: read(store.acl, link.id), heardAt: now)
+                evictIfFull(in: &entries)
+                entries[.uuid(link.id)] = Entry(value: read(store.acl, link.id), fetchedAt: now)
                 authorizers.removeAll()
             } else if known == nil || !settings.extendsCache {
                 return false
@@ -151,7 +151,7 @@ struct AgentACLCache: Sendable, ACLSource {
         return true
     }
 
-    private static func makeRoom<Value>(in entries: inout [KVKey: Value]) {
+    private static func evictIfFull<Value>(in entries: inout [KVKey: Value]) {
         if entries.count >= capacity {
             entries.removeAll()
         }

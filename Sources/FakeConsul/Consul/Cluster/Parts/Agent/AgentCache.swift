@@ -24,7 +24,7 @@ struct AgentCache {
 
     private struct Entry {
         var fetchedAt: Instant
-        var askedAt: Instant
+        var requestedAt: Instant
         /// The last response, for when no server can be reached.
         var reply: SharedReply?
         /// The rate limiter for background refreshes.
@@ -39,20 +39,20 @@ struct AgentCache {
 
     /// Records that a server has served a read through the cache, and returns whether it was a hit. Consul ignores the
     /// client's age limits for responses that it refreshes in the background.
-    mutating func touch(_ read: Read, by caller: Caller, at now: Instant) -> ReadFacts.CacheFacts {
+    mutating func touch(_ read: Read, by caller: Caller, at now: Instant) -> ReadInfo.CacheInfo {
         let key = key(of: read, by: caller)
-        guard !read.agesInCache, var entry = entries[key], now - entry.askedAt < Self.timeToLive else {
-            put(Entry(fetchedAt: now, askedAt: now), for: key)
-            return ReadFacts.CacheFacts(isHit: false, age: .zero)
+        guard !read.agesInCache, var entry = entries[key], now - entry.requestedAt < Self.timeToLive else {
+            put(Entry(fetchedAt: now, requestedAt: now), for: key)
+            return ReadInfo.CacheInfo(isHit: false, age: .zero)
         }
 
-        entry.askedAt = now
+        entry.requestedAt = now
         entries[key] = entry
-        return ReadFacts.CacheFacts(isHit: true, age: .zero)
+        return ReadInfo.CacheInfo(isHit: true, age: .zero)
     }
 
     /// Stores a response that was served through the cache.
-    mutating func keep(_ reply: SharedReply, to read: Read, by caller: Caller, at now: Instant) {
+    mutating func store(_ reply: SharedReply, to read: Read, by caller: Caller, at now: Instant) {
         let key = key(of: read, by: caller)
         let limit = caller.agent.configuration.cache
         if limit.entryFetchRate != .unlimited,
@@ -88,10 +88,10 @@ struct AgentCache {
 
         let key = key(of: read, by: caller)
         if read.staysInCache, !read.options.blocks, let shared = entries[key]?.reply {
-            var facts = shared.facts
-            facts?.consistency = read.shownConsistency
-            facts?.cache = touch(read, by: caller, at: now)
-            return SharedReply(shared.reply, facts: facts)
+            var readInfo = shared.readInfo
+            readInfo?.consistency = read.shownConsistency
+            readInfo?.cache = touch(read, by: caller, at: now)
+            return SharedReply(shared.reply, readInfo: readInfo)
         }
 
         if !read.agesInCache {
@@ -111,10 +111,10 @@ struct AgentCache {
             return nil
         }
 
-        var facts = shared.facts
-        facts?.consistency = read.shownConsistency
-        facts?.cache = ReadFacts.CacheFacts(isHit: true, age: age)
-        return SharedReply(shared.reply, facts: facts)
+        var readInfo = shared.readInfo
+        readInfo?.consistency = read.shownConsistency
+        readInfo?.cache = ReadInfo.CacheInfo(isHit: true, age: age)
+        return SharedReply(shared.reply, readInfo: readInfo)
     }
 
     /// Like `touch`, but for responses that age until the next fetch.
@@ -122,19 +122,19 @@ struct AgentCache {
         _ target: String,
         options: QueryOptions,
         at now: Instant
-    ) -> ReadFacts.CacheFacts {
+    ) -> ReadInfo.CacheInfo {
         let key = Key(target: target, token: "")
         if let age = age(of: key, options, at: now) {
-            return ReadFacts.CacheFacts(isHit: true, age: age)
+            return ReadInfo.CacheInfo(isHit: true, age: age)
         }
-        put(Entry(fetchedAt: now, askedAt: now), for: key)
-        return ReadFacts.CacheFacts(isHit: false, age: .zero)
+        put(Entry(fetchedAt: now, requestedAt: now), for: key)
+        return ReadInfo.CacheInfo(isHit: false, age: .zero)
     }
 
     /// Returns the age of an entry that is fresh enough for the client; nil if there is none.
     private mutating func age(of key: Key, _ options: QueryOptions, at now: Instant) -> Duration? {
         guard let entry = entries[key],
-            now - entry.askedAt < Self.timeToLive,
+            now - entry.requestedAt < Self.timeToLive,
             !options.mustRevalidate
         else {
             return nil
@@ -145,7 +145,7 @@ struct AgentCache {
             return nil
         }
 
-        entries[key]?.askedAt = now
+        entries[key]?.requestedAt = now
         return age
     }
 
@@ -155,7 +155,9 @@ struct AgentCache {
         }
 
         while entries.count > Self.capacity || size > Self.maximumSize,
-            let oldest = entries.min(by: { ($0.value.askedAt, $0.key.target) < ($1.value.askedAt, $1.key.target) })?.key
+            let oldest = entries.min(by: {
+                ($0.value.requestedAt, $0.key.target) < ($1.value.requestedAt, $1.key.target)
+            })?.key
         {
             entries[oldest] = nil
             size -= oldest.size

@@ -16,7 +16,7 @@ struct AgentPlan {
 
     /// True if the server keeps its log in BoltDB, and its data directory has no such log yet.
     var beginsBoltDB: Bool {
-        configuration.logFormat == .boltDB && registrations.file(LogFormat.mark) == nil
+        configuration.logFormat == .boltDB && registrations.file(LogFormat.markerFile) == nil
     }
 
     /// True if the server has a log in the newer format, which it ignores.
@@ -87,8 +87,8 @@ extension AgentConfiguration {
     }
 
     var preVote: PreVote {
-        guard simulation.release.has(.askBeforeElection) else { return .unknown }
-        return raft.disablePreVote ? .answers : .asks
+        guard simulation.release.has(.askBeforeElection) else { return .unsupported }
+        return raft.disablePreVote ? .respondOnly : .enabled
     }
 }
 
@@ -127,8 +127,8 @@ extension AgentConfiguration {
     ) throws(FormatError) -> AgentConfiguration {
         let format = ConfigurationFormat(guessing: text)
         let source = ConfigurationSource(name: "configuration", format: format, text: Array(text.utf8))
-        let facts = ConfigurationFacts(hostName: "node1", interfaces: NetworkInterfaces(addresses: []))
+        let context = ConfigurationEnvironment(hostName: "node1", interfaces: NetworkInterfaces(addresses: []))
         let flags = AgentFlags.development(simulation: simulation)
-        return try load(Inputs(flags: flags, files: [source], facts: facts)).configuration
+        return try load(Inputs(flags: flags, files: [source], environment: context)).configuration
     }
 }

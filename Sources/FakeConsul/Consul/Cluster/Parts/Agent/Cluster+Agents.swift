@@ -146,12 +146,12 @@ extension AgentIdentity {
 /// Agents with skewed clocks or full disks.
 extension Cluster {
     func clock(of agent: Agent) -> Instant {
-        agent.faults.isClockWrong ? now + faults.clockError(of: agent.number, at: now) : now
+        agent.faults.isClockSkewed ? now + faults.clockError(of: agent.number, at: now) : now
     }
 
     /// Converts a duration on the agent's clock to virtual time.
     func duration(of counted: Duration, on agent: Agent) -> Duration {
-        agent.faults.isClockWrong ? counted / faults.clockRate(of: agent.number) : counted
+        agent.faults.isClockSkewed ? counted / faults.clockRate(of: agent.number) : counted
     }
 
     /// Returns the error of a write to a full disk (`hashicorp/raft-boltdb` on Linux).
@@ -161,9 +161,9 @@ extension Cluster {
     }
 
     /// Applies the agent's faults to its Raft node and its clock. Also called when the agent gets a new process.
-    func equip(_ agent: Agent) {
+    func applyFaultSettings(_ agent: Agent) {
         agent.server?.raft.diskFailure = agent.faults.isDiskFull ? diskFailure(of: agent) : nil
-        agent.wrongClock = agent.faults.isClockWrong ? { [unowned self, unowned agent] in clock(of: agent) } : nil
+        agent.skewedClock = agent.faults.isClockSkewed ? { [unowned self, unowned agent] in clock(of: agent) } : nil
     }
 }
 

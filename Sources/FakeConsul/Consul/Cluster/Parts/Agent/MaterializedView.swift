@@ -30,7 +30,7 @@ final class MaterializedView {
     var lastUsed: Instant
     /// The next check of `idleTimeout`; nil once the view is removed.
     var expiry: EventID?
-    private var body: (form: ResponseForm, bytes: [UInt8])?
+    private var body: (form: ResponseFormat, bytes: [UInt8])?
 
     init(key: Key, read: Read, at now: Instant) {
         self.key = key
@@ -46,10 +46,10 @@ final class MaterializedView {
         guard var reply = latest?.reply else { return read.streaming?.emptyReply ?? .empty }
         guard case .json(let write) = reply.body else { return reply }
 
-        if body?.form != caller.form {
+        if body?.form != caller.format {
             let release = caller.agent.identity.release
-            let bytes = JSONWriter.body(caller.form, min(release, reply.oldestOnTheWay ?? release), write)
-            body = (caller.form, last.share(bytes))
+            let bytes = JSONWriter.body(caller.format, min(release, reply.oldestHopRelease ?? release), write)
+            body = (caller.format, last.share(bytes))
         }
 
         reply.body = .bytes(body?.bytes ?? [], contentType: "application/json")

@@ -34,7 +34,7 @@ struct Probes {
     }
 
     /// Removes all probes of an agent and returns their IDs.
-    mutating func forget(_ agent: Int) -> [ProbeID] {
+    mutating func removeProbes(_ agent: Int) -> [ProbeID] {
         let ended = ids.filter { $0.key.agent == agent }
         for (purpose, id) in ended {
             ids[purpose] = nil

@@ -6,7 +6,7 @@
 final class Caller {
     let id: RequestID
     let agent: Agent
-    let form: ResponseForm
+    let format: ResponseFormat
     let path: String
     let query: String
     /// The request target as it was sent. Reads with equal targets and tokens can share a response.
@@ -24,7 +24,7 @@ final class Caller {
     init(
         id: RequestID,
         agent: Agent,
-        form: ResponseForm,
+        format: ResponseFormat,
         path: String,
         query: String,
         client: Client?,
@@ -33,7 +33,7 @@ final class Caller {
     ) {
         self.id = id
         self.agent = agent
-        self.form = form
+        self.format = format
         self.path = path
         self.query = query
         self.client = client
@@ -51,7 +51,7 @@ final class Caller {
 }
 
 /// The format of a response, which depends on the request rather than on the resource.
-struct ResponseForm: Hashable, Sendable {
+struct ResponseFormat: Hashable, Sendable {
     /// `?pretty`, or any response of an agent in dev mode.
     var pretty = false
     /// True if indented JSON ends without a newline.
@@ -66,7 +66,7 @@ extension Caller {
     var usesMeshCache: Bool { path.hasPrefix("/v1/agent/connect/") }
 
     /// The `Content-Type` of a 200 without a body; nil for none (`consul api/content_type.go`).
-    var typeWithoutBody: String? {
+    var emptyBodyContentType: String? {
         let release = agent.identity.release
         guard release.has(.typeWithoutBody) else { return nil }
         guard release.has(.jsonWithoutBody) else { return "text/plain; charset=utf-8" }
@@ -86,11 +86,11 @@ extension Caller {
 struct ReplyTarget {
     let caller: Caller
     /// True if error responses also have the index headers (`Read.addsMetadataToErrors`).
-    var stampsErrors = false
+    var addsMetadataToErrors = false
     /// Receives the outcome; nil if the response goes straight to the client.
     var completion: ((RequestOutcome) -> Void)?
     /// Rewrites errors before the client gets them (`Read.mapError`).
-    var rewords: ((ConsulError) -> ConsulError)?
+    var mapError: ((ConsulError) -> ConsulError)?
     /// The read to try if there is no leader (`Read.fallsBackToStale`).
     var fallback: Operation?
     /// A read over gRPC, which is retried after errors, and the number of attempts so far.
@@ -100,11 +100,11 @@ struct ReplyTarget {
 extension Caller {
     /// Creates the caller for an agent's own call, without a client. The response goes to the `completion` of its
     /// `ReplyTarget`.
-    static func itself(_ agent: Agent, id: RequestID, purpose: String, at now: Instant) -> Caller {
+    static func internalCaller(_ agent: Agent, id: RequestID, purpose: String, at now: Instant) -> Caller {
         Caller(
             id: id,
             agent: agent,
-            form: ResponseForm(),
+            format: ResponseFormat(),
             path: purpose,
             query: "",
             client: nil,

@@ -11,7 +11,7 @@ final class ForwardedRequest {
     let agent: Agent
     let incarnation: Int
     let startedAt: Instant
-    var tries = 1
+    var attempts = 1
     var previousWait = Duration.zero
     /// The error of the latest attempt.
     var lastError: ConsulError?

@@ -41,10 +41,10 @@ extension Operation {
 
 extension Operation {
     /// Returns the operation after a server of an older release has forwarded it.
-    func passing(_ release: ConsulRelease) -> Operation {
+    func forwarded(_ release: ConsulRelease) -> Operation {
         switch self {
         case .read(var read):
-            read.oldestOnTheWay = min(release, read.oldestOnTheWay ?? release)
+            read.oldestHopRelease = min(release, read.oldestHopRelease ?? release)
             return .read(read)
         case .write(let write):
             return .write(write) { (view) throws(ConsulError) in
@@ -76,7 +76,7 @@ struct Read {
     var hasStableBody = false
     /// True if errors have the index headers, too, as for catalog and session reads (`defer setMeta` in Consul's
     /// handlers).
-    var stampsErrors = false
+    var addsMetadataToErrors = false
     /// The type of the response in the agent's cache, for `?cached`; nil if the agent does not cache it.
     var cacheType: String?
     /// The cache key; nil to use the whole target.
@@ -94,14 +94,14 @@ struct Read {
     /// True if any server can respond from its local state, without a leader, as for `/v1/status/`.
     var needsNoLeader = false
     /// True if the response has no index headers, as for `/v1/operator/`.
-    var isPlain = false
+    var omitsIndexHeaders = false
     /// True if any server may respond while there is no leader, as for `/v1/internal/ui/`.
     var fallsBackToStale = false
     var transport = Transport.rpc
     /// The change that introduced the read's gRPC method; nil if all releases have it.
     var since: Change?
     /// The oldest release that has forwarded the read, if it is older than that of the requesting agent.
-    var oldestOnTheWay: ConsulRelease?
+    var oldestHopRelease: ConsulRelease?
     /// The metric series in which the responding server records the read's duration.
     var metric: MetricsKey?
     /// Overrides the default of `isQuery`.
@@ -109,7 +109,7 @@ struct Read {
     /// Runs when the read starts, and again whenever the data it read changes. Must not modify any state.
     var run: Run = { _ in .empty }
     /// Rewrites errors before the client gets them; nil to keep the server's message.
-    var rewords: ((ConsulError) -> ConsulError)?
+    var mapError: ((ConsulError) -> ConsulError)?
     /// Does slow work on the server and reports the result. If set, `run` is not called, and the read does not block.
     var perform: Work?
 
@@ -142,7 +142,7 @@ struct Read {
     var usesCache: Bool { isCacheable && options.useCache }
 
     /// True if the server counts the read in `rpc.query`. Consul's `blockingQuery` does that, and most handlers use it.
-    var isQuery: Bool { countsAsQuery ?? (!isPlain && perform == nil && transport != .ownConnection) }
+    var isQuery: Bool { countsAsQuery ?? (!omitsIndexHeaders && perform == nil && transport != .ownConnection) }
 }
 
 /// The context of a read: one server's state at one moment.
@@ -164,11 +164,11 @@ struct ReadView {
     let now: Instant
     var knowsLeader = true
     var lastContact = Duration.zero
-    var oldestOnTheWay: ConsulRelease?
+    var oldestHopRelease: ConsulRelease?
 
     /// Returns true if the parameters introduced by a change have reached the server, and the server supports them.
-    func understands(_ change: Change) -> Bool {
-        store.release.has(change) && oldestOnTheWay?.has(change) ?? true
+    func supports(_ change: Change) -> Bool {
+        store.release.has(change) && oldestHopRelease?.has(change) ?? true
     }
 }
 
@@ -183,7 +183,7 @@ struct Write {
     /// what to propose or reply.
     var prepare: Preparation = { _ in .reply(.empty) }
     /// Rewrites errors before the client gets them; nil to keep the server's message.
-    var rewords: ((ConsulError) -> ConsulError)?
+    var mapError: ((ConsulError) -> ConsulError)?
     /// The documents that the leader has fetched for this write (`Prepared.fetch`).
     var fetched: [FetchRequest: FetchResult] = [:]
 
@@ -224,8 +224,8 @@ indirect enum Prepared {
 
 extension CommandResult {
     /// Throws the store's error, if there is one, with the endpoint's prefix prepended.
-    func throwRefusal(_ prefix: String = "") throws(ConsulError) {
-        if case .refused(let message) = self {
+    func throwIfRejected(_ prefix: String = "") throws(ConsulError) {
+        if case .rejected(let message) = self {
             throw .internal(prefix + message)
         }
     }
@@ -265,8 +265,8 @@ struct QueryOptions: Sendable {
 
 extension AgentConfiguration.Queries {
     /// Returns the wait time of a blocking query: the requested one within the limits, or the default.
-    func waitTime(_ asked: Duration) -> Duration {
-        asked <= .zero ? defaultTime : min(asked, maxTime)
+    func waitTime(_ requested: Duration) -> Duration {
+        requested <= .zero ? defaultTime : min(requested, maxTime)
     }
 }
 
@@ -286,7 +286,7 @@ struct QueryPermissions {
     /// True if the query has timed out. Its response then uses the permissions of the last run.
     private(set) var areFinal = false
 
-    mutating func note(_ authorizer: Authorizer) {
+    mutating func record(_ authorizer: Authorizer) {
         first = first ?? authorizer
         latest = authorizer
     }

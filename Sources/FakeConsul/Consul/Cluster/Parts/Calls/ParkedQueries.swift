@@ -5,8 +5,8 @@
 /// The queries for a changed key are found with a lookup, without scanning all parked queries.
 final class ParkedQueries {
     private var queries: [ParkedQuery.ID: ParkedQuery] = [:]
-    private var byQuestion: [ParkedQuery.Question: ParkedQuery.ID] = [:]
-    private var byMember: [RequestID: ParkedQuery.ID] = [:]
+    private var byDedupKey: [ParkedQuery.DedupKey: ParkedQuery.ID] = [:]
+    private var byWaiter: [RequestID: ParkedQuery.ID] = [:]
     private var byAgent: [Int: Set<ParkedQuery.ID>] = [:]
     private var byKey: [WatchKey: Set<ParkedQuery.ID>] = [:]
     /// The number of prefix watches, by prefix length, so that a changed key is only looked up with lengths that are in
@@ -18,13 +18,13 @@ final class ParkedQueries {
     /// The servers whose state has changed since the last wake-up.
     private var changedServers: [Int] = []
     /// The callers' deadlines from a checkpoint, kept until their queries are parked again.
-    var keptDeadlines: [RequestID: Instant] = [:]
+    var restoredDeadlines: [RequestID: Instant] = [:]
 
     var isEmpty: Bool { queries.isEmpty }
-    var memberCount: Int { byMember.keys.count { $0.slot != RequestID.internalSlot } }
+    var waiterCount: Int { byWaiter.keys.count { $0.slot != RequestID.internalSlot } }
 
     func count(on server: Int) -> Int {
-        queries.values.reduce(0) { $0 + ($1.question.server == server ? $1.members.count : 0) }
+        queries.values.reduce(0) { $0 + ($1.dedupKey.server == server ? $1.waiters.count : 0) }
     }
 
     /// Records that an agent's local state has changed, so that calls that block on it wake up.
@@ -50,44 +50,44 @@ final class ParkedQueries {
 
     subscript(_ id: ParkedQuery.ID) -> ParkedQuery? { queries[id] }
 
-    func query(of member: RequestID) -> ParkedQuery? {
-        byMember[member].flatMap { queries[$0] }
+    func query(of waiter: RequestID) -> ParkedQuery? {
+        byWaiter[waiter].flatMap { queries[$0] }
     }
 
     /// Returns the query with this deduplication key, or parks a new one.
     func query(
-        asking question: ParkedQuery.Question,
+        matching dedupKey: ParkedQuery.DedupKey,
         _ source: ParkedQuery.Source,
         permissions: QueryPermissions = QueryPermissions(),
         foundNothing: Bool = false,
         watching keys: @autoclosure () -> [WatchKey]
     ) -> ParkedQuery {
-        if let known = byQuestion[question].flatMap({ queries[$0] }) {
+        if let known = byDedupKey[dedupKey].flatMap({ queries[$0] }) {
             return known
         }
 
-        let query = add(question, source, permissions: permissions, foundNothing: foundNothing)
-        byQuestion[question] = query.id
+        let query = add(dedupKey, source, permissions: permissions, foundNothing: foundNothing)
+        byDedupKey[dedupKey] = query.id
         watch(keys(), for: query)
         return query
     }
 
     /// Adds a server's query for a subscription. It has no callers and no deadline.
     func add(subscriber: Int, at server: Int, _ source: ParkedQuery.Source) -> ParkedQuery {
-        let question = ParkedQuery.Question(
+        let dedupKey = ParkedQuery.DedupKey(
             agent: subscriber,
             server: server,
             target: "",
             token: "",
-            form: ResponseForm(),
+            format: ResponseFormat(),
             minIndex: 0
         )
 
-        return add(question, source, permissions: QueryPermissions(), foundNothing: false)
+        return add(dedupKey, source, permissions: QueryPermissions(), foundNothing: false)
     }
 
     private func add(
-        _ question: ParkedQuery.Question,
+        _ dedupKey: ParkedQuery.DedupKey,
         _ source: ParkedQuery.Source,
         permissions: QueryPermissions,
         foundNothing: Bool
@@ -95,22 +95,22 @@ final class ParkedQueries {
         nextID += 1
         let query = ParkedQuery(
             id: nextID,
-            question: question,
+            dedupKey: dedupKey,
             source: source,
             permissions: permissions,
             foundNothingBefore: foundNothing
         )
 
         queries[query.id] = query
-        byAgent[question.agent, default: []].insert(query.id)
+        byAgent[dedupKey.agent, default: []].insert(query.id)
         return query
     }
 
     /// Sets the index that a query waits for. If that is lower than the requested one, later callers cannot join.
     func setMinIndex(_ index: UInt64, of query: ParkedQuery) {
         query.minIndex = index
-        if index < query.question.minIndex, byQuestion[query.question] == query.id {
-            byQuestion[query.question] = nil
+        if index < query.dedupKey.minIndex, byDedupKey[query.dedupKey] == query.id {
+            byDedupKey[query.dedupKey] = nil
         }
     }
 
@@ -123,30 +123,30 @@ final class ParkedQueries {
     }
 
     func join(_ query: ParkedQuery, replyTarget: ReplyTarget, deadline: EventID) {
-        query.members.append((replyTarget, deadline))
-        byMember[replyTarget.caller.id] = query.id
+        query.waiters.append((replyTarget, deadline))
+        byWaiter[replyTarget.caller.id] = query.id
     }
 
     /// Removes a caller from a query, and removes the query if it has no callers left.
-    func leave(_ query: ParkedQuery, member: RequestID) {
-        byMember[member] = nil
-        query.members.removeAll { $0.replyTarget.caller.id == member }
-        if query.members.isEmpty {
+    func leave(_ query: ParkedQuery, waiter: RequestID) {
+        byWaiter[waiter] = nil
+        query.waiters.removeAll { $0.replyTarget.caller.id == waiter }
+        if query.waiters.isEmpty {
             remove(query)
         }
     }
 
     func remove(_ query: ParkedQuery) {
         unwatch(query)
-        for member in query.members {
-            byMember[member.replyTarget.caller.id] = nil
+        for waiter in query.waiters {
+            byWaiter[waiter.replyTarget.caller.id] = nil
         }
 
         queries[query.id] = nil
-        byAgent[query.question.agent]?.remove(query.id)
+        byAgent[query.dedupKey.agent]?.remove(query.id)
 
-        if byQuestion[query.question] == query.id {
-            byQuestion[query.question] = nil
+        if byDedupKey[query.dedupKey] == query.id {
+            byDedupKey[query.dedupKey] = nil
         }
     }
 
@@ -165,12 +165,12 @@ final class ParkedQueries {
             return []
         }
 
-        var found: Set<ParkedQuery.ID> = []
+        var result: Set<ParkedQuery.ID> = []
         for key in touched {
-            collect(key, into: &found)
+            collect(key, into: &result)
         }
 
-        return found.isEmpty ? [] : found.sorted().compactMap { queries[$0] }
+        return result.isEmpty ? [] : result.sorted().compactMap { queries[$0] }
     }
 
     /// All queries, in the order in which they parked.
@@ -181,16 +181,16 @@ final class ParkedQueries {
         byAgent[agent]?.sorted().compactMap { queries[$0] } ?? []
     }
 
-    private func collect(_ key: WatchKey, into found: inout Set<ParkedQuery.ID>) {
+    private func collect(_ key: WatchKey, into result: inout Set<ParkedQuery.ID>) {
         if let watchers = byKey[key] {
-            found.formUnion(watchers)
+            result.formUnion(watchers)
         }
 
         switch key {
         case .kvKey(let key), .kvPrefix(let key):
-            collect(prefixesOf: key, into: &found) { .kvPrefix($0) }
+            collect(prefixesOf: key, into: &result) { .kvPrefix($0) }
         case .record(let table, let key):
-            collect(prefixesOf: key, into: &found) { .records(table, prefix: $0) }
+            collect(prefixesOf: key, into: &result) { .records(table, prefix: $0) }
         default:
             break
         }
@@ -198,12 +198,12 @@ final class ParkedQueries {
 
     private func collect(
         prefixesOf key: KVKey,
-        into found: inout Set<ParkedQuery.ID>,
+        into result: inout Set<ParkedQuery.ID>,
         _ watchKey: (KVKey) -> WatchKey
     ) {
         for length in prefixLengths.keys where length <= key.bytes.count {
             if let watchers = byKey[watchKey(key.prefix(length))] {
-                found.formUnion(watchers)
+                result.formUnion(watchers)
             }
         }
     }
@@ -248,22 +248,22 @@ final class ParkedQuery {
     typealias ID = UInt64
 
     /// The properties of a query that callers must have in common to share it.
-    struct Question: Hashable {
+    struct DedupKey: Hashable {
         /// The agent that received the call, and the server that handles it. `server` is -1 if the agent handles the
         /// call itself.
         let agent: Int
         let server: Int
         let target: String
         let token: String
-        let form: ResponseForm
+        let format: ResponseFormat
         let minIndex: UInt64
     }
 
     let id: ID
-    let question: Question
+    let dedupKey: DedupKey
     let source: Source
     /// The waiting callers in the order of arrival, each with the event for its deadline.
-    var members: [(replyTarget: ReplyTarget, deadline: EventID)] = []
+    var waiters: [(replyTarget: ReplyTarget, deadline: EventID)] = []
     var watch: [WatchKey] = []
     var permissions: QueryPermissions
     var runs = 1
@@ -286,16 +286,16 @@ final class ParkedQuery {
 
     init(
         id: ID,
-        question: Question,
+        dedupKey: DedupKey,
         source: Source,
         permissions: QueryPermissions,
         foundNothingBefore: Bool
     ) {
         self.id = id
-        self.question = question
+        self.dedupKey = dedupKey
         self.source = source
         self.permissions = permissions
-        minIndex = question.minIndex
+        minIndex = dedupKey.minIndex
         self.foundNothingBefore = foundNothingBefore
     }
 }

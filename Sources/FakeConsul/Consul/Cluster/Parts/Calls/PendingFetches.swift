@@ -32,16 +32,16 @@ struct PendingFetches {
         _ request: FetchRequest,
         at agent: Int,
         for id: RequestID,
-        then proceed: @escaping (FetchResult) -> Void
+        then completion: @escaping (FetchResult) -> Void
     ) -> Admission {
         if let index = all.firstIndex(where: { $0.agent == agent && $0.request == request }) {
-            all[index].waiters.append((id, proceed))
+            all[index].waiters.append((id, completion))
             return .joined
         }
 
         guard all.count(where: { $0.agent == agent }) < Self.maxPerAgent else { return .rejected }
 
-        all.append(Fetch(agent: agent, request: request, waiters: [(id, proceed)]))
+        all.append(Fetch(agent: agent, request: request, waiters: [(id, completion)]))
         return .new
     }
 

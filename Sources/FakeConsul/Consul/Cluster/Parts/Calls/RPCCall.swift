@@ -16,7 +16,7 @@ final class RPCCall {
         case ended
     }
 
-    let isClients: Bool
+    let isForClient: Bool
     let transport: Transport
     /// Handles the call on the server. It must report the outcome exactly once.
     let perform: (@escaping (RequestOutcome) -> Void) -> Void
@@ -37,13 +37,13 @@ final class RPCCall {
     }
 
     init(
-        isClients: Bool,
+        isForClient: Bool,
         transport: Transport,
         timeout: Duration,
         perform: @escaping (@escaping (RequestOutcome) -> Void) -> Void,
         complete: @escaping (RequestOutcome) -> Void
     ) {
-        self.isClients = isClients
+        self.isForClient = isForClient
         self.transport = transport
         self.timeout = timeout
         self.perform = perform
@@ -156,7 +156,7 @@ enum Transport: Sendable {
     case ownConnection
 
     /// Returns an error as the calling agent reports it.
-    func told(_ error: ConsulError) -> ConsulError {
+    func reportedError(_ error: ConsulError) -> ConsulError {
         switch self {
         case .rpc: error
         case .grpc: error.withoutHops

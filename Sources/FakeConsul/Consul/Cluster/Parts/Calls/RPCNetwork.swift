@@ -8,7 +8,7 @@ final class RPCNetwork {
     private static let keepAliveTimeout = Duration.seconds(10)
     private static let dialTimeout = Duration.seconds(10)
     /// The maximum delay before TCP retransmits.
-    static let retransmissionPause = Duration.seconds(4)
+    static let maxRetransmissionDelay = Duration.seconds(4)
 
     private let machines: Machines
     private var connections: [LinkEnds: RPCConnection] = [:]
@@ -34,7 +34,7 @@ final class RPCNetwork {
         complete: @escaping (RequestOutcome) -> Void
     ) {
         let call = RPCCall(
-            isClients: caller.isClient,
+            isForClient: caller.isClient,
             transport: transport,
             timeout: timeout,
             perform: perform,
@@ -121,7 +121,7 @@ final class RPCNetwork {
             begin(call, on: connection)
         }
 
-        noteSilence(of: connection)
+        updateKeepAlive(of: connection)
     }
 
     /// Fails all calls that waited for a connection. As in Consul, only the call that dialled gets the reason.
@@ -129,11 +129,11 @@ final class RPCNetwork {
         remove(connection)
         let source = connection.source.identity
         let target = connection.target.identity
-        let words = "dial tcp \(source.address.withPort(0))->\(target.serverAddress): \(reason)"
+        let message = "dial tcp \(source.address.withPort(0))->\(target.serverAddress): \(reason)"
 
         for (number, call) in connection.calls.enumerated() {
-            let isTold = number == 0 || call.transport == .ownConnection
-            let failure = isTold ? words : "rpc error: lead thread didn't get connection"
+            let getsReason = number == 0 || call.transport == .ownConnection
+            let failure = getsReason ? message : "rpc error: lead thread didn't get connection"
             call.complete(.failure(.internal("rpc error getting client: failed to get conn: " + failure)))
         }
     }
@@ -143,7 +143,7 @@ final class RPCNetwork {
     private func begin(_ call: RPCCall, on connection: RPCConnection) {
         if call.transport == .rpc, !connection.takeStream(at: now) {
             end(call, on: connection)
-            machines.later(.zero, at: connection.source) {
+            machines.runAfter(.zero, at: connection.source) {
                 call.complete(.failure(.internal("rpc error making call: EOF")))
             }
             return
@@ -171,7 +171,7 @@ final class RPCNetwork {
         let target = connection.ends.target
         guard links.passes(from: source, to: target) else {
             call.stage = .stuckRequest
-            return noteSilence(of: connection)
+            return updateKeepAlive(of: connection)
         }
 
         call.stage = .request
@@ -207,7 +207,7 @@ final class RPCNetwork {
         case .stall(let time)?:
             call.isStalled = true
             guard let time else { return }
-            machines.later(time, at: server) {
+            machines.runAfter(time, at: server) {
                 call.isStalled = false
                 call.perform(finish)
             }
@@ -219,7 +219,7 @@ final class RPCNetwork {
         let target = connection.ends.target
         guard links.passes(from: target, to: source) else {
             call.stage = .stuckOutcome(outcome)
-            return noteSilence(of: connection)
+            return updateKeepAlive(of: connection)
         }
 
         call.stage = .outcome
@@ -268,7 +268,7 @@ final class RPCNetwork {
     /// Checks every connection after a change of links, or those of an agent whose process has changed.
     func linksChanged(at agent: Agent?) {
         for connection in connections(of: agent) {
-            noteSilence(of: connection)
+            updateKeepAlive(of: connection)
         }
     }
 
@@ -300,7 +300,7 @@ final class RPCNetwork {
     private func notifySource(of connection: RPCConnection) {
         let source = connection.ends.source
         let target = connection.ends.target
-        guard links.passes(from: target, to: source) else { return noteSilence(of: connection) }
+        guard links.passes(from: target, to: source) else { return updateKeepAlive(of: connection) }
 
         let arrival = now + machines.travelTime(from: target, to: source)
         machines.schedule(
@@ -322,7 +322,7 @@ final class RPCNetwork {
     }
 
     /// Starts the keep-alive timer when a connection becomes unresponsive, and stops it when the connection recovers.
-    private func noteSilence(of connection: RPCConnection) {
+    private func updateKeepAlive(of connection: RPCConnection) {
         guard let openedAt = connection.openedAt else { return }
 
         if isSilent(connection) {
@@ -344,7 +344,7 @@ final class RPCNetwork {
             connection.silentSince = nil
             guard connection.calls.contains(where: \.isStuck) || hasLostTarget(connection) else { return }
 
-            let pause = machines.random.duration(upTo: min(silence, Self.retransmissionPause))
+            let pause = machines.random.duration(upTo: min(silence, Self.maxRetransmissionDelay))
             machines.schedule(
                 at: now + pause,
                 ifOpen(connection) { [unowned self] in resume(connection) }
@@ -374,14 +374,14 @@ final class RPCNetwork {
     /// The number of client calls that cannot continue.
     var stuckClientCalls: Int {
         connections.values.reduce(0) { count, connection in
-            count + connection.calls.count { $0.isStuck && $0.isClients }
+            count + connection.calls.count { $0.isStuck && $0.isForClient }
         }
     }
 
     /// Returns true if one of the agent's internal calls is stuck.
     func hasStuckCall(of agent: Agent) -> Bool {
         connections.values.contains { connection in
-            connection.source === agent && connection.calls.contains { $0.isStuck && !$0.isClients }
+            connection.source === agent && connection.calls.contains { $0.isStuck && !$0.isForClient }
         }
     }
 }

@@ -15,7 +15,7 @@ struct Reply {
 
     /// Determines whether a blocking query keeps waiting although its index has changed (the two sentinel errors of
     /// `consul agent/blockingquery`).
-    enum Finding {
+    enum ChangeStatus {
         case changed
         /// Nothing was found. A query that found nothing before keeps waiting.
         case notFound
@@ -30,7 +30,7 @@ struct Reply {
     var body: Body
     /// The index of the data that was read; 0 is sent as 1.
     var index: UInt64 = 0
-    var finding = Finding.changed
+    var changeStatus = ChangeStatus.changed
     /// `X-Consul-Results-Filtered-By-ACLs`.
     var filteredByACLs = false
     var metaHeaders = MetaHeaders.sent
@@ -42,7 +42,7 @@ struct Reply {
     /// body depends on more, such as the time.
     var version: UInt64?
     /// The oldest release that has forwarded the reply; nil if none is older than that of the client's agent.
-    var oldestOnTheWay: ConsulRelease?
+    var oldestHopRelease: ConsulRelease?
     /// The service that was looked up, for metrics.
     var lookup: ServiceLookup?
     /// The leader headers, if the reply sets them itself. In that case it has no other index headers.
@@ -62,54 +62,54 @@ struct Reply {
         var lastContact = Duration.zero
     }
 
-    init(_ status: HTTPStatus = .ok, body: Body = .none, index: UInt64 = 0, finding: Finding = .changed) {
+    init(_ status: HTTPStatus = .ok, body: Body = .none, index: UInt64 = 0, changeStatus: ChangeStatus = .changed) {
         self.status = status
         self.body = body
         self.index = index
-        self.finding = finding
+        self.changeStatus = changeStatus
     }
 
     static func json(
         index: UInt64 = 0,
-        finding: Finding = .changed,
+        changeStatus: ChangeStatus = .changed,
         _ write: @escaping (inout JSONWriter) -> Void
     ) -> Reply {
-        Reply(body: .json(write), index: index, finding: finding)
+        Reply(body: .json(write), index: index, changeStatus: changeStatus)
     }
 
     static func json(
         _ value: some JSONWritable,
         index: UInt64 = 0,
-        finding: Finding = .changed
+        changeStatus: ChangeStatus = .changed
     ) -> Reply {
-        .json(index: index, finding: finding) { value.write(to: &$0) }
+        .json(index: index, changeStatus: changeStatus) { value.write(to: &$0) }
     }
 
     /// Returns a JSON array of the visible elements, and sets `filteredByACLs` if others are hidden.
     static func json(
-        _ list: Visible<some JSONWritable>,
+        _ list: ACLFilterResult<some JSONWritable>,
         index: UInt64 = 0,
-        finding: Finding = .changed
+        changeStatus: ChangeStatus = .changed
     ) -> Reply {
-        var reply = Reply.json(list.elements, index: index, finding: finding)
-        reply.filteredByACLs = list.hidesSome
+        var reply = Reply.json(list.elements, index: index, changeStatus: changeStatus)
+        reply.filteredByACLs = list.isFiltered
         return reply
     }
 
     /// Returns true if Consul sends the response before it sets its late headers.
-    func isLate(in form: ResponseForm) -> Bool {
-        metaHeaders == .late && !form.gzip
+    func isLate(in format: ResponseFormat) -> Bool {
+        metaHeaders == .late && !format.gzip
     }
 
     /// Returns the reply of a handler that reported an invalid parameter but responded anyway.
-    func after(_ refusal: String) -> Reply {
-        if refusal.isEmpty {
+    func after(_ errorMessage: String) -> Reply {
+        if errorMessage.isEmpty {
             return self
         }
 
         var reply = self
         reply.status = .badRequest
-        reply.preface = refusal
+        reply.preface = errorMessage
         reply.metaHeaders = .late
         return reply
     }
@@ -123,7 +123,7 @@ struct Reply {
 }
 
 /// The values for the index headers of a response, except for the index itself.
-struct ReadFacts {
+struct ReadInfo {
     var knownLeader: Bool
     /// The time since the responding server last heard from the leader; zero on the leader.
     var lastContact: Duration = .zero
@@ -132,9 +132,9 @@ struct ReadFacts {
     /// `blocking-query` or `streaming`.
     var backend = "blocking-query"
     /// The result of the lookup in the agent's cache; nil if there was none.
-    var cache: CacheFacts?
+    var cache: CacheInfo?
 
-    struct CacheFacts {
+    struct CacheInfo {
         var isHit: Bool
         /// The age of a hit; zero if Consul refreshes the response in the background.
         var age: Duration
@@ -148,31 +148,31 @@ typealias RequestOutcome = Result<SharedReply, ConsulError>
 /// so it is rendered only once per response format.
 final class SharedReply {
     let reply: Reply
-    let facts: ReadFacts?
-    private var rendered: [(form: ResponseForm, agent: Int, response: Response)] = []
+    let readInfo: ReadInfo?
+    private var rendered: [(form: ResponseFormat, agent: Int, response: Response)] = []
 
-    init(_ reply: Reply, facts: ReadFacts? = nil) {
+    init(_ reply: Reply, readInfo: ReadInfo? = nil) {
         self.reply = reply
-        self.facts = facts
+        self.readInfo = readInfo
     }
 
     /// Returns the reply after a server of an older release has forwarded it.
-    func passing(_ release: ConsulRelease) -> SharedReply {
+    func forwarded(_ release: ConsulRelease) -> SharedReply {
         var reply = reply
-        reply.oldestOnTheWay = min(release, reply.oldestOnTheWay ?? release)
+        reply.oldestHopRelease = min(release, reply.oldestHopRelease ?? release)
         reply.version = nil
-        return SharedReply(reply, facts: facts)
+        return SharedReply(reply, readInfo: readInfo)
     }
 
-    func response(to caller: Caller, render: (Reply, ReadFacts?, Caller) -> Response) -> Response {
-        let form = caller.form
+    func response(to caller: Caller, render: (Reply, ReadInfo?, Caller) -> Response) -> Response {
+        let format = caller.format
         let agent = caller.agent
-        if let known = rendered.first(where: { $0.form == form && $0.agent == agent.number }) {
+        if let known = rendered.first(where: { $0.form == format && $0.agent == agent.number }) {
             return known.response
         }
 
-        let response = render(reply, facts, caller)
-        rendered.append((form, agent.number, response))
+        let response = render(reply, readInfo, caller)
+        rendered.append((format, agent.number, response))
         return response
     }
 }
@@ -242,7 +242,7 @@ struct BodyCache {
 
     private struct Key: Hashable {
         let target: String
-        let form: ResponseForm
+        let format: ResponseFormat
     }
 
     private var bodies: [Key: [UInt8]] = [:]
@@ -252,15 +252,15 @@ struct BodyCache {
     private var size = 0
 
     /// Returns the reply with its body rendered, from the cache if possible. Replies without a version are not cached.
-    mutating func written(_ reply: Reply, for caller: Caller, after last: inout LastBody) -> Reply {
+    mutating func rendered(_ reply: Reply, for caller: Caller, after last: inout LastBody) -> Reply {
         guard let version = reply.version,
             case .json(let write) = reply.body,
-            !reply.isLate(in: caller.form)
+            !reply.isLate(in: caller.format)
         else {
             return reply
         }
 
-        let key = Key(target: caller.target, form: caller.form)
+        let key = Key(target: caller.target, format: caller.format)
         let bytes: [UInt8]
         if version != self.version {
             bodies = [:]
@@ -271,8 +271,8 @@ struct BodyCache {
         if let known = bodies[key] {
             bytes = known
         } else {
-            bytes = last.share(JSONWriter.body(caller.form, caller.agent.identity.release, write))
-            keep(bytes, for: key)
+            bytes = last.share(JSONWriter.body(caller.format, caller.agent.identity.release, write))
+            store(bytes, for: key)
         }
 
         var reply = reply
@@ -280,7 +280,7 @@ struct BodyCache {
         return reply
     }
 
-    private mutating func keep(_ bytes: [UInt8], for key: Key) {
+    private mutating func store(_ bytes: [UInt8], for key: Key) {
         let cost = bytes.count + key.target.utf8.count
         if cost > Self.capacity / 4 {
             return

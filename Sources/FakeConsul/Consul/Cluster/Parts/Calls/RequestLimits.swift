@@ -134,14 +134,15 @@ struct RPCSpec: Equatable {
 
     private static func name(_ path: String, _ query: String, isRead: Bool) -> String {
         if path.hasPrefix("kv/"), isRead {
-            let words = query.split(separator: "&").map { $0.prefix { $0 != "=" } }
-            return words.contains("keys") ? "KVS.ListKeys" : words.contains("recurse") ? "KVS.List" : "KVS.Get"
+            let parameters = query.split(separator: "&").map { $0.prefix { $0 != "=" } }
+            return parameters.contains("keys")
+                ? "KVS.ListKeys" : parameters.contains("recurse") ? "KVS.List" : "KVS.Get"
         }
 
         for entry in table where path.hasPrefix(entry.path) {
-            let found = isRead ? entry.read : entry.write
-            if !found.isEmpty {
-                return found
+            let result = isRead ? entry.read : entry.write
+            if !result.isEmpty {
+                return result
             }
         }
 

@@ -13,8 +13,8 @@ extension RaftDurableState<Command> {
     /// Returns the records of a log that starts after the given index.
     func records(after index: LogIndex) -> [[UInt8]] {
         let entries = log.heldEntries.filter { $0.index > index }
-        return [DurableRecord.vote(term: term, votedFor: votedFor).binaryForm]
-            + entries.map { DurableRecord.entry($0).binaryForm }
+        return [DurableRecord.vote(term: term, votedFor: votedFor).binaryEncoding]
+            + entries.map { DurableRecord.entry($0).binaryEncoding }
     }
 }
 
@@ -27,12 +27,12 @@ struct DurableStateBuilder {
     private var entries: [LogEntry<Command>] = []
 
     init(snapshot bytes: [UInt8]? = nil) throws(FormatError) {
-        snapshot = try bytes.map { (bytes) throws(FormatError) in try DurableSnapshot(binaryForm: bytes) }
+        snapshot = try bytes.map { (bytes) throws(FormatError) in try DurableSnapshot(binaryEncoding: bytes) }
         term = snapshot?.mark.term ?? 0
     }
 
     mutating func add(_ record: [UInt8]) throws(FormatError) {
-        switch try DurableRecord(binaryForm: record) {
+        switch try DurableRecord(binaryEncoding: record) {
         case .vote(let term, let votedFor):
             self.term = term
             self.votedFor = votedFor
@@ -59,7 +59,7 @@ struct DurableStateBuilder {
             state.raft.log.reset(to: snapshot.mark)
         }
 
-        guard let first = entries.first?.index else { return isCutBootstrap ? DurableState() : state }
+        guard let first = entries.first?.index else { return isInterruptedBootstrap ? DurableState() : state }
         guard first <= covered + 1 else {
             throw FormatError("the entries from \(covered + 1) to \(first - 1) are missing")
         }
@@ -74,7 +74,7 @@ struct DurableStateBuilder {
 
     /// True if the process exited during bootstrap, which is then repeated. No vote is lost, because there are no votes
     /// before term 1.
-    private var isCutBootstrap: Bool {
+    private var isInterruptedBootstrap: Bool {
         snapshot == nil && entries.isEmpty && term <= 1 && votedFor == nil
     }
 
@@ -121,9 +121,9 @@ indirect enum DurableRecord: Sendable {
 extension DurableRecord: BinaryCodable {
     func write(to writer: inout BinaryWriter) {
         switch self {
-        case .vote(let term, let votedFor): writer.choice(1, term, votedFor)
-        case .entry(let entry): writer.choice(2, entry)
-        case .truncate(let index): writer.choice(3, index)
+        case .vote(let term, let votedFor): writer.enumCase(1, term, votedFor)
+        case .entry(let entry): writer.enumCase(2, entry)
+        case .truncate(let index): writer.enumCase(3, index)
         }
     }
 
@@ -139,7 +139,7 @@ extension DurableRecord: BinaryCodable {
 
 /// The state as of a log entry, with Raft's metadata for that entry.
 struct DurableSnapshot {
-    var mark: SnapshotMark
+    var mark: RaftSnapshotMeta
     var state: StateSnapshot
 }
 

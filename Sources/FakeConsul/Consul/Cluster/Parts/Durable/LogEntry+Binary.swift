@@ -8,10 +8,10 @@ extension LogEntry: BinaryCodable where Command: BinaryCodable {
         writer.value(proposedAt)
 
         switch kind {
-        case .command(let command): writer.choice(1, command)
-        case .noop: writer.choice(2)
-        case .barrier: writer.choice(3)
-        case .configuration(let configuration): writer.choice(4, configuration)
+        case .command(let command): writer.enumCase(1, command)
+        case .noop: writer.enumCase(2)
+        case .barrier: writer.enumCase(3)
+        case .configuration(let configuration): writer.enumCase(4, configuration)
         }
     }
 
@@ -32,7 +32,7 @@ extension LogEntry: BinaryCodable where Command: BinaryCodable {
     }
 }
 
-extension SnapshotMark: BinaryCodable {
+extension RaftSnapshotMeta: BinaryCodable {
     func write(to writer: inout BinaryWriter) {
         writer.value(index)
         writer.value(term)

@@ -29,7 +29,7 @@ enum PeersFile {
     static let infoName = "raft/peers.info"
     /// A file specific to fake-consul that identifies a server's last recovery. It shows other processes that their
     /// copy of the server is obsolete, even if that copy has a longer log.
-    static let markName = "raft/recovered"
+    static let recoveryMarkerName = "raft/recovered"
 
     static let info = """
         To recover a cluster that has lost its quorum for good, stop all remaining servers. Put the same file peers.json
@@ -102,7 +102,7 @@ extension AgentPlan {
             throw FormatError(prefix + "recovery failed: \(reason)")
         }
 
-        let mark = SnapshotMark(
+        let mark = RaftSnapshotMeta(
             index: state.raft.log.lastIndex,
             term: state.raft.log.lastTerm,
             configuration: members,
@@ -113,13 +113,13 @@ extension AgentPlan {
         state.raft.log.reset(to: mark)
         state.state = snapshot.state
         let description = "term \(mark.term), index \(mark.index): \(members.servers.map(\.goText).joined())\n"
-        let markFile = LocalFile.write(.data, id: PeersFile.markName, Array(description.utf8))
+        let markFile = LocalFile.write(.data, id: PeersFile.recoveryMarkerName, Array(description.utf8))
         durable = state
-        registrations.carryOut(markFile)
+        registrations.apply(markFile)
         peersFile = .recovered
         return (
             .replace(
-                snapshot: snapshot.binaryForm,
+                snapshot: snapshot.binaryEncoding,
                 records: state.raft.records(after: mark.index)
             ),
             markFile
@@ -150,7 +150,7 @@ extension AgentPlan {
     /// log.
     var startsFromRecovery: Bool {
         guard let log = durable?.raft.log,
-            registrations.file(PeersFile.markName) != nil
+            registrations.file(PeersFile.recoveryMarkerName) != nil
         else {
             return false
         }

@@ -77,7 +77,7 @@ struct GossipPools {
 
     /// Records a starting agent's reconnect timeout (`advertise_reconnect_timeout`) and its settings for the WAN pool
     /// (`gossip_wan`, `reconnect_timeout_wan`).
-    mutating func noteSettings(of agent: Agent) {
+    mutating func recordSettings(of agent: Agent) {
         let leave = agent.configuration.leave
         let advertised = leave.advertisedReconnectTimeout
         inLAN(of: agent) { $0.reconnectTimeouts[agent.number] = advertised > .zero ? advertised : nil }
@@ -89,8 +89,8 @@ struct GossipPools {
         }
     }
 
-    mutating func takeLANNews(of datacenter: String) -> [GossipPool.News] {
-        lan[datacenter]?.takeNews() ?? []
+    mutating func takeLANEvents(of datacenter: String) -> [GossipPool.MemberEvent] {
+        lan[datacenter]?.takeMemberEvents() ?? []
     }
 
     mutating func inWAN<Result>(_ body: (inout GossipPool) -> Result) -> Result {
@@ -98,8 +98,8 @@ struct GossipPools {
     }
 
     /// Returns true if the agent's last join to a pool failed, and clears that flag.
-    mutating func takeLostJoin(of agent: Agent, wan: Bool) -> Bool {
-        wan ? self.wan.takeLostJoin(of: agent.number) : inLAN(of: agent) { $0.takeLostJoin(of: agent.number) }
+    mutating func takeFailedJoin(of agent: Agent, wan: Bool) -> Bool {
+        wan ? self.wan.takeFailedJoin(of: agent.number) : inLAN(of: agent) { $0.takeFailedJoin(of: agent.number) }
     }
 
     /// Runs the closure on every pool that the agent is in.

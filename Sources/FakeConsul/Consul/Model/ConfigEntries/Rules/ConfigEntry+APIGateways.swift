@@ -9,15 +9,15 @@ extension ConfigEntry {
             try TLSRule.validate(tls)
         }
 
-        try TLSRule.requireCluster(tls, place: "gateway")
-        if let refusal = body.record("Defaults").flatMap(Self.refusal(ofLimits:)) {
-            throw FormatError(refusal)
+        try TLSRule.requireCluster(tls, context: "gateway")
+        if let message = body.record("Defaults").flatMap(Self.validationError(ofLimits:)) {
+            throw FormatError(message)
         }
 
         let listeners = body.records("Listeners")
         try ConfigRule.require(!listeners.isEmpty, "api gateway must have at least one listener")
         try Self.validate(namesOf: listeners)
-        try Self.refuseClashes(listeners)
+        try Self.rejectConflicts(listeners)
 
         for listener in listeners {
             try Self.validate(apiListener: listener, gatewayTLS: tls, release)
@@ -43,7 +43,7 @@ extension ConfigEntry {
     }
 
     /// Throws if two listeners on the same port have different hostnames or protocols.
-    private static func refuseClashes(_ listeners: [ConfigRecord]) throws(FormatError) {
+    private static func rejectConflicts(_ listeners: [ConfigRecord]) throws(FormatError) {
         var byPort: [Int64: ConfigRecord] = [:]
         for listener in listeners {
             if let merged = byPort[listener.int("Port")],
@@ -89,23 +89,23 @@ extension ConfigEntry {
 
         try validate(certificates: tls.records("Certificates"), release)
         if let sds = tls.record("SDS") {
-            let place = "listener \(GoQuote.quote(listener.text("Name")))"
-            try TLSRule.requireCluster(tls, or: gatewayTLS, place: place)
+            let context = "listener \(GoQuote.quote(listener.text("Name")))"
+            try TLSRule.requireCluster(tls, or: gatewayTLS, context: context)
             try ConfigRule.require(
                 !sds.has("ClusterName") || sds.has("CertResource"),
-                "TLS.SDS.CertResource is required if ClusterName is set (\(place))"
+                "TLS.SDS.CertResource is required if ClusterName is set (\(context))"
             )
 
             try ConfigRule.require(
                 tls.list("Certificates").isEmpty,
-                "\(place) cannot specify both TLS.Certificates and TLS.SDS"
+                "\(context) cannot specify both TLS.Certificates and TLS.SDS"
             )
         }
 
         try TLSRule.validate(
             minimum: tls.text("MinVersion"),
             maximum: tls.text("MaxVersion"),
-            suites: tls.texts("CipherSuites")
+            suites: tls.strings("CipherSuites")
         )
     }
 
@@ -149,20 +149,20 @@ extension ConfigEntry {
         )
 
         let service = body.records("Services").first
-        if let refusal = service.flatMap({ Self.refusal(ofCertificateOf: $0) }) {
-            throw FormatError("Service[0], \(refusal)")
+        if let message = service.flatMap({ Self.validationError(ofCertificateOf: $0) }) {
+            throw FormatError("Service[0], \(message)")
         }
 
         try validateParents()
         try validateMeta()
 
-        if let refusal = service?.record("Limits").flatMap(Self.refusal(ofLimits:)) {
-            throw FormatError("Service[0], \(refusal)")
+        if let message = service?.record("Limits").flatMap(Self.validationError(ofLimits:)) {
+            throw FormatError("Service[0], \(message)")
         }
     }
 
     func validateHTTPRoute() throws(FormatError) {
-        for host in body.texts("Hostnames") {
+        for host in body.strings("Hostnames") {
             let quoted = GoQuote.quote(host)
             try ConfigRule.require(
                 ConfigRule.isDomainName(host),
@@ -179,8 +179,8 @@ extension ConfigEntry {
         try validateMeta()
 
         for (index, rule) in body.records("Rules").enumerated() {
-            if let refusal = refusal(ofRule: rule) {
-                throw FormatError("Rule[\(index)], \(refusal)")
+            if let message = validationError(ofRule: rule) {
+                throw FormatError("Rule[\(index)], \(message)")
             }
         }
     }
@@ -198,26 +198,26 @@ extension ConfigEntry {
         try ConfigRule.require(names.count == parents.count, "route parents must be unique")
     }
 
-    private func refusal(ofRule rule: ConfigRecord) -> String? {
+    private func validationError(ofRule rule: ConfigRecord) -> String? {
         for (index, match) in rule.records("Matches").enumerated() {
-            if let refusal = Self.refusal(ofMatch: match) {
-                return "Match[\(index)], \(refusal)"
+            if let validationError = Self.validationError(ofMatch: match) {
+                return "Match[\(index)], \(validationError)"
             }
         }
 
         for (index, service) in rule.records("Services").enumerated() {
-            let refusal =
-                Self.refusal(ofCertificateOf: service, lacksHosts: body.list("Hostnames").isEmpty)
-                ?? service.record("Limits").flatMap(Self.refusal(ofLimits:))
-            if let refusal {
-                return "Service[\(index)], \(refusal)"
+            let validationError =
+                Self.validationError(ofCertificateOf: service, lacksHosts: body.list("Hostnames").isEmpty)
+                ?? service.record("Limits").flatMap(Self.validationError(ofLimits:))
+            if let validationError {
+                return "Service[\(index)], \(validationError)"
             }
         }
 
         return nil
     }
 
-    private static func refusal(
+    private static func validationError(
         ofCertificateOf service: ConfigRecord,
         lacksHosts: Bool = false
     ) -> String? {
@@ -228,7 +228,7 @@ extension ConfigEntry {
         return lacksHosts ? "service TLS.SDS requires route hostnames to be set" : nil
     }
 
-    private static func refusal(ofMatch match: ConfigRecord) -> String? {
+    private static func validationError(ofMatch match: ConfigRecord) -> String? {
         let method = match.text("Method")
         if !method.isEmpty && !ConfigRule.isHTTPMethod(method) {
             return "Method contains an invalid method \(GoQuote.quote(method))"
@@ -252,10 +252,10 @@ extension ConfigEntry {
             }
         }
 
-        return match.record("Path").flatMap(refusal(ofPath:)).map { "Path, \($0)" }
+        return match.record("Path").flatMap(validationError(ofPath:)).map { "Path, \($0)" }
     }
 
-    private static func refusal(ofPath path: ConfigRecord) -> String? {
+    private static func validationError(ofPath path: ConfigRecord) -> String? {
         switch path.text("Match") {
         case "exact", "prefix":
             guard !ConfigRule.isPath(path.text("Value")) else { return nil }

@@ -9,37 +9,37 @@ extension ConfigEntry {
             "service-defaults name must be the name of a service, and not a wildcard"
         )
 
-        var refusals = Metadata.refusals(ofEntry: meta)
+        var errors = Metadata.validationErrors(ofEntry: meta)
         let balance = body.text("BalanceInboundConnections")
         if !Self.isBalance(balance) {
-            refusals.append("invalid value for balance_inbound_connections: \(balance)")
+            errors.append("invalid value for balance_inbound_connections: \(balance)")
         }
 
         let named = body.text("Protocol")
         if release.has(.noUDP) && !(["", "tcp"].contains(named) || ConfigRule.isHTTPLike(named)) {
-            refusals.append("invalid value for protocol: \(named)")
+            errors.append("invalid value for protocol: \(named)")
         }
 
         let upstreams = body.record("UpstreamConfig")
         let destination = body.record("Destination")
         if upstreams != nil && destination != nil {
-            refusals.append("UpstreamConfig and Destination are mutually exclusive for service defaults")
-            throw FormatError(GoMultiError.text(refusals))
+            errors.append("UpstreamConfig and Destination are mutually exclusive for service defaults")
+            throw FormatError(GoMultiError.text(errors))
         }
 
         if let upstreams {
-            refusals += Self.refusals(ofUpstreams: upstreams)
+            errors += Self.validationErrors(ofUpstreams: upstreams)
         }
         if let destination {
-            refusals += Self.refusals(ofDestination: destination)
+            errors += Self.validationErrors(ofDestination: destination)
         }
         if body.record("RateLimits") != nil {
-            refusals.append("invalid rate_limits config. Rate limiting is a consul enterprise feature")
+            errors.append("invalid rate_limits config. Rate limiting is a consul enterprise feature")
         }
 
-        refusals += EnvoyExtensionRule.refusals(of: body.records("EnvoyExtensions"))
+        errors += EnvoyExtensionRule.validationErrors(of: body.records("EnvoyExtensions"))
         try ConfigRule.validateMutualTLS(body.text("MutualTLSMode"))
-        try ConfigRule.refuse(refusals)
+        try ConfigRule.reject(errors)
     }
 
     private static func isBalance(_ text: String) -> Bool {
@@ -48,25 +48,25 @@ extension ConfigEntry {
 
     // MARK: Upstreams
 
-    private static func refusals(ofUpstreams upstreams: ConfigRecord) -> [String] {
-        var refusals: [String] = []
+    private static func validationErrors(ofUpstreams upstreams: ConfigRecord) -> [String] {
+        var validationErrors: [String] = []
         for upstream in upstreams.records("Overrides") {
-            if let refusal = refusal(of: upstream, isNamed: true) {
+            if let message = validationError(of: upstream, isNamed: true) {
                 let name = upstream.has("Name") ? "\(upstream.text("Name")):\(upstream.text("Peer"))" : ":"
-                refusals.append("error in upstream override for \(name): \(refusal)")
+                validationErrors.append("error in upstream override for \(name): \(message)")
             }
         }
 
         if let defaults = upstreams.record("Defaults"),
-            let refusal = refusal(of: defaults, isNamed: false)
+            let message = validationError(of: defaults, isNamed: false)
         {
-            refusals.append("error in upstream defaults: \(refusal)")
+            validationErrors.append("error in upstream defaults: \(message)")
         }
 
-        return refusals
+        return validationErrors
     }
 
-    private static func refusal(of upstream: ConfigRecord, isNamed: Bool) -> String? {
+    private static func validationError(of upstream: ConfigRecord, isNamed: Bool) -> String? {
         let name = upstream.text("Name")
         if isNamed && name.isEmpty {
             return "Name is required"
@@ -78,20 +78,20 @@ extension ConfigEntry {
             return "Name must be empty"
         }
 
-        var refusals = [
-            upstream.record("PassiveHealthCheck").flatMap(refusal(ofHealthCheck:)),
-            upstream.record("Limits").flatMap(refusal(ofLimits:)),
+        var errors = [
+            upstream.record("PassiveHealthCheck").flatMap(validationError(ofHealthCheck:)),
+            upstream.record("Limits").flatMap(validationError(ofLimits:)),
         ].compactMap { $0 }
 
         let balance = upstream.text("BalanceOutboundConnections")
         if !isBalance(balance) {
-            refusals.append("invalid value for balance_outbound_connections: \(balance)")
+            errors.append("invalid value for balance_outbound_connections: \(balance)")
         }
 
-        return refusals.isEmpty ? nil : GoMultiError.text(refusals)
+        return errors.isEmpty ? nil : GoMultiError.text(errors)
     }
 
-    private static func refusal(ofHealthCheck check: ConfigRecord) -> String? {
+    private static func validationError(ofHealthCheck check: ConfigRecord) -> String? {
         if check.int("Interval") < 0 {
             return "passive health check interval cannot be negative"
         }
@@ -114,7 +114,7 @@ extension ConfigEntry {
         return nil
     }
 
-    static func refusal(ofLimits limits: ConfigRecord) -> String? {
+    static func validationError(ofLimits limits: ConfigRecord) -> String? {
         if limits.int("MaxConnections") < 0 {
             return "max connections cannot be negative"
         }
@@ -130,19 +130,19 @@ extension ConfigEntry {
 
     // MARK: Destinations outside the mesh
 
-    private static func refusals(ofDestination destination: ConfigRecord) -> [String] {
-        var refusals: [String] = []
-        let addresses = destination.texts("Addresses")
+    private static func validationErrors(ofDestination destination: ConfigRecord) -> [String] {
+        var validationErrors: [String] = []
+        let addresses = destination.strings("Addresses")
         if addresses.isEmpty {
-            refusals.append("Destination must contain at least one valid address")
+            validationErrors.append("Destination must contain at least one valid address")
         }
 
         var seen: Set<[UInt8]> = []
         for address in addresses {
             if !seen.insert(Array(address.utf8)).inserted {
-                refusals.append("Duplicate address '\(address)' is not allowed")
+                validationErrors.append("Duplicate address '\(address)' is not allowed")
             } else if !isAddress(address) {
-                refusals.append(
+                validationErrors.append(
                     "Destination address '\(address)' is invalid Could not validate address \(address)"
                         + " as an IP or Hostname"
                 )
@@ -151,10 +151,10 @@ extension ConfigEntry {
 
         let port = destination.int("Port")
         if port < 1 || port > 65535 {
-            refusals.append("Invalid Port number \(port)")
+            validationErrors.append("Invalid Port number \(port)")
         }
 
-        return refusals
+        return validationErrors
     }
 
     private static func isAddress(_ text: String) -> Bool {
@@ -170,11 +170,11 @@ extension ConfigEntry {
         }
 
         try validateMeta()
-        if let refusal = body.opaque("Config")?.metricsSocketRefusal {
-            throw FormatError(refusal)
+        if let message = body.opaque("Config")?.metricsSocketError {
+            throw FormatError(message)
         }
 
-        try ConfigRule.refuse(EnvoyExtensionRule.refusals(of: body.records("EnvoyExtensions")))
+        try ConfigRule.reject(EnvoyExtensionRule.validationErrors(of: body.records("EnvoyExtensions")))
         try ConfigRule.validateFailoverPolicy(body.record("FailoverPolicy"))
         try ConfigRule.validateLocality(body.record("PrioritizeByLocality"))
         try ConfigRule.validateMutualTLS(body.text("MutualTLSMode"))
@@ -214,7 +214,7 @@ extension ConfigEntry {
 
 extension JSONValue {
     /// Consul's error if the metrics socket path in a proxy's opaque configuration is too long, or nil.
-    var metricsSocketRefusal: String? {
+    var metricsSocketError: String? {
         guard case .string(let folder)? = self["envoy_hcp_metrics_bind_socket_dir"],
             folder.utf8.count > 70
         else {

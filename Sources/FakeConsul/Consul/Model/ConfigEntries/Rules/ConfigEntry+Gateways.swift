@@ -8,7 +8,7 @@ extension ConfigEntry {
         try TLSRule.validate(tls)
 
         if release.has(.gatewaySDS) {
-            try TLSRule.requireCluster(tls, place: "gateway")
+            try TLSRule.requireCluster(tls, context: "gateway")
         }
 
         var ports: Set<Int64> = []
@@ -21,7 +21,7 @@ extension ConfigEntry {
                 try TLSRule.requireCluster(
                     listener.record("TLS"),
                     or: tls,
-                    place: "listener on port \(port)"
+                    context: "listener on port \(port)"
                 )
             }
 
@@ -54,21 +54,21 @@ extension ConfigEntry {
         port: Int64,
         gatewayTLS: ConfigRecord
     ) throws(FormatError) {
-        let place = "(listener on port \(port))"
+        let context = "(listener on port \(port))"
         var hosts: Set<[UInt8]> = []
         var names: Set<[UInt8]> = []
         for service in listener.records("Services") {
             try validate(ingressService: service, protocol: listener.text("Protocol"), port: port)
             try ConfigRule.require(
                 names.insert(Array(service.text("Name").utf8)).inserted,
-                "Service \(service.text("Name")) cannot be added multiple times \(place)"
+                "Service \(service.text("Name")) cannot be added multiple times \(context)"
             )
 
             try IngressCertificates(gateway: gatewayTLS, listener: listener, port: port).validate(service)
-            for host in service.texts("Hosts") {
+            for host in service.strings("Hosts") {
                 try ConfigRule.require(
                     hosts.insert(Array(host.utf8)).inserted,
-                    "Hosts must be unique within a specific listener \(place)"
+                    "Hosts must be unique within a specific listener \(context)"
                 )
                 try validate(host: host, isSecure: gatewayTLS.flag("Enabled"))
             }
@@ -80,7 +80,7 @@ extension ConfigEntry {
         protocol named: String,
         port: Int64
     ) throws(FormatError) {
-        let place = "(listener on port \(port))"
+        let context = "(listener on port \(port))"
         let name = service.text("Name")
         for (field, what) in [("RequestHeaders", "request"), ("ResponseHeaders", "response")] {
             let isSet = ["Add", "Set", "Remove"].contains { service.record(field)?.has($0) ?? false }
@@ -94,19 +94,19 @@ extension ConfigEntry {
         if named == "tcp" {
             try ConfigRule.require(
                 name != "*",
-                "Wildcard service name is only valid for protocol = 'http' \(place)"
+                "Wildcard service name is only valid for protocol = 'http' \(context)"
             )
 
             try ConfigRule.require(
                 !service.has("Hosts"),
-                "Associating hosts to a service is not supported for the \(named) protocol \(place)"
+                "Associating hosts to a service is not supported for the \(named) protocol \(context)"
             )
         }
 
-        try ConfigRule.require(!name.isEmpty, "Service name cannot be blank \(place)")
+        try ConfigRule.require(!name.isEmpty, "Service name cannot be blank \(context)")
         try ConfigRule.require(
             name != "*" || !service.has("Hosts"),
-            "Associating hosts to a wildcard service is not supported \(place)"
+            "Associating hosts to a wildcard service is not supported \(context)"
         )
     }
 
@@ -207,15 +207,15 @@ private struct IngressCertificates {
         let own = service.record("TLS")?.record("SDS")
         guard Self.hasCertificate(own) else { return }
 
-        let place = "(service \(GoQuote.quote(service.text("Name"))) on listener on port \(port))"
+        let context = "(service \(GoQuote.quote(service.text("Name"))) on listener on port \(port))"
         try ConfigRule.require(
             service.has("Hosts"),
-            "A service specifying TLS.SDS.CertResource must have at least one item in Hosts \(place)"
+            "A service specifying TLS.SDS.CertResource must have at least one item in Hosts \(context)"
         )
 
         try ConfigRule.require(
             Self.hasCluster(own) || cluster || gatewayCluster,
-            "TLS.SDS.ClusterName is required if CertResource is set \(place)"
+            "TLS.SDS.ClusterName is required if CertResource is set \(context)"
         )
     }
 }
@@ -282,12 +282,12 @@ enum TLSRule {
     static func requireCluster(
         _ tls: ConfigRecord?,
         or gateway: ConfigRecord? = nil,
-        place: String
+        context: String
     ) throws(FormatError) {
         guard let sds = tls?.record("SDS"), sds.has("CertResource") else { return }
         try ConfigRule.require(
             sds.has("ClusterName") || gateway?.record("SDS")?.has("ClusterName") == true,
-            "TLS.SDS.ClusterName is required if CertResource is set (\(place))"
+            "TLS.SDS.ClusterName is required if CertResource is set (\(context))"
         )
     }
 
@@ -296,7 +296,7 @@ enum TLSRule {
         try validate(
             minimum: record.text("TLSMinVersion"),
             maximum: record.text("TLSMaxVersion"),
-            suites: record.texts("CipherSuites")
+            suites: record.strings("CipherSuites")
         )
     }
 }

@@ -57,29 +57,29 @@ extension ConfigEntry {
         }
 
         for (index, service) in services.enumerated() {
-            try Self.validate(exported: service, place: "Services[\(index)]")
+            try Self.validate(exported: service, context: "Services[\(index)]")
         }
     }
 
-    private static func validate(exported service: ConfigRecord, place: String) throws(FormatError) {
-        try ConfigRule.require(service.has("Name"), "\(place): service name cannot be empty")
-        try ConfigRule.require(service.has("Consumers"), "\(place): must have at least one consumer")
+    private static func validate(exported service: ConfigRecord, context: String) throws(FormatError) {
+        try ConfigRule.require(service.has("Name"), "\(context): service name cannot be empty")
+        try ConfigRule.require(service.has("Consumers"), "\(context): must have at least one consumer")
 
         for (index, consumer) in service.records("Consumers").enumerated() {
-            let place = "\(place).Consumers[\(index)]"
+            let context = "\(context).Consumers[\(index)]"
             try ConfigRule.require(
                 !consumer.has("Peer") || !consumer.has("Partition"),
-                "\(place): must define at most one of Peer, Partition, or SamenessGroup"
+                "\(context): must define at most one of Peer, Partition, or SamenessGroup"
             )
 
             try ConfigRule.require(
                 consumer.text("Partition") != "*",
-                "\(place): exporting to all partitions (wildcard) is not supported"
+                "\(context): exporting to all partitions (wildcard) is not supported"
             )
 
             try ConfigRule.require(
                 consumer.text("Peer") != "*",
-                "\(place): exporting to all peers (wildcard) is not supported"
+                "\(context): exporting to all peers (wildcard) is not supported"
             )
         }
     }
@@ -88,8 +88,8 @@ extension ConfigEntry {
 
     func validateIntentions(_ release: ConsulRelease) throws(FormatError) {
         try requireName()
-        if let refusal = Self.wildcardRefusal(name: name, peer: "") {
-            throw FormatError(refusal)
+        if let message = Self.wildcardError(name: name, peer: "") {
+            throw FormatError(message)
         }
 
         try Self.validate(requirement: body.record("JWT"))
@@ -99,13 +99,13 @@ extension ConfigEntry {
         var seen: Set<[[UInt8]]> = []
 
         for (index, source) in sources.enumerated() {
-            let place = "Sources[\(index)]"
-            try validate(source: source, place: place)
+            let context = "Sources[\(index)]"
+            try validate(source: source, context: context)
 
             for (number, permission) in source.records("Permissions").enumerated() {
                 try Self.validate(
                     permission: permission,
-                    place: "\(place).Permissions[\(number)]",
+                    context: "\(context).Permissions[\(number)]",
                     release
                 )
             }
@@ -117,11 +117,11 @@ extension ConfigEntry {
             }
 
             let of = peer.isEmpty ? "" : "peer(\(GoQuote.quote(peer))) "
-            throw FormatError("\(place) defines \(of)\(GoQuote.quote(name)) more than once")
+            throw FormatError("\(context) defines \(of)\(GoQuote.quote(name)) more than once")
         }
     }
 
-    static func wildcardRefusal(name: String, peer: String) -> String? {
+    static func wildcardError(name: String, peer: String) -> String? {
         let star = UInt8(ascii: "*")
         if name != "*" && name.utf8.contains(star) {
             return "Name: wildcard character '*' cannot be used with partial values"
@@ -129,41 +129,41 @@ extension ConfigEntry {
         return peer.utf8.contains(star) ? "Peer: cannot use wildcard '*' in peer" : nil
     }
 
-    private func validate(source: ConfigRecord, place: String) throws(FormatError) {
-        try ConfigRule.require(source.has("Name"), "\(place).Name is required")
+    private func validate(source: ConfigRecord, context: String) throws(FormatError) {
+        try ConfigRule.require(source.has("Name"), "\(context).Name is required")
         try ConfigRule.require(
             !source.has("SamenessGroup"),
-            "\(place).SamenessGroup: Sameness groups are a Consul Enterprise feature. "
+            "\(context).SamenessGroup: Sameness groups are a Consul Enterprise feature. "
         )
 
-        if let refusal = Self.wildcardRefusal(name: source.text("Name"), peer: source.text("Peer")) {
-            throw FormatError("\(place).\(refusal)")
+        if let message = Self.wildcardError(name: source.text("Name"), peer: source.text("Peer")) {
+            throw FormatError("\(context).\(message)")
         }
 
         try ConfigRule.require(
             source.text("Description").utf8.count <= Metadata.maxValueLength,
-            "\(place).Description exceeds maximum length \(Metadata.maxValueLength)"
+            "\(context).Description exceeds maximum length \(Metadata.maxValueLength)"
         )
 
-        try ConfigRule.require(!source.has("LegacyMeta"), "\(place).LegacyMeta must be omitted")
+        try ConfigRule.require(!source.has("LegacyMeta"), "\(context).LegacyMeta must be omitted")
         let action = source.text("Action")
         let hasPermissions = source.has("Permissions")
         try ConfigRule.require(
             hasPermissions || Self.isAction(action),
-            "\(place).Action must be set to 'allow' or 'deny'"
+            "\(context).Action must be set to 'allow' or 'deny'"
         )
 
         try ConfigRule.require(
             !hasPermissions || action.isEmpty,
-            "\(place).Action must be omitted if Permissions are specified"
+            "\(context).Action must be omitted if Permissions are specified"
         )
 
         try ConfigRule.require(
             !hasPermissions || name != "*",
-            "\(place).Permissions cannot be specified on intentions with wildcarded destinations"
+            "\(context).Permissions cannot be specified on intentions with wildcarded destinations"
         )
 
-        try ConfigRule.require(source.text("Type") == "consul", "\(place).Type must be set to 'consul'")
+        try ConfigRule.require(source.text("Type") == "consul", "\(context).Type must be set to 'consul'")
     }
 
     private static func isAction(_ text: String) -> Bool {
@@ -172,31 +172,31 @@ extension ConfigEntry {
 
     private static func validate(
         permission: ConfigRecord,
-        place: String,
+        context: String,
         _ release: ConsulRelease
     ) throws(FormatError) {
         try ConfigRule.require(
             isAction(permission.text("Action")),
-            "\(place).Action must be set to 'allow' or 'deny'"
+            "\(context).Action must be set to 'allow' or 'deny'"
         )
 
         guard let match = permission.record("HTTP") else {
-            throw FormatError("\(place).HTTP is required")
+            throw FormatError("\(context).HTTP is required")
         }
 
-        let place = "\(place).HTTP"
-        let paths = try validatePath(match, prefix: place + ".", subject: place)
+        let context = "\(context).HTTP"
+        let paths = try validatePath(match, prefix: context + ".", subject: context)
         let contains = release.has(.requestNormalization) ? "Contains, " : ""
         try ConfigRule.validateConditions(
             match.records("Header"),
-            "\(place).Header",
+            "\(context).Header",
             choices: "Present, Exact, Prefix, Suffix, \(contains)or Regex"
         )
 
-        try validateMethods(match.texts("Methods"), "\(place).Methods")
+        try validateMethods(match.strings("Methods"), "\(context).Methods")
         try ConfigRule.require(
             paths > 0 || match.has("Header") || match.has("Methods"),
-            "\(place) should not be empty"
+            "\(context) should not be empty"
         )
 
         try validate(requirement: permission.record("JWT"))
@@ -204,7 +204,7 @@ extension ConfigEntry {
 
     private static func validate(requirement: ConfigRecord?) throws(FormatError) {
         let unnamed = (requirement?.records("Providers") ?? []).filter { !$0.has("Name") }
-        try ConfigRule.refuse(unnamed.map { _ in "JWT provider name is required" })
+        try ConfigRule.reject(unnamed.map { _ in "JWT provider name is required" })
     }
 
     /// The names of the JWT providers that the intentions refer to, without duplicates.
@@ -232,7 +232,7 @@ extension ConfigEntry {
         }
 
         try Self.validate(keys: keys)
-        try ConfigRule.refuse(body.records("Locations").compactMap(Self.refusal(ofLocation:)))
+        try ConfigRule.reject(body.records("Locations").compactMap(Self.validationError(ofLocation:)))
 
         if let forwarding = body.record("Forwarding") {
             try ConfigRule.require(
@@ -260,12 +260,12 @@ extension ConfigEntry {
         }
     }
 
-    private static func refusal(ofLocation location: ConfigRecord) -> String? {
+    private static func validationError(ofLocation location: ConfigRecord) -> String? {
         let places = [
             ("Header", "header"),
             ("Cookie", "cookie"),
             ("QueryParam", "query param"),
-        ].compactMap { place in location.record(place.0).map { (name: place.1, record: $0) } }
+        ].compactMap { context in location.record(context.0).map { (name: context.1, record: $0) } }
 
         guard places.count == 1 else {
             return "must set exactly one of: JWT location header, query param or cookie"
@@ -278,15 +278,15 @@ extension ConfigEntry {
         let address = remote.text("URI")
         try ConfigRule.require(!address.isEmpty, "Remote JWKS URI is required")
 
-        if let refusal = ClientURL.refusal(ofRequestURI: address) {
+        if let message = ClientURL.validationError(ofRequestURI: address) {
             let quoted = GoQuote.quote(address)
-            throw FormatError("Remote JWKS URI is invalid: parse \(quoted): \(refusal), uri: \(address)")
+            throw FormatError("Remote JWKS URI is invalid: parse \(quoted): \(message), uri: \(address)")
         }
 
         if let backOff = remote.record("RetryPolicy")?.record("RetryPolicyBackOff") {
-            let most = backOff.int("MaxInterval")
+            let maximum = backOff.int("MaxInterval")
             try ConfigRule.require(
-                most == 0 || backOff.int("BaseInterval") <= most,
+                maximum == 0 || backOff.int("BaseInterval") <= maximum,
                 "retry policy backoff's MaxInterval should be greater or equal to BaseInterval"
             )
         }

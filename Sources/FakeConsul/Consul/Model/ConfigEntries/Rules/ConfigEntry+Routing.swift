@@ -20,7 +20,7 @@ extension ConfigEntry {
                 "Route[\(index)] cannot make use of PrefixRewrite without configuring either PathExact or PathPrefix"
             )
 
-            for condition in destination.texts("RetryOn") where !Self.retryConditions.contains(condition) {
+            for condition in destination.strings("RetryOn") where !Self.retryConditions.contains(condition) {
                 throw FormatError("Route[\(index)] contains an invalid retry condition: \(GoQuote.quote(condition))")
             }
         }
@@ -40,7 +40,7 @@ extension ConfigEntry {
             choices: "Present, Exact, or Regex"
         )
 
-        try validateMethods(match.texts("Methods"), "\(route) Methods")
+        try validateMethods(match.strings("Methods"), "\(route) Methods")
     }
 
     /// - Parameters:
@@ -67,18 +67,18 @@ extension ConfigEntry {
         return parts
     }
 
-    static func validateMethods(_ methods: [String], _ place: String) throws(FormatError) {
+    static func validateMethods(_ methods: [String], _ context: String) throws(FormatError) {
         var seen: Set<String> = []
         for method in methods {
             let quoted = GoQuote.quote(method)
             try ConfigRule.require(
                 ConfigRule.isHTTPMethod(method),
-                "\(place) contains an invalid method \(quoted)"
+                "\(context) contains an invalid method \(quoted)"
             )
 
             try ConfigRule.require(
                 seen.insert(method).inserted,
-                "\(place) contains \(quoted) more than once"
+                "\(context) contains \(quoted) more than once"
             )
         }
     }
@@ -88,7 +88,7 @@ extension ConfigEntry {
         let splits = body.records("Splits")
         try ConfigRule.require(!splits.isEmpty, "no splits configured")
         try validateMeta()
-        try refuseRepeatedSplits(splits)
+        try rejectDuplicateSplits(splits)
         let sum = splits.reduce(0) { $0 &+ Self.scaledWeight($1.float("Weight")) }
         try ConfigRule.require(
             sum == 10_000,
@@ -96,7 +96,7 @@ extension ConfigEntry {
         )
     }
 
-    private func refuseRepeatedSplits(_ splits: [ConfigRecord]) throws(FormatError) {
+    private func rejectDuplicateSplits(_ splits: [ConfigRecord]) throws(FormatError) {
         var seen: Set<[[UInt8]]> = []
         for split in splits {
             let service = split.has("Service") ? split.text("Service") : name
@@ -235,63 +235,63 @@ extension ConfigEntry {
     // MARK: Failover
 
     private func validate(failover: ConfigRecord, of key: String) throws(FormatError) {
-        let place = "Bad Failover[\(GoQuote.quote(key))]"
+        let context = "Bad Failover[\(GoQuote.quote(key))]"
         let subset = failover.text("ServiceSubset")
         let service = failover.text("Service")
         for field in ["Namespace", "SamenessGroup"] where failover.has(field) {
-            throw FormatError("\(place): Setting \(field) requires Consul Enterprise")
+            throw FormatError("\(context): Setting \(field) requires Consul Enterprise")
         }
 
-        try ConfigRule.require(key == "*" || hasSubset(key), "\(place): not a valid subset subset")
+        try ConfigRule.require(key == "*" || hasSubset(key), "\(context): not a valid subset subset")
         let isEmpty = ["Service", "ServiceSubset", "Datacenters", "Targets"].allSatisfy { !failover.has($0) }
         try ConfigRule.require(
             !isEmpty,
-            "\(place): one of Service, ServiceSubset, Namespace, Targets, SamenessGroup, or Datacenters is required"
+            "\(context): one of Service, ServiceSubset, Namespace, Targets, SamenessGroup, or Datacenters is required"
         )
 
         if failover.record("Policy")?.has("Mode") == true {
-            throw FormatError("\(place): Setting failover policies requires Consul Enterprise")
+            throw FormatError("\(context): Setting failover policies requires Consul Enterprise")
         }
 
         if !subset.isEmpty, service.isEmpty || service.utf8.elementsEqual(name.utf8), !hasSubset(subset) {
             let quoted = GoQuote.quote(subset)
-            throw FormatError("\(place): ServiceSubset \(quoted) is not a valid subset of \(GoQuote.quote(service))")
+            throw FormatError("\(context): ServiceSubset \(quoted) is not a valid subset of \(GoQuote.quote(service))")
         }
 
         if failover.has("Targets") {
             for field in ["Datacenters", "ServiceSubset", "Service"] where failover.has(field) {
-                throw FormatError("\(place): Targets cannot be set with \(field)")
+                throw FormatError("\(context): Targets cannot be set with \(field)")
             }
         }
 
         for (index, target) in failover.records("Targets").enumerated() {
-            try validate(target: target, place: "\(place).Targets[\(index)]: ")
+            try validate(target: target, context: "\(context).Targets[\(index)]: ")
         }
 
         try ConfigRule.require(
-            !failover.texts("Datacenters").contains(""),
-            "\(place).Datacenters: found empty datacenter"
+            !failover.strings("Datacenters").contains(""),
+            "\(context).Datacenters: found empty datacenter"
         )
     }
 
-    private func validate(target: ConfigRecord, place: String) throws(FormatError) {
+    private func validate(target: ConfigRecord, context: String) throws(FormatError) {
         for field in ["Partition", "Namespace"] where target.has(field) {
-            throw FormatError("\(place)Setting \(field) requires Consul Enterprise")
+            throw FormatError("\(context)Setting \(field) requires Consul Enterprise")
         }
 
         let subset = target.text("ServiceSubset")
         let service = target.text("Service")
         if target.has("Peer") {
-            try ConfigRule.require(subset.isEmpty, place + "Peer cannot be set with ServiceSubset")
+            try ConfigRule.require(subset.isEmpty, context + "Peer cannot be set with ServiceSubset")
             try ConfigRule.require(
                 !target.has("Datacenter"),
-                place + "Peer cannot be set with Datacenter"
+                context + "Peer cannot be set with Datacenter"
             )
         }
 
         if !subset.isEmpty, service.isEmpty || service.utf8.elementsEqual(name.utf8), !hasSubset(subset) {
             let quoted = GoQuote.quote(subset)
-            throw FormatError("\(place)ServiceSubset \(quoted) is not a valid subset of \(GoQuote.quote(name))")
+            throw FormatError("\(context)ServiceSubset \(quoted) is not a valid subset of \(GoQuote.quote(name))")
         }
     }
 
@@ -324,13 +324,13 @@ extension ConfigEntry {
         )
 
         for (index, policy) in balancer.records("HashPolicies").enumerated() {
-            if let refusal = refusal(ofHashPolicy: policy) {
-                throw FormatError("Bad LoadBalancer HashPolicy[\(index)]: \(refusal)")
+            if let message = validationError(ofHashPolicy: policy) {
+                throw FormatError("Bad LoadBalancer HashPolicy[\(index)]: \(message)")
             }
         }
     }
 
-    private static func refusal(ofHashPolicy policy: ConfigRecord) -> String? {
+    private static func validationError(ofHashPolicy policy: ConfigRecord) -> String? {
         let field = policy.text("Field")
         let quoted = GoQuote.quote(field)
         if !["", "header", "cookie", "query_parameter"].contains(field) {

@@ -2,7 +2,7 @@
 
 extension ConfigEntry {
     /// Throws Consul's error if the normalized entry is invalid (`Validate` of each kind).
-    func validate(_ release: ConsulRelease = .standard) throws(FormatError) {
+    func validate(_ release: ConsulRelease = .defaultRelease) throws(FormatError) {
         switch kind {
         case .serviceDefaults: try validateServiceDefaults(release)
         case .proxyDefaults: try validateProxyDefaults()
@@ -32,22 +32,22 @@ extension ConfigEntry {
     }
 
     func validateMeta() throws(FormatError) {
-        try ConfigRule.refuse(Metadata.refusals(ofEntry: meta))
+        try ConfigRule.reject(Metadata.validationErrors(ofEntry: meta))
     }
 }
 
 /// The rules that several kinds share.
 enum ConfigRule {
-    static func require(_ condition: Bool, _ refusal: @autoclosure () -> String) throws(FormatError) {
+    static func require(_ condition: Bool, _ message: @autoclosure () -> String) throws(FormatError) {
         if !condition {
-            throw FormatError(refusal())
+            throw FormatError(message())
         }
     }
 
     /// Throws the errors as one combined error, if there are any.
-    static func refuse(_ refusals: [String]) throws(FormatError) {
-        if !refusals.isEmpty {
-            throw FormatError(GoMultiError.text(refusals))
+    static func reject(_ errors: [String]) throws(FormatError) {
+        if !errors.isEmpty {
+            throw FormatError(GoMultiError.text(errors))
         }
     }
 
@@ -67,18 +67,18 @@ enum ConfigRule {
     /// Throws if a header or query parameter has no name, or not exactly one condition.
     static func validateConditions(
         _ matches: [ConfigRecord],
-        _ place: String,
+        _ context: String,
         choices: String = "Present, Exact, Prefix, Suffix, or Regex"
     ) throws(FormatError) {
         for (index, match) in matches.enumerated() {
-            try require(match.has("Name"), "\(place)[\(index)] missing required Name field")
+            try require(match.has("Name"), "\(context)[\(index)] missing required Name field")
             let conditions = [
                 "Present", "Exact", "Regex", "Prefix", "Suffix", "Contains",
             ].count { match.has($0) }
-            try require(conditions == 1, "\(place)[\(index)] should only contain one of \(choices)")
+            try require(conditions == 1, "\(context)[\(index)] should only contain one of \(choices)")
             try require(
                 !match.flag("IgnoreCase") || !match.has("Present") && !match.has("Regex"),
-                "\(place)[\(index)] should set one of Exact, Prefix, Suffix, or Contains when using IgnoreCase"
+                "\(context)[\(index)] should set one of Exact, Prefix, Suffix, or Contains when using IgnoreCase"
             )
         }
     }
@@ -165,7 +165,7 @@ enum ConfigRule {
 
 extension ConfigEntry {
     /// Converts the entry to the form that Consul stores, and sets its hash (`Normalize` of each kind).
-    mutating func normalize(_ release: ConsulRelease = .standard) throws(FormatError) {
+    mutating func normalize(_ release: ConsulRelease = .defaultRelease) throws(FormatError) {
         if body.schema.position(of: "Kind") != nil {
             body.set("Kind", kind.rawValue)
         }
@@ -199,7 +199,7 @@ extension ConfigEntry {
         case .httpRoute:
             normalizeHTTPRoute(release)
         case .tcpRoute:
-            nameParents()
+            setDefaultParentKinds()
         case .jwtProvider:
             if body.int("ClockSkewSeconds") == 0 {
                 body["ClockSkewSeconds"] = .int(30)
@@ -252,7 +252,7 @@ extension ConfigEntry {
 
     private static func capitalizeMethods(_ match: inout ConfigRecord) {
         guard case .list = match["Methods"] else { return }
-        match["Methods"] = .list(match.texts("Methods").map { .text($0.uppercased()) })
+        match["Methods"] = .list(match.strings("Methods").map { .text($0.uppercased()) })
     }
 
     /// Rounds the weight of a split to hundredths of a percent.
@@ -267,13 +267,13 @@ extension ConfigEntry {
     }
 
     private mutating func normalizeIntentions() {
-        let most = name == "*" ? 6 : 9
+        let maximum = name == "*" ? 6 : 9
         body.change("Sources") { source in
             if source.text("Type").isEmpty {
                 source.set("Type", "consul")
             }
 
-            source["Precedence"] = .int(Int64(source.text("Name") == "*" ? most - 1 : most))
+            source["Precedence"] = .int(Int64(source.text("Name") == "*" ? maximum - 1 : maximum))
             source.set("LegacyID", "")
             source["LegacyCreateTime"] = .null
             source["LegacyUpdateTime"] = .null
@@ -308,7 +308,7 @@ extension ConfigEntry {
         }
     }
 
-    private mutating func nameParents() {
+    private mutating func setDefaultParentKinds() {
         body.change("Parents") { parent in
             if parent.text("Kind").isEmpty {
                 parent.set("Kind", ConfigKind.apiGateway.rawValue)
@@ -317,8 +317,8 @@ extension ConfigEntry {
     }
 
     private mutating func normalizeHTTPRoute(_ release: ConsulRelease) {
-        let least: Int64 = release.has(.zeroWeights) ? 0 : 1
-        nameParents()
+        let minimum: Int64 = release.has(.zeroWeights) ? 0 : 1
+        setDefaultParentKinds()
         body.change("Rules") { rule in
             rule.change("Matches") { match in
                 match.set("Method", match.text("Method").uppercased())
@@ -330,7 +330,7 @@ extension ConfigEntry {
             }
 
             rule.change("Services") { service in
-                if service.int("Weight") < least {
+                if service.int("Weight") < minimum {
                     service["Weight"] = .int(1)
                 }
             }

@@ -7,40 +7,40 @@ enum EnvoyAuthorizationRule {
     static func check(_ arguments: JSONValue) throws(FormatError) {
         let record = try EnvoyExtensionRule.read(arguments, as: "ExtAuthz", prefix: "")
         let proxy = record.text("ProxyType")
-        var refusals: [String] = []
+        var errors: [String] = []
         if !EnvoyExtensionRule.isConnectProxy(proxy) {
-            refusals.append(#"unsupported ProxyType \#(GoQuote.quote(proxy)), only "connect-proxy" is supported"#)
+            errors.append(#"unsupported ProxyType \#(GoQuote.quote(proxy)), only "connect-proxy" is supported"#)
         }
 
-        try ConfigRule.refuse(refusals + (record.record("Config").map(self.refusals(of:)) ?? []))
+        try ConfigRule.reject(errors + (record.record("Config").map(self.validationErrors(of:)) ?? []))
     }
 
-    private static func refusals(of config: ConfigRecord) -> [String] {
-        var refusals: [String] = []
+    private static func validationErrors(of config: ConfigRecord) -> [String] {
+        var validationErrors: [String] = []
         let grpc = config.record("GrpcService")
         let http = config.record("HttpService")
         if (grpc == nil) == (http == nil) {
-            refusals.append("exactly one of GrpcService or HttpService must be set")
+            validationErrors.append("exactly one of GrpcService or HttpService must be set")
         }
 
         let name = http == nil ? "GrpcService" : "HttpService"
         if let service = http ?? grpc {
-            let found = self.refusals(of: service, name)
+            let found = self.validationErrors(of: service, name)
             if !found.isEmpty {
-                refusals.append("failed to validate Config.\(name): \(GoMultiError.text(found))")
+                validationErrors.append("failed to validate Config.\(name): \(GoMultiError.text(found))")
             }
         }
 
         if let status = config.optionalInt("StatusOnError"),
             !statuses.contains(where: { $0.contains(status) })
         {
-            refusals.append(
+            validationErrors.append(
                 "failed to validate Config.StatusOnError:status code \(status) is not supported by Envoy, "
                     + "please refer to the Envoy documentation for supported status codes"
             )
         }
 
-        return refusals
+        return validationErrors
     }
 
     private static let statuses: [ClosedRange<Int64>] = [
@@ -65,23 +65,24 @@ enum EnvoyAuthorizationRule {
         ),
     ]
 
-    private static func refusals(of service: ConfigRecord, _ name: String) -> [String] {
-        var refusals = service.record("Target").map(refusals(ofTarget:)) ?? ["\(name).Target must be set"]
+    private static func validationErrors(of service: ConfigRecord, _ name: String) -> [String] {
+        var validationErrors =
+            service.record("Target").map(validationErrors(ofTarget:)) ?? ["\(name).Target must be set"]
         for (part, lists) in matcherLists {
             for list in lists {
-                let found = self.refusals(ofMatchers: service.record(part)?.records(list) ?? [])
+                let found = self.validationErrors(ofMatchers: service.record(part)?.records(list) ?? [])
                 if found.isEmpty {
                     continue
                 }
-                refusals.append("validation failed for \(part).\(list): \(GoMultiError.text(found))")
+                validationErrors.append("validation failed for \(part).\(list): \(GoMultiError.text(found))")
             }
         }
 
-        return refusals
+        return validationErrors
     }
 
     /// Each matcher must have exactly one pattern.
-    private static func refusals(ofMatchers matchers: [ConfigRecord]) -> [String] {
+    private static func validationErrors(ofMatchers matchers: [ConfigRecord]) -> [String] {
         matchers.enumerated().compactMap { index, matcher in
             let patterns = ["Contains", "Exact", "Prefix", "SafeRegex", "Suffix"].count { matcher.has($0) }
             if patterns == 1 {
@@ -94,37 +95,37 @@ enum EnvoyAuthorizationRule {
 
     // MARK: Targets
 
-    private static func refusals(ofTarget target: ConfigRecord) -> [String] {
-        var refusals: [String] = []
+    private static func validationErrors(ofTarget target: ConfigRecord) -> [String] {
+        var validationErrors: [String] = []
         let uri = target.text("URI")
         let timeout = target.text("Timeout")
         if uri.isEmpty == !(target.record("Service")?.has("Name") ?? false) {
-            refusals.append("exactly one of Target.Service or Target.URI must be set")
+            validationErrors.append("exactly one of Target.Service or Target.URI must be set")
         }
 
         if !uri.isEmpty {
             let quoted = GoQuote.quote(uri)
             if let host = host(of: uri) {
                 if !localHosts.contains(host) {
-                    refusals.append(
+                    validationErrors.append(
                         "invalid host for Target.URI \(quoted): " + #"expected "localhost", "127.0.0.1", or "::1""#
                     )
                 }
             } else {
-                refusals.append("invalid format for Target.URI \(quoted): expected host:port")
+                validationErrors.append("invalid format for Target.URI \(quoted): expected host:port")
             }
         }
 
-        guard !timeout.isEmpty else { return refusals }
+        guard !timeout.isEmpty else { return validationErrors }
 
         do throws(FormatError) {
             _ = try GoDuration.parse(timeout)
         } catch {
             let quoted = GoQuote.quote(timeout)
-            refusals.append("failed to parse Target.Timeout \(quoted) as a duration: \(error.message)")
+            validationErrors.append("failed to parse Target.Timeout \(quoted) as a duration: \(error.message)")
         }
 
-        return refusals
+        return validationErrors
     }
 
     /// Returns the host in `host:port`, with or without a scheme; nil without a port. An empty host means `localhost`.

@@ -2,17 +2,17 @@
 
 /// The rules for Envoy extensions (`consul agent/envoyextensions`).
 enum EnvoyExtensionRule {
-    static func refusals(of extensions: [ConfigRecord]) -> [String] {
+    static func validationErrors(of extensions: [ConfigRecord]) -> [String] {
         extensions.enumerated().compactMap { index, record in
-            let place = "invalid EnvoyExtensions[\(index)]"
+            let context = "invalid EnvoyExtensions[\(index)]"
             let name = record.text("Name")
             if name.isEmpty {
-                return "\(place): Name is required"
+                return "\(context): Name is required"
             }
 
             for field in ["EnvoyVersion", "ConsulVersion"] {
                 if let part = malformedPart(of: record.text(field)) {
-                    return "\(place).\(field): Malformed constraint: \(part)"
+                    return "\(context).\(field): Malformed constraint: \(part)"
                 }
             }
 
@@ -20,7 +20,7 @@ enum EnvoyExtensionRule {
                 try check(name, arguments: record.opaque("Arguments") ?? .null)
                 return nil
             } catch {
-                return "\(place)[\(name)]: \(error.message)"
+                return "\(context)[\(name)]: \(error.message)"
             }
         }
     }
@@ -40,23 +40,23 @@ enum EnvoyExtensionRule {
         let record = try read(arguments, as: "Lua")
         let proxy = record.text("ProxyType")
         let listener = record.text("Listener")
-        var refusals: [String] = []
+        var errors: [String] = []
 
         if !record.has("Script") {
-            refusals.append("missing Script value")
+            errors.append("missing Script value")
         }
         if !isConnectProxy(proxy) {
-            refusals.append("unexpected ProxyType \(GoQuote.quote(proxy))")
+            errors.append("unexpected ProxyType \(GoQuote.quote(proxy))")
         }
         if !isDirection(listener) {
-            refusals.append("unexpected Listener \(GoQuote.quote(listener))")
+            errors.append("unexpected Listener \(GoQuote.quote(listener))")
         }
 
-        try ConfigRule.refuse(refusals)
+        try ConfigRule.reject(errors)
     }
 
     private static func checkLambda(_ arguments: JSONValue) throws(FormatError) {
-        try ConfigRule.refuse(try read(arguments, as: "AWSLambda").has("ARN") ? [] : ["ARN is required"])
+        try ConfigRule.reject(try read(arguments, as: "AWSLambda").has("ARN") ? [] : ["ARN is required"])
     }
 
     /// Reads arguments like mapstructure, by default without weak type conversions.
@@ -133,14 +133,14 @@ enum EnvoyPropertyRule {
             throw FormatError("at least one patch is required")
         }
 
-        var refusals = patches.enumerated().compactMap { index, patch in
-            refusal(of: patch).map { "invalid Patches[\(index)]: \($0)" }
+        var errors = patches.enumerated().compactMap { index, patch in
+            validationError(of: patch).map { "invalid Patches[\(index)]: \($0)" }
         }
-        if let refusal = missing(proxy.isEmpty ? "connect-proxy" : proxy, "ProxyType", from: ["connect-proxy"]) {
-            refusals.append(refusal)
+        if let message = missing(proxy.isEmpty ? "connect-proxy" : proxy, "ProxyType", from: ["connect-proxy"]) {
+            errors.append(message)
         }
 
-        try ConfigRule.refuse(refusals)
+        try ConfigRule.reject(errors)
     }
 
     private static func readPatch(_ object: inout LooseObjectReader) -> Patch {
@@ -164,15 +164,15 @@ enum EnvoyPropertyRule {
         return patch
     }
 
-    private static func refusal(of patch: Patch) -> String? {
+    private static func validationError(of patch: Patch) -> String? {
         if patch.resource.isEmpty && patch.direction.isEmpty && patch.services.isEmpty {
             return "field ResourceFilter is required"
         }
 
-        if let refusal = missing(patch.resource, "ResourceType", from: resources)
+        if let validationError = missing(patch.resource, "ResourceType", from: resources)
             ?? missing(patch.direction, "TrafficDirection", from: ["inbound", "outbound"])
         {
-            return refusal
+            return validationError
         }
 
         if !patch.services.isEmpty && patch.direction != "outbound" {
@@ -183,17 +183,17 @@ enum EnvoyPropertyRule {
         if patch.services.contains("") {
             return "service name is required"
         }
-        if let refusal = missing(patch.operation, "Op", from: ["add", "remove"]) {
-            return refusal
+        if let validationError = missing(patch.operation, "Op", from: ["add", "remove"]) {
+            return validationError
         }
         if patch.value != nil && patch.operation != "add" {
             return "field Value is not supported for \(patch.operation) operation"
         }
 
-        return refusal(ofPath: patch.path) ?? missingValue(of: patch)
+        return validationError(ofPath: patch.path) ?? missingValue(of: patch)
     }
 
-    private static func refusal(ofPath path: String) -> String? {
+    private static func validationError(ofPath path: String) -> String? {
         if path.isEmpty || path == "/" {
             return "non-empty, non-root Path is required"
         }
@@ -233,21 +233,21 @@ enum EnvoyWasmRule {
         let proxy = record.text("ProxyType")
         let listener = record.text("ListenerType")
         let machine = record.record("PluginConfig")?.record("VmConfig")
-        var refusals: [String] = []
+        var errors: [String] = []
 
         if !["tcp", "http"].contains(network) {
-            refusals.append(#"unsupported Protocol \#(GoQuote.quote(network)), expected "tcp" or "http""#)
+            errors.append(#"unsupported Protocol \#(GoQuote.quote(network)), expected "tcp" or "http""#)
         }
         if !EnvoyExtensionRule.isConnectProxy(proxy) {
-            refusals.append(#"unsupported ProxyType \#(GoQuote.quote(proxy)), only "connect-proxy" is supported"#)
+            errors.append(#"unsupported ProxyType \#(GoQuote.quote(proxy)), only "connect-proxy" is supported"#)
         }
         if !EnvoyExtensionRule.isDirection(listener) {
-            refusals.append(#"unsupported ListenerType \#(GoQuote.quote(listener)), expected "inbound" or "outbound""#)
+            errors.append(#"unsupported ListenerType \#(GoQuote.quote(listener)), expected "inbound" or "outbound""#)
         }
 
         let runtime = machine?.text("Runtime") ?? ""
         if !runtimes.contains(runtime) {
-            refusals.append("unsupported runtime \(GoQuote.quote(runtime))")
+            errors.append("unsupported runtime \(GoQuote.quote(runtime))")
         }
 
         let code = machine?.record("Code")
@@ -257,79 +257,79 @@ enum EnvoyWasmRule {
         let isLocal = code?.record("Local")?.has("Filename") ?? false
 
         if isLocal == !(service.isEmpty && !(target?.has("URI") ?? false)) {
-            refusals.append("VmConfig.Code must provide exactly one of Local or Remote data source")
+            errors.append("VmConfig.Code must provide exactly one of Local or Remote data source")
         }
         if !isLocal {
-            refusals += self.refusals(ofRemote: remote, target, service: service)
+            errors += self.validationErrors(ofRemote: remote, target, service: service)
         }
 
-        try ConfigRule.refuse(refusals)
+        try ConfigRule.reject(errors)
     }
 
     /// Validates a remote code source.
-    private static func refusals(
+    private static func validationErrors(
         ofRemote remote: ConfigRecord?,
         _ target: ConfigRecord?,
         service: String
     ) -> [String] {
-        var refusals: [String] = []
+        var validationErrors: [String] = []
         let uri = target?.text("URI") ?? ""
         if service.isEmpty || uri.isEmpty {
-            refusals.append("both Service and URI are required for Remote data sources")
+            validationErrors.append("both Service and URI are required for Remote data sources")
         }
         if remote?.has("SHA256") != true {
-            refusals.append("SHA256 checksum is required for Remote data sources")
+            validationErrors.append("SHA256 checksum is required for Remote data sources")
         }
 
         do throws(FormatError) {
             _ = try ClientURL(parsing: uri)
         } catch {
-            refusals.append("invalid HttpURI.URI: parse \(GoQuote.quote(uri)): \(error.message)")
+            validationErrors.append("invalid HttpURI.URI: parse \(GoQuote.quote(uri)): \(error.message)")
         }
 
-        _ = duration(target?.text("Timeout") ?? "", "HttpURI.Timeout", &refusals, " as a duration")
+        _ = duration(target?.text("Timeout") ?? "", "HttpURI.Timeout", &validationErrors, " as a duration")
         let policy = remote?.record("RetryPolicy")
         if policy?.int("NumRetries") ?? 0 < 0 {
-            refusals.append("RetryPolicy.NumRetries must be greater than or equal to 0")
+            validationErrors.append("RetryPolicy.NumRetries must be greater than or equal to 0")
         }
 
-        let pauses = ["BaseInterval", "MaxInterval"].map {
+        let intervals = ["BaseInterval", "MaxInterval"].map {
             policy?.record("RetryBackOff")?.text($0) ?? ""
         }
-        let base = duration(pauses[0], "RetryBackOff.BaseInterval", &refusals)
-        let most = duration(pauses[1], "RetryBackOff.MaxInterval", &refusals)
-        let quoted = pauses.map { GoQuote.quote($0) }
+        let base = duration(intervals[0], "RetryBackOff.BaseInterval", &validationErrors)
+        let maximum = duration(intervals[1], "RetryBackOff.MaxInterval", &validationErrors)
+        let quoted = intervals.map { GoQuote.quote($0) }
 
-        if !pauses[0].isEmpty && base <= .zero {
-            refusals.append(
+        if !intervals[0].isEmpty && base <= .zero {
+            validationErrors.append(
                 "RetryBackOff.BaseInterval \(quoted[0]) must be greater than zero and less than or equal to "
                     + "RetryBackOff.MaxInterval \(quoted[1])"
             )
         }
 
-        if !pauses[1].isEmpty && most < base {
-            refusals.append(
+        if !intervals[1].isEmpty && maximum < base {
+            validationErrors.append(
                 "RetryBackOff.MaxInterval \(quoted[1]) must be greater than or equal to "
                     + "RetryBackOff.BaseInterval \(quoted[0])"
             )
         }
 
-        return refusals
+        return validationErrors
     }
 
     /// Parses the duration of a field. Returns zero if the string is empty or malformed.
     private static func duration(
         _ text: String,
         _ field: String,
-        _ refusals: inout [String],
-        _ words: String = ""
+        _ errors: inout [String],
+        _ suffix: String = ""
     ) -> Duration {
         guard !text.isEmpty else { return .zero }
 
         do throws(FormatError) {
             return try GoDuration.parse(text)
         } catch {
-            refusals.append("failed to parse \(field) \(GoQuote.quote(text))\(words): \(error.message)")
+            errors.append("failed to parse \(field) \(GoQuote.quote(text))\(suffix): \(error.message)")
             return .zero
         }
     }

@@ -23,7 +23,7 @@ final class CoordinateUpdates {
     }
 
     private func sendLater(after delay: Duration) {
-        timer = agent.later(delay) { [unowned self] in
+        timer = agent.runAfter(delay) { [unowned self] in
             timer = nil
             send()
         }

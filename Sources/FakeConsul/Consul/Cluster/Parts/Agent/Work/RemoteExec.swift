@@ -32,14 +32,14 @@ final class RemoteExec {
 
         agent.log(.debug, AgentLog.Line("agent", "received remote exec event", ["id": event.id]))
         do throws(JSONError) {
-            let place = try RemoteJob.Place(payload: event.payload ?? [])
-            read(RemoteJob(place: place, node: agent.identity.nodeName), .stale)
+            let location = try RemoteJob.Location(payload: event.payload ?? [])
+            read(RemoteJob(location: location, node: agent.identity.nodeName), .stale)
         } catch {
-            complain("failed to decode remote exec event", error.message)
+            logError("failed to decode remote exec event", error.message)
         }
     }
 
-    private func complain(_ message: String, _ reason: String) {
+    private func logError(_ message: String, _ reason: String) {
         agent.log(.error, AgentLog.Line("agent", message, ["error": reason]))
     }
 
@@ -48,11 +48,11 @@ final class RemoteExec {
         agent.readKey(
             job.key,
             consistency,
-            "remote exec \(job.place.session)"
+            "remote exec \(job.location.session)"
         ) { [unowned self] outcome in
             switch outcome {
             case .failure(let error):
-                complain("failed to get remote exec job", error.message)
+                logError("failed to get remote exec job", error.message)
             case .success(let document?):
                 accept(job, document)
             case .success where consistency == .stale:
@@ -73,12 +73,12 @@ final class RemoteExec {
         do throws(JSONError) {
             command = try job.read(document)
         } catch {
-            return complain("failed to decode remote exec spec", error.message)
+            return logError("failed to decode remote exec spec", error.message)
         }
 
         write("ack", [], of: job) { [unowned self, job] failure in
             if let failure {
-                return complain("failed to ack remote exec job", failure)
+                return logError("failed to ack remote exec job", failure)
             }
             start(command, of: job)
         }
@@ -87,7 +87,7 @@ final class RemoteExec {
     private func start(_ command: RemoteCommand, of job: RemoteJob) {
         agent.log(.info, AgentLog.Line("agent", "remote exec script", ["script": command.text]))
         guard let id = agent.run(command) else {
-            complain("failed to start remote exec", "too many commands are running")
+            logError("failed to start remote exec", "too many commands are running")
             return writeExit(Self.failed, of: job)
         }
 
@@ -96,15 +96,15 @@ final class RemoteExec {
     }
 
     /// Handles the shell's report about a command. Does nothing if the command has already exited.
-    func reported(_ id: CommandID, _ news: CommandNews) {
-        switch news {
-        case .output(let piece):
-            writeOutput(piece, of: id)
+    func reported(_ id: CommandID, _ event: RemoteCommandEvent) {
+        switch event {
+        case .output(let chunk):
+            writeOutput(chunk, of: id)
         case .exit(let status):
             end(id, status)
         case .failed(let reason):
             if jobs[id] != nil {
-                complain("failed to start remote exec", reason)
+                logError("failed to start remote exec", reason)
             }
             end(id, Self.failed)
         }
@@ -121,7 +121,7 @@ final class RemoteExec {
     private func startHeartbeat(of id: CommandID) {
         stopHeartbeat(of: id)
         guard let job = jobs[id] else { return }
-        jobs[id]?.timer = agent.later(job.heartbeat) { [unowned self] in writeOutput([], of: id) }
+        jobs[id]?.timer = agent.runAfter(job.heartbeat) { [unowned self] in writeOutput([], of: id) }
     }
 
     private func stopHeartbeat(of id: CommandID) {
@@ -131,24 +131,24 @@ final class RemoteExec {
     }
 
     /// Writes the next output key. An empty value is a heartbeat, which shows that the command is still running.
-    private func writeOutput(_ piece: [UInt8], of id: CommandID) {
+    private func writeOutput(_ chunk: [UInt8], of id: CommandID) {
         stopHeartbeat(of: id)
         guard let job = jobs[id] else { return }
 
         jobs[id]?.outputCount += 1
         let number = String(job.outputCount, radix: 16)
         let name = "out/" + String(repeating: "0", count: max(0, 5 - number.count)) + number
-        write(name, piece, of: job) { [unowned self] failure in
+        write(name, chunk, of: job) { [unowned self] failure in
             guard jobs[id] != nil else { return }
 
             if let failure {
-                complain("failed to write output for remote exec job", failure)
+                logError("failed to write output for remote exec job", failure)
                 agent.order(.kill, to: id)
                 return end(id, Self.failed)
             }
 
-            if !piece.isEmpty {
-                agent.order(.goOn, to: id)
+            if !chunk.isEmpty {
+                agent.order(.readMore, to: id)
             }
 
             startHeartbeat(of: id)
@@ -165,7 +165,7 @@ final class RemoteExec {
     private func writeExit(_ status: Int32, of job: RemoteJob) {
         write("exit", Array(String(status).utf8), of: job) { [unowned self] failure in
             if let failure {
-                complain("failed to write exit code for remote exec job", failure)
+                logError("failed to write exit code for remote exec job", failure)
             }
         }
     }
@@ -175,17 +175,17 @@ final class RemoteExec {
         _ name: String,
         _ value: [UInt8],
         of job: RemoteJob,
-        then proceed: @escaping (_ failure: String?) -> Void
+        then completion: @escaping (_ failure: String?) -> Void
     ) {
-        var pair = KVPair(key: job.answerKey(name))
+        var pair = KVPair(key: job.responseKey(name))
         pair.value = value
-        pair.session = job.place.session
+        pair.session = job.location.session
         agent.write(.kv("lock", pair)) { result in
             switch result {
-            case .success(.accepted(true)): proceed(nil)
-            case .success(.refused(let message)): proceed(message)
-            case .success: proceed("write failed")
-            case .failure(let error): proceed(error.message)
+            case .success(.accepted(true)): completion(nil)
+            case .success(.rejected(let message)): completion(message)
+            case .success: completion("write failed")
+            case .failure(let error): completion(error.message)
             }
         }
     }
@@ -205,13 +205,13 @@ extension RemoteCommand {
 /// A job of `consul exec` at one agent.
 struct RemoteJob {
     /// The job's location in the KV store, from the payload of the client's user event.
-    struct Place: Sendable {
+    struct Location: Sendable {
         var prefix: String
         /// The client's session. It locks the agent's keys, so that they are deleted when the client goes away.
         var session: String
     }
 
-    let place: Place
+    let location: Location
     let node: String
     /// How long the command may produce no output before the agent writes a heartbeat.
     var heartbeat = Duration.zero
@@ -224,15 +224,15 @@ struct RemoteJob {
     var key: KVKey { key(["job"]) }
 
     /// The key for a part of the agent's response: `ack`, `out/00000`, `exit`.
-    func answerKey(_ name: String) -> KVKey {
+    func responseKey(_ name: String) -> KVKey {
         key([node, name])
     }
 
     /// Joins names as Go's `path.Join` does.
     private func key(_ names: [String]) -> KVKey {
-        let path = "/" + ([place.prefix, place.session] + names).joined(separator: "/")
+        let path = "/" + ([location.prefix, location.session] + names).joined(separator: "/")
         let cleaned = GoPath.clean(Array(path.utf8))
-        return KVKey(place.prefix.hasPrefix("/") ? cleaned : Array(cleaned.dropFirst()))
+        return KVKey(location.prefix.hasPrefix("/") ? cleaned : Array(cleaned.dropFirst()))
     }
 
     /// Reads the interval and the command from the content of the job's key.
@@ -242,7 +242,7 @@ struct RemoteJob {
         let command = try JSONObjectReader.read(
             JSONParser.parse(document, .whole),
             shape,
-            refusesUnknown: false
+            rejectsUnknown: false
         ) { object -> RemoteCommand in
             let line = object.string("Command")
             let arguments = object.strings("Args") ?? []
@@ -256,15 +256,15 @@ struct RemoteJob {
     }
 }
 
-extension RemoteJob.Place {
+extension RemoteJob.Location {
     init(payload: [UInt8]) throws(JSONError) {
         let shape = JSONStruct.plain("agent.remoteExecEvent", unknownFields: .ignored)
         self = try JSONObjectReader.read(
             JSONParser.parse(payload, .whole),
             shape,
-            refusesUnknown: false
+            rejectsUnknown: false
         ) {
-            RemoteJob.Place(prefix: $0.string("Prefix"), session: $0.string("Session"))
+            RemoteJob.Location(prefix: $0.string("Prefix"), session: $0.string("Session"))
         }
     }
 }

@@ -11,7 +11,7 @@ protocol RunningAgent: AnyObject {
     var random: RandomStreams { get set }
 
     @discardableResult
-    func later(_ delay: Duration, _ work: @escaping () -> Void) -> EventID
+    func runAfter(_ delay: Duration, _ work: @escaping () -> Void) -> EventID
     func cancel(_ event: EventID)
     func log(_ level: LogLevel, _ line: AgentLog.Line)
 
@@ -38,5 +38,5 @@ protocol RunningAgent: AnyObject {
 
     /// Runs a command through the shell. Returns nil if too many commands are running.
     func run(_ command: RemoteCommand) -> CommandID?
-    func order(_ order: CommandOrder, to command: CommandID)
+    func order(_ order: RemoteCommandAction, to command: CommandID)
 }

@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: MIT
+
+/// A snapshot of the agents and service instances, against which selectors are resolved.
+struct AgentDirectory: Sendable {
+    struct Member: Sendable {
+        /// The agent's name in the simulation: `s1`, `c2`, `s1.dc2`. Node names would not work, because two datacenters
+        /// can both have an `s1`.
+        var name: String
+        var datacenter: String
+        var isServer: Bool
+        var isLeader: Bool
+        /// True if the agent has a process, even a frozen one.
+        var isRunning: Bool
+    }
+
+    /// A simulated service instance.
+    struct ServiceInstance: Sendable {
+        let number: Int
+        let name, service: String
+        /// The agent on the same machine.
+        let agent: Int
+    }
+
+    let members: [Member]
+    var instances: [ServiceInstance] = []
+
+    var datacenters: [String] { members.map(\.datacenter).unique }
+
+    var summary: String {
+        let names = members.prefix(20)
+            .map { $0.isLeader ? "\($0.name) (leader)" : $0.name }
+            .joined(separator: ", ")
+        return members.count > 20 ? "\(names) and \(members.count - 20) more" : names
+    }
+
+    var noLeaderError: FaultError { FaultError("there is no leader yet; the agents are \(summary)") }
+
+    func name(of number: Int) -> String {
+        if members.indices.contains(number) {
+            return members[number].name
+        }
+        return instances.first { $0.number == number }?.name ?? ""
+    }
+
+    func names(of agents: [Int]) -> String {
+        agents.map(name).joined(separator: ", ")
+    }
+}
+
+/// Resolves the selectors of one fault.
+///
+/// Random choices are made once per fault: `follower` and `client` name the same agent each time, and `minority` and
+/// `majority` never overlap.
+struct SelectorResolver {
+    let directory: AgentDirectory
+    /// True if the fault can also affect service instances.
+    var includesInstances = false
+    /// The servers of each datacenter, in shuffled order.
+    private var shuffledServers: [String: [Int]] = [:]
+    private var randomPicks: [Selector: Int] = [:]
+    private var random: SeededRandom
+
+    /// - Parameter random: the random stream. Afterwards, `stream` has its new state.
+    init(at directory: AgentDirectory, random: SeededRandom) {
+        self.directory = directory
+        self.random = random
+    }
+
+    var stream: SeededRandom { random }
+
+    /// Returns the agents' numbers in order, without duplicates.
+    ///
+    /// - Throws: `FaultError` if no agent matches.
+    mutating func agents(_ selector: Selector) throws(FaultError) -> [Int] {
+        if case .several(let selectors) = selector.role {
+            return try agents(selectors)
+        }
+
+        if let datacenter = selector.datacenter, !directory.datacenters.contains(datacenter) {
+            let names = directory.datacenters.joined(separator: ", ")
+            throw FaultError("unknown datacenter \(GoQuote.quote(datacenter)); the datacenters are \(names)")
+        }
+
+        var result: [Int] = []
+        for datacenter in directory.datacenters where selector.datacenter.map({ $0 == datacenter }) ?? true {
+            result += members(selector.role, in: datacenter, isNamed: selector.datacenter != nil)
+        }
+
+        guard result.isEmpty else { return result.sorted() }
+
+        if selector.role == .leader {
+            throw directory.noLeaderError
+        }
+
+        if case .named(let name) = selector.role, selector.datacenter == nil {
+            let instances = directory.instances.filter { $0.name == name || $0.service == name }.map(\.number)
+            if !instances.isEmpty, includesInstances {
+                return instances
+            }
+            if !instances.isEmpty {
+                throw FaultError("\(directory.names(of: instances)): service instances cannot have this fault")
+            }
+        }
+
+        let names = includesInstances ? directory.instances.flatMap { [$0.service, $0.name] } : []
+        let hint = SpellingSuggestion.hint(for: selector.description, among: names) ?? ""
+        throw FaultError(
+            "no agent matches \(GoQuote.quote(selector.description)); the agents are \(directory.summary)\(hint)"
+        )
+    }
+
+    mutating func agents(_ selectors: [Selector]) throws(FaultError) -> [Int] {
+        var result: Set<Int> = []
+        for selector in selectors {
+            result.formUnion(try agents(selector))
+        }
+        return result.sorted()
+    }
+
+    private mutating func members(_ role: Selector.Role, in datacenter: String, isNamed: Bool) -> [Int] {
+        let here = directory.members.indices.filter { directory.members[$0].datacenter == datacenter }
+        let servers = here.filter { directory.members[$0].isServer }
+        switch role {
+        case .all:
+            return here
+        case .servers:
+            return servers
+        case .clients:
+            return here.filter { !directory.members[$0].isServer }
+        case .leader:
+            return servers.filter { directory.members[$0].isLeader }
+        case .followers:
+            return servers.filter { !directory.members[$0].isLeader }
+        case .follower:
+            return pickOne(of: servers.filter { !directory.members[$0].isLeader }, as: role, in: datacenter)
+        case .client:
+            return pickOne(of: here.filter { !directory.members[$0].isServer }, as: role, in: datacenter)
+        case .minority:
+            return Array(order(of: servers, in: datacenter).prefix(max(0, servers.count - 1) / 2))
+        case .majority:
+            return Array(order(of: servers, in: datacenter).dropFirst(max(0, servers.count - 1) / 2))
+        case .several:
+            return []
+        case .machine(let name):
+            let agents = members(.named(name), in: datacenter, isNamed: isNamed)
+            return agents + directory.instances.filter { includesInstances && agents.contains($0.agent) }.map(\.number)
+        case .named(let name):
+            // The agent `s1.dc2` also matches `s1@dc2`.
+            let names = isNamed ? [name, "\(name).\(datacenter)"] : [name]
+            return here.filter { names.contains(directory.members[$0].name) }
+        }
+    }
+
+    private mutating func pickOne(
+        of candidates: [Int],
+        as role: Selector.Role,
+        in datacenter: String
+    ) -> [Int] {
+        let selector = Selector(role, datacenter: datacenter)
+        if let known = randomPicks[selector] {
+            return [known]
+        }
+
+        let running = candidates.filter { directory.members[$0].isRunning }
+        guard let agent = random.pick(from: running.isEmpty ? candidates : running) else { return [] }
+
+        randomPicks[selector] = agent
+        return [agent]
+    }
+
+    private mutating func order(of servers: [Int], in datacenter: String) -> [Int] {
+        if let order = shuffledServers[datacenter] {
+            return order
+        }
+
+        var order = servers
+        random.shuffle(&order)
+        shuffledServers[datacenter] = order
+        return order
+    }
+}

@@ -1,0 +1,224 @@
+// SPDX-License-Identifier: MIT
+
+/// Handles member events from the gossip pools.
+extension Cluster {
+    /// Handles a member's new status at an observer: logs it and, on the leader, updates the catalog and the Raft
+    /// group.
+    func react(of observer: Agent, to subject: Agent, being status: Member.Status) {
+        if observer.isTracked {
+            logMemberEvent(subject, seenBy: observer, as: status)
+        }
+
+        guard let server = observer.server else { return }
+
+        if status == .alive,
+            subject.identity.isServer,
+            server.raft.log.isEmpty,
+            hasExpectedServers(observer)
+        {
+            bootstrapIfComplete(observer)
+        }
+
+        server.leadership?.forEachRoutine { $0.memberChanged(subject.identity, to: status) }
+    }
+
+    /// Handles the new tags of a member that stayed alive. The leader treats this like a join, so it immediately
+    /// replaces a server that has a new ID.
+    func react(of observer: Agent, toUpdateOf subject: Agent, wan: Bool) {
+        let name = wan ? subject.wanMember.name : subject.identity.nodeName
+        let network = wan ? "wan" : "lan"
+        if observer.configuration.isObserved {
+            observer.metrics.count(.serfMember, ["update", network], at: now)
+        }
+
+        let loggerName = "agent.\(observer.kind).serf.\(network)"
+        log(.info, AgentLog.Line(loggerName, "serf: EventMemberUpdate: \(name)"), of: observer)
+
+        if !wan {
+            observer.server?.leadership?.forEachRoutine { $0.memberChanged(subject.identity, to: .alive) }
+        }
+    }
+
+    /// Returns true if a server sees all the servers that it waits for.
+    private func hasExpectedServers(_ agent: Agent) -> Bool {
+        let expected = agent.configuration.expectedServers
+        guard expected > 1 else { return false }
+        let seen = serverAgents.count { peer in
+            peer.identity.datacenter == agent.identity.datacenter && memberStatus(of: peer, seenBy: agent) == .alive
+        }
+        return seen >= expected
+    }
+
+    /// Logs a member's new status as serf does. For a server, also logs that the agent adds or removes it.
+    func logMemberEvent(
+        _ subject: Agent,
+        seenBy observer: Agent,
+        as status: Member.Status,
+        wan: Bool = false
+    ) {
+        guard observer.configuration.isObserved else { return }
+
+        let event: String
+        switch status {
+        case .alive: event = "Join"
+        case .failed: event = "Failed"
+        case .left: event = "Leave"
+        case .none: event = "Reap"
+        case .leaving: return
+        }
+
+        let identity = subject.identity
+        let name = identity.nodeName + (wan ? ".\(identity.datacenter)" : "")
+        let serfMessage = "serf: EventMember\(event): \(name) \(identity.address)"
+        log(
+            .info,
+            AgentLog.Line("agent.\(observer.kind).serf.\(wan ? "wan" : "lan")", serfMessage),
+            of: observer
+        )
+
+        guard identity.isServer, !wan else { return }
+
+        let isNew = status == .alive
+        let message =
+            observer.identity.isServer
+            ? (isNew ? "Adding LAN server" : "Removing LAN server")
+            : (isNew ? "adding server" : "removing server")
+
+        let server = "\(name) (Addr: tcp/\(identity.serverAddress)) (DC: \(identity.datacenter))"
+        log(.info, AgentLog.Line("agent.\(observer.kind)", message, ["server": server]), of: observer)
+    }
+
+    /// Updates an agent's list of servers after its view of a member of its pool has changed.
+    func updateServers(of observer: Agent, after subject: Agent, became status: Member.Status) {
+        record(.saw(agent: observer.number, member: subject.number, status))
+        // A leaving server still responds, so it stays in the list.
+        guard subject.identity.isServer, subject !== observer, status != .leaving else { return }
+
+        if subject.identity.datacenter == observer.identity.datacenter {
+            guard observer.server == nil else { return }
+
+            if status == .alive {
+                let isFirst = observer.servers.isEmpty
+                observer.servers.add(subject.number)
+                observer.serverCameUp(isFirst)
+            } else {
+                observer.servers.remove(subject.number)
+            }
+        }
+    }
+
+    /// Updates a server's list of remote servers after its view of one has changed.
+    func updateRemoteServers(of observer: Agent, after subject: Agent, became status: Member.Status) {
+        let datacenter = subject.identity.datacenter
+        guard observer.server != nil, datacenter != observer.identity.datacenter else { return }
+
+        switch status {
+        case .alive:
+            addRemoteServer(subject, at: observer)
+        case .failed:
+            observer.remoteServers[datacenter]?.failed(subject.number)
+        case .leaving:
+            break
+        case .none, .left:
+            observer.remoteServers[datacenter]?.remove(subject.number)
+            if observer.remoteServers[datacenter]?.isEmpty == true {
+                observer.remoteServers[datacenter] = nil
+            }
+        }
+    }
+
+    /// Bootstraps a new cluster once all expected servers are present: each starts with the same members. If a peer is
+    /// past its first term, the cluster already exists, and its leader adds this server
+    /// (`consul agent/consul/server_serf.go maybeBootstrap`).
+    func bootstrapIfComplete(_ agent: Agent) {
+        guard let server = agent.server, server.raft.log.isEmpty else { return }
+
+        let expected = agent.configuration.expectedServers
+        let peers = serverAgents.filter { peer in
+            peer.identity.datacenter == agent.identity.datacenter
+                && (peer === agent || memberStatus(of: peer, seenBy: agent) == .alive)
+        }
+
+        if peers.contains(where: { $0 !== agent && $0.server?.raft.term ?? 0 > 1 }) {
+            return
+        }
+
+        guard peers.count >= expected else { return bootstrap(agent, after: .seconds(1)) }
+
+        let members = peers.compactMap { peer in
+            peer.server.map {
+                RaftServer(suffrage: .voter, id: $0.id, address: peer.identity.serverAddress)
+            }
+        }
+
+        withRaft(agent) { try? $0.bootstrap(RaftConfiguration(servers: members)) }
+    }
+
+    func bootstrap(_ agent: Agent, after delay: Duration) {
+        machines.schedule(at: now + delay, on: agent.machine) { [unowned self] in
+            bootstrapIfComplete(agent)
+        }
+    }
+
+    /// A member that comes back within this time counts as flapping (serf's `FlapTimeout`).
+    private static let flapTimeout = Duration.seconds(60)
+
+    /// Updates an observer's metrics for a member's new status.
+    func countMember(
+        _ subject: Agent,
+        seenBy observer: Agent,
+        as status: Member.Status,
+        network: String
+    ) {
+        guard observer.configuration.isObserved else { return }
+        // An agent's own start is counted when its process starts.
+        if subject === observer {
+            return
+        }
+
+        let isLAN = network == "lan"
+        switch status {
+        case .alive:
+            observer.metrics.joined(network, at: now)
+            observer.metrics.set(isLAN ? .inLAN : .inWAN, true, at: now)
+            if isLAN,
+                let failed = observer.metrics.failures[subject.number],
+                now - failed < Self.flapTimeout
+            {
+                observer.metrics.count(.serfMember, ["flap", network], at: now)
+            }
+        case .failed:
+            observer.metrics.count(.serfMember, ["failed", network], at: now)
+            observer.metrics.count(.memberlistMessage, ["suspect", network], at: now)
+            observer.metrics.count(.memberlistMessage, ["dead", network], at: now)
+            observer.metrics.count(.memberlistDegraded, ["probe", network], by: 2, at: now)
+            if isLAN {
+                observer.metrics.failures[subject.number] = now
+            }
+        case .left:
+            observer.metrics.count(.serfMember, ["left", network], at: now)
+        case .none, .leaving:
+            return
+        }
+
+        if !observer.configuration.isDevMode {
+            observer.metrics.measure(MetricsKey(.serfSnapshotLine, [network]), since: now, at: now)
+        }
+    }
+
+    /// Counts an event that gossip has delivered to an agent.
+    func countEvent(_ name: String, at agent: Agent) {
+        agent.metrics.count(.serfEvents, ["lan"], at: now)
+        agent.metrics.count(.serfEvent, [name, "lan"], at: now)
+        guard agent.metrics.isOngoing(.inLAN) else { return }
+
+        for direction in ["received", "sent"] {
+            agent.metrics.count(
+                .serfMessages,
+                [direction, "lan"],
+                by: Double(name.utf8.count + 12),
+                at: now
+            )
+        }
+    }
+}

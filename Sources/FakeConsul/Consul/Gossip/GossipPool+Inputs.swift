@@ -1,0 +1,483 @@
+// SPDX-License-Identifier: MIT
+
+extension GossipPool {
+    /// Records that a member's process has started or restarted. The new process does not know any other members yet.
+    ///
+    /// - Parameters:
+    ///   - hasNewAddress: true if its address differs from that of the previous process.
+    ///   - isAggregated: true if its views are never read. Ignored after the member's first start.
+    mutating func started(
+        _ member: Int,
+        atNewAddress hasNewAddress: Bool = false,
+        aggregated isAggregated: Bool = false,
+        at now: Instant
+    ) {
+        ensureCapacity(for: member)
+        if participants[member].group == nil {
+            participants[member].isAggregated = isAggregated
+            participants[member].group = member
+            groups[member] = MemberGroup(members: [member], tracked: isAggregated ? [] : [member])
+        }
+
+        resetViews(of: member)
+        let isNewAddress = hasNewAddress || participants[member].isRejected
+        participants[member].isRejected = false
+
+        if isNewAddress, startRejected(member, at: now) {
+            return
+        }
+
+        participants[member].condition = .running
+        participants[member].isLeaving = false
+        participants[member].hasLeft = false
+        let isAlone = group(of: member).members.count == 1
+        participants[member].hasJoinedGroup = isAlone
+
+        // Nothing changes for the others if they don't know the member.
+        if isAlone {
+            participants[member].component = member
+        } else {
+            reconcile(after: member, at: now)
+        }
+    }
+
+    /// Starts simulating an aggregated client individually, because its views are being read. From now on, it and the
+    /// remaining aggregated clients have explicit views of each other.
+    mutating func track(_ member: Int, at now: Instant) {
+        guard isKnown(member),
+            participants[member].isAggregated,
+            let group = participants[member].group
+        else {
+            return
+        }
+
+        var views: [(observer: Int, subject: Int, view: View)] = []
+        for other in self.group(of: member).members where other != member && participants[other].isAggregated {
+            for (observer, subject) in [(member, other), (other, member)] where participants[observer].hasJoinedGroup {
+                if let view = firstView(of: subject, for: observer, at: now) {
+                    views.append((observer, subject, view))
+                }
+            }
+        }
+
+        reconcile(after: member, at: now)
+        participants[member].isAggregated = false
+        groups[group]?.merge(MemberGroup(members: [], tracked: [member]))
+
+        for (observer, subject, view) in views {
+            set(view.status, of: subject, seenBy: observer, at: view.since)
+            guard let transition = view.transition else { continue }
+
+            schedule(
+                transition.status,
+                of: subject,
+                seenBy: observer,
+                at: transition.due,
+                because: transition.cause,
+                now: view.since
+            )
+        }
+    }
+
+    /// Returns the initial view of an aggregated observer, or nil for alive. The view is copied from a tracked peer if
+    /// there is one, so that the observer learns of a recent failure no sooner than that peer.
+    private func firstView(of subject: Int, for observer: Int, at now: Instant) -> View? {
+        let peer = group(of: observer).tracked.first { peer in
+            isGossiping(peer) && participants[peer].hasJoinedGroup
+                && (canCommunicate(peer, observer) || !isGossiping(observer))
+        }
+        if let peer {
+            return participants[peer].views[subject]
+        }
+
+        return View(status: status(of: subject, seenBy: observer), since: now)
+    }
+
+    /// Schedules a member's join through a contact. Returns the time at which the two will know each other.
+    @discardableResult
+    mutating func joined(
+        _ member: Int,
+        to contact: Int,
+        after delay: GossipDelay = .join,
+        at now: Instant
+    ) -> Instant {
+        guard isGossiping(member),
+            isGossiping(contact),
+            member != contact,
+            !knowsAll(member, of: contact)
+        else {
+            return now
+        }
+
+        if let entry = participants[member].pendingJoin {
+            queue.cancel(entry)
+        }
+
+        participants[member].hasFailedJoin = false
+        let due = now + delay.draw(&random)
+        participants[member].pendingJoin = queue.schedule(at: due, .join(member, contact: contact))
+        return due
+    }
+
+    /// Returns true if the member's last join failed, and clears that flag. The member should then retry.
+    mutating func takeFailedJoin(of member: Int) -> Bool {
+        guard isKnown(member), participants[member].hasFailedJoin else { return false }
+        participants[member].hasFailedJoin = false
+        return true
+    }
+
+    mutating func stopped(_ member: Int, at now: Instant) {
+        guard isKnown(member) else { return }
+        resetViews(of: member)
+        participants[member].condition = .dead
+        reconcile(after: member, at: now)
+    }
+
+    mutating func froze(_ member: Int, at now: Instant) {
+        guard isKnown(member), participants[member].condition == .running else { return }
+        participants[member].condition = .frozen
+        for subject in participants[member].views.keys.sorted() {
+            cancelTransition(of: member, about: subject)
+        }
+        reconcile(after: member, at: now)
+    }
+
+    mutating func resumed(_ member: Int, at now: Instant) {
+        guard isKnown(member), participants[member].condition == .frozen else { return }
+
+        participants[member].condition = .running
+        if participants[member].isLeaving {
+            finishLeaving(of: member, seenBy: member, at: now)
+        }
+
+        resumedMembers.insert(member)
+        computeComponents(after: member)
+        reconcile(after: member, at: now)
+    }
+
+    /// Records a change to the links.
+    mutating func linksChanged(_ brokenLinks: BrokenLinks, at now: Instant) {
+        guard brokenLinks != self.brokenLinks else { return }
+        self.brokenLinks = brokenLinks
+        reconcile(at: now)
+    }
+
+    private mutating func ensureCapacity(for member: Int) {
+        precondition(member >= 0, "members are numbered from zero up, not \(member)")
+        while participants.count <= member {
+            participants.append(Participant())
+        }
+    }
+
+    mutating func resetViews(of member: Int) {
+        for subject in participants[member].views.keys.sorted() {
+            cancelTransition(of: member, about: subject)
+            if let reaping = participants[member].views[subject]?.reaping {
+                queue.cancel(reaping)
+            }
+        }
+
+        participants[member].views = [:]
+        if let entry = participants[member].pendingJoin {
+            queue.cancel(entry)
+        }
+
+        participants[member].pendingJoin = nil
+        participants[member].hasFailedJoin = false
+        participants[member].hasJoinedGroup = false
+    }
+
+    private func knowsAll(_ member: Int, of contact: Int) -> Bool {
+        participants[member].hasJoinedGroup && canCommunicate(member, contact)
+            && status(of: contact, seenBy: member) == .alive
+            && status(of: member, seenBy: contact) == .alive
+    }
+
+    /// Starts a graceful leave: the member announces that it is leaving, and later that it has left. Its process keeps
+    /// running until `stopped` is called.
+    mutating func leaves(_ member: Int, at now: Instant) {
+        guard isGossiping(member), !participants[member].isLeaving else { return }
+
+        participants[member].isLeaving = true
+        for observer in simulatedObservers(of: member, in: group(of: member)) where observer != member {
+            guard canCommunicate(observer, member) else { continue }
+            guard [.alive, .leaving].contains(status(of: member, seenBy: observer)) else { continue }
+            let due = now + GossipDelay.leaving.draw(&random)
+            schedule(.leaving, of: member, seenBy: observer, at: due, because: .gossip, now: now)
+        }
+
+        set(.leaving, of: member, seenBy: member, at: now)
+        finishLeaving(of: member, seenBy: member, at: now)
+    }
+
+    mutating func finishLeaving(of member: Int, seenBy observer: Int, at now: Instant) {
+        let due = now + (observer == member ? GossipDelay.left : .leftAfterLeaving).draw(&random)
+        schedule(.left, of: member, seenBy: observer, at: due, because: .gossip, now: now)
+    }
+
+    /// Records that a member has left. It no longer responds to probes, but this does not count as a failure.
+    mutating func hasLeft(_ member: Int, at now: Instant) {
+        participants[member].hasLeft = true
+        participants[member].isLeaving = false
+        reconcile(after: member, at: now)
+    }
+
+    /// Makes `member` announce that `subject` has left. If `prune` is true, the subject is also removed from the member
+    /// list. Does nothing if the subject is alive, because it would refute the announcement.
+    mutating func forcedToLeave(_ subject: Int, by member: Int, prune: Bool, at now: Instant) {
+        guard isKnown(subject),
+            isGossiping(member),
+            subject != member,
+            !canCommunicate(subject, member)
+        else {
+            return
+        }
+
+        // The subject may have died since the last round.
+        if needsRound {
+            reconcile(at: now)
+        }
+
+        for observer in simulatedObservers(of: subject, in: group(of: member)) where canCommunicate(observer, member) {
+            switch status(of: subject, seenBy: observer) {
+            case .none:
+                continue
+            case .failed, .left:
+                let status = prune ? Member.Status.none : .left
+                let due = now + (prune ? GossipDelay.prune : .forceLeave).draw(&random)
+                schedule(status, of: subject, seenBy: observer, at: due, because: .gossip, now: now)
+            case .alive, .leaving:
+                markLeaving(subject, seenBy: observer, at: now)
+            }
+        }
+    }
+
+    /// Makes a dead member count as left instead of failed, once its observer notices.
+    private mutating func markLeaving(_ subject: Int, seenBy observer: Int, at now: Instant) {
+        guard let view = participants[observer].views[subject],
+            view.transition != nil,
+            view.status == .alive
+        else {
+            return
+        }
+
+        participants[observer].views[subject]?.status = .leaving
+        participants[observer].views[subject]?.transition?.status = .left
+        notify(.leaving, of: subject, to: observer)
+    }
+}
+
+// MARK: Joining
+
+extension GossipPool {
+    mutating func completeJoin(_ member: Int, _ contact: Int, at now: Instant) {
+        guard isGossiping(member), isGossiping(contact), !brokenLinks.contains(member, contact) else {
+            participants[member].hasFailedJoin = true
+            return reconcile(after: member, at: now)
+        }
+
+        if participants[member].group != participants[contact].group {
+            if addToConnectedGroup(member, by: contact, at: now) {
+                return
+            }
+            mergeGroups(of: member, and: contact, at: now)
+        }
+
+        for one in [contact, member] where !participants[one].hasJoinedGroup {
+            rejoin(one, at: now)
+        }
+
+        reconcile(after: member, at: now)
+    }
+
+    /// A fast path that adds a standalone member to a fully connected group. There is nothing to reconcile, so a large
+    /// pool forms quickly. Returns false if the fast path does not apply.
+    private mutating func addToConnectedGroup(_ member: Int, by contact: Int, at now: Instant) -> Bool {
+        let group = group(of: contact)
+        guard self.group(of: member).members.count == 1,
+            participants[member].views.isEmpty,
+            group.isConnected,
+            participants[contact].hasJoinedGroup,
+            brokenLinks.pairs.isEmpty
+        else {
+            return false
+        }
+
+        participants[member].component = participants[contact].component
+        introduce(self.group(of: member), group, at: now)
+        join(member, contact)
+        return true
+    }
+
+    private mutating func mergeGroups(of member: Int, and contact: Int, at now: Instant) {
+        let joining = group(of: member)
+        let joined = group(of: contact)
+        join(member, contact)
+        computeComponents()
+        introduce(joining, joined, at: now)
+    }
+
+    private mutating func join(_ member: Int, _ contact: Int) {
+        guard let old = participants[member].group,
+            let new = participants[contact].group,
+            let joining = groups.removeValue(forKey: old)
+        else {
+            return
+        }
+
+        for one in joining.members {
+            participants[one].group = new
+        }
+
+        groups[new]?.merge(joining)
+    }
+
+    private mutating func introduce(_ joining: MemberGroup, _ joined: MemberGroup, at now: Instant) {
+        for (some, others) in [(joining, joined), (joined, joining)] {
+            // Aggregated clients are only introduced to tracked members.
+            let observers = others.tracked.isEmpty ? some.tracked : some.members
+            for observer in observers where participants[observer].hasJoinedGroup {
+                for subject in simulatedObservers(of: observer, in: others) {
+                    introduce(subject, to: observer, at: now)
+                }
+            }
+        }
+    }
+
+    /// Makes a restarted member rejoin its group. It only learns of members that are alive.
+    mutating func rejoin(_ member: Int, at now: Instant) {
+        guard isGossiping(member), !participants[member].hasJoinedGroup else { return }
+
+        if let entry = participants[member].pendingJoin {
+            queue.cancel(entry)
+        }
+
+        participants[member].pendingJoin = nil
+        participants[member].hasJoinedGroup = true
+        computeComponents(after: member)
+
+        for other in simulatedObservers(of: member, in: group(of: member)) where other != member {
+            introduce(other, to: member, at: now)
+            scheduleAlive(member, by: other, at: now)
+        }
+
+        reconcile(after: member, at: now)
+    }
+
+    /// Makes an observer see a member as alive again after it had considered the member dead.
+    private mutating func scheduleAlive(_ member: Int, by observer: Int, at now: Instant) {
+        guard canCommunicate(observer, member), participants[observer].views[member] != nil else { return }
+        let due = now + random.duration(upTo: .milliseconds(50))
+        schedule(.alive, of: member, seenBy: observer, at: due, because: .contact, now: now)
+    }
+
+    /// Notifies an observer of a new member. Gossip only mentions members that are alive.
+    private mutating func introduce(_ subject: Int, to observer: Int, at now: Instant) {
+        if canCommunicate(observer, subject) {
+            notify(.alive, of: subject, to: observer)
+        } else {
+            participants[observer].views[subject] = View(status: .none, since: now)
+        }
+    }
+}
+
+// MARK: New addresses
+
+/// A member that returns with a different address is rejected while the others still consider the old address alive,
+/// and for some time after its failure (memberlist's `aliveNode`).
+extension GossipPool {
+    /// Starts a process that the other members reject, although it can still see them. Returns false if they accept it.
+    private mutating func startRejected(_ member: Int, at now: Instant) -> Bool {
+        let others = simulatedObservers(of: member, in: group(of: member)).filter { $0 != member }
+        guard let contact = random.pick(from: others.filter { isGossiping($0) }) else { return false }
+
+        let view = participants[contact].views[member]
+        var isSuspected = false
+        switch view?.status ?? .alive {
+        case .none, .left:
+            return false
+        case .failed:
+            if let view, now - view.since >= timings.reclaimTime {
+                return false
+            }
+            isSuspected = true
+        case .alive, .leaving:
+            if case .suspicion(let begin, _)? = view?.transition?.cause {
+                isSuspected = begin <= now
+            }
+        }
+
+        participants[member].condition = .running
+        participants[member].isRejected = true
+        participants[member].isLeaving = false
+        participants[member].hasLeft = false
+        participants[member].hasJoinedGroup = true
+
+        for other in others {
+            if isGossiping(other) {
+                notify(.alive, of: other, to: member)
+            } else {
+                participants[member].views[other] = View(status: .none, since: now)
+            }
+        }
+
+        // If two live members have the same name, the others vote. The new member loses, and its gossip shuts down
+        // permanently (serf's `resolveNodeConflict`).
+        if isSuspected {
+            scheduleAddressAnnouncement(of: member, at: now)
+        }
+
+        return true
+    }
+
+    /// Returns true if an observer would accept a new address for a member's name.
+    func acceptsNewAddress(of member: Int, seenBy observer: Int, at now: Instant) -> Bool {
+        switch status(of: member, seenBy: observer) {
+        case .none, .left:
+            participants[observer].hasJoinedGroup
+        case .failed:
+            participants[observer].views[member].map { now - $0.since >= timings.reclaimTime } ?? false
+        case .alive, .leaving:
+            false
+        }
+    }
+
+    /// Announces a member that the others have ignored so far.
+    mutating func accept(_ member: Int, at now: Instant) {
+        guard isKnown(member) else { return }
+
+        computeComponents()
+        for observer in group(of: member).members where observer != member && canCommunicate(observer, member) {
+            if status(of: member, seenBy: observer) == .alive {
+                notify(.alive, of: member, to: observer)
+            } else {
+                set(.alive, of: member, seenBy: observer, at: now)
+            }
+        }
+
+        reconcile(at: now)
+    }
+
+    /// Schedules the member's next push/pull exchange. These happen at regular intervals, with a random initial offset.
+    private mutating func scheduleAddressAnnouncement(of member: Int, at now: Instant) {
+        let interval = GossipTimings.pushPullInterval(members: group(of: member).members.count)
+        let due = now + interval + random.duration(upTo: interval)
+        participants[member].pendingJoin = queue.schedule(at: due, .announceAddress(member))
+    }
+
+    mutating func announceAddress(_ member: Int, at now: Instant) {
+        guard participants[member].condition == .running else {
+            return scheduleAddressAnnouncement(of: member, at: now)
+        }
+
+        participants[member].pendingJoin = nil
+        participants[member].isRejected = false
+        computeComponents(after: member)
+
+        for other in simulatedObservers(of: member, in: group(of: member)) where other != member {
+            scheduleAlive(member, by: other, at: now)
+        }
+
+        reconcile(after: member, at: now)
+    }
+}

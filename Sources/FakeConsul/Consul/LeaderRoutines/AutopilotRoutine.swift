@@ -1,0 +1,171 @@
+// SPDX-License-Identifier: MIT
+
+/// The leader routine that runs autopilot. It skips rounds that cannot find anything new.
+final class AutopilotRoutine: LeaderRoutine {
+    unowned let leader: any Leader
+    private(set) var nextHealthCheck: EventID?
+    private(set) var nextReconciliation: EventID?
+
+    init(of leader: any Leader) {
+        self.leader = leader
+    }
+
+    func begin() {
+        if leader.store.autopilot == nil {
+            leader.propose(.autopilot(configuration, isConditional: false))
+        }
+        schedule()
+    }
+
+    func applied(_ command: Command, _ result: CommandResult) {
+        if case .autopilot = command {
+            schedule()
+        }
+    }
+
+    func groupChanged() {
+        schedule()
+    }
+
+    func end() {
+        for event in [nextHealthCheck, nextReconciliation].compactMap({ $0 }) {
+            leader.cancel(event)
+        }
+    }
+
+    private var configuration: AutopilotConfiguration {
+        leader.store.autopilot ?? AutopilotConfiguration(leader.configuration.autopilot)
+    }
+
+    /// Schedules the next health check after the servers have changed, and the next reconciliation if one may be
+    /// needed.
+    func schedule() {
+        // A single server needs no scheduled checks. Its health is checked on demand.
+        if nextHealthCheck == nil, leader.group.servers.count > 1 {
+            let due = leader.health.nextTick(of: AutopilotMonitor.updateInterval, after: leader.now)
+            nextHealthCheck = leader.runAfter(due - leader.now) { [unowned self] in check() }
+        }
+
+        if nextReconciliation == nil, mayNeedReconciliation {
+            let due = leader.health.nextTick(of: AutopilotMonitor.reconcileInterval, after: leader.now)
+            nextReconciliation = leader.runAfter(due - leader.now) { [unowned self] in reconcile() }
+        }
+    }
+
+    private func check() {
+        nextHealthCheck = nil
+        leader.checkHealth()
+        let isSettled = leader.health.state.servers.allSatisfy { $0.isHealthy || $0.nodeStatus != .alive }
+        if !isSettled {
+            schedule()
+        }
+    }
+
+    private var mayNeedReconciliation: Bool {
+        let known = leader.knownServers
+        return leader.group.servers.contains { member in
+            guard let status = known.first(where: { $0.id == member.id })?.status else { return true }
+            return member.suffrage != .voter || status != .alive
+        }
+    }
+
+    private func reconcile() {
+        nextReconciliation = nil
+        leader.checkHealth()
+
+        for id in leader.health.promotions(configuration, at: leader.now) {
+            promote(id)
+        }
+
+        removeDeadServers()
+        schedule()
+    }
+
+    func removeDeadServers() {
+        let removals = AutopilotMonitor.removals(
+            from: leader.group,
+            known: leader.knownServers,
+            configuration
+        )
+
+        for id in removals.stale {
+            remove(id)
+        }
+
+        for id in removals.failed {
+            leader.forceLeave(id)
+        }
+    }
+
+    /// The delay before a retry while another change of the group is in progress.
+    private static let retryDelay = Duration.milliseconds(20)
+
+    private static let instabilityMessage =
+        "Preventing server addition that would require removal of too many servers and " + "cause cluster instability"
+
+    /// Adds a server as a non-voter. It replaces any servers with the same address, unless removing them could cost the
+    /// quorum.
+    func add(_ member: AgentIdentity) {
+        let group = leader.group
+        let id = ServerID(member.nodeID)
+        let address = member.serverAddress
+        if group.server(id)?.address == address {
+            return
+        }
+
+        guard leader.canChangeGroup else {
+            leader.runAfter(Self.retryDelay) { [unowned self] in
+                let status = leader.members.first { $0.identity.nodeID == member.nodeID }?.status
+                if status == .alive {
+                    add(member)
+                }
+            }
+
+            return
+        }
+
+        let displaced = group.servers.filter { $0.address == address && $0.id != id }
+        let voters = group.servers.count { $0.suffrage == .voter }
+        if displaced.count(where: { $0.suffrage == .voter }) > voters - group.quorum {
+            return leader.log(.error, AgentLog.Line("agent.server", Self.instabilityMessage))
+        }
+
+        if let first = displaced.first {
+            remove(first.id)
+            let message = "removed server with duplicate address"
+            leader.log(.info, AgentLog.Line("agent.server.autopilot", message, ["address": address]))
+            leader.runAfter(Self.retryDelay) { [unowned self] in add(member) }
+            return
+        }
+
+        leader.changeGroup(.addNonvoter(id, address: address)) { $0.server(id)?.address != address }
+        removeDeadServers()
+        schedule()
+    }
+
+    func remove(_ id: ServerID) {
+        leader.changeGroup(.remove(id)) { $0.contains(id) }
+    }
+
+    func promote(_ id: ServerID) {
+        guard let member = leader.group.server(id) else { return }
+        leader.changeGroup(.addVoter(id, address: member.address)) { group in
+            group.server(id).map { $0.suffrage != .voter } ?? false
+        }
+    }
+}
+
+extension AutopilotConfiguration {
+    init(_ configured: AgentConfiguration.Autopilot) {
+        self.init(
+            cleanupDeadServers: configured.cleanupDeadServers,
+            lastContactThreshold: configured.lastContactThreshold,
+            maxTrailingLogs: UInt64(clamping: configured.maxTrailingLogs),
+            minQuorum: UInt64(clamping: configured.minQuorum),
+            serverStabilizationTime: configured.serverStabilizationTime,
+            redundancyZoneTag: configured.redundancyZoneTag,
+            disableUpgradeMigration: configured.disableUpgradeMigration,
+            upgradeVersionTag: configured.upgradeVersionTag
+        )
+    }
+}

@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: MIT
+
+/// Creates the built-in policies and tokens (`consul agent/consul/leader.go initializeACLs`).
+final class BuiltinACLs: LeaderRoutine {
+    private unowned let leader: any Leader
+
+    init(of leader: any Leader) {
+        self.leader = leader
+    }
+
+    func begin() {
+        guard leader.acl.isEnabled else { return }
+
+        leader.store.authorizers.removeAll()
+        if leader.acl.isPrimary {
+            leader.log(.info, AgentLog.Line("agent.server", "initializing acls"))
+            createPolicies()
+            createInitialToken()
+            createAnonymousToken()
+        }
+
+        leader.propose(.acl(ACLCommand(serverManagementToken: leader.random.uuid())))
+    }
+
+    private func createPolicies() {
+        for builtin in ACLPolicy.builtin {
+            let known = leader.store.acl.policy(withID: builtin.id)
+            if known?.rules == builtin.rules {
+                continue
+            }
+
+            var policy = builtin
+            // A user may have renamed it.
+            policy.name = known?.name ?? builtin.name
+            policy.description = known?.description ?? builtin.description
+            let command = ACLCommand(kind: .policy, policies: [policy.hashed])
+            propose(command, logging: "Created ACL '\(policy.name)' policy")
+        }
+    }
+
+    private func createInitialToken() {
+        let secret = leader.configuration.acl.tokens.initialManagement
+        let known = leader.store.acl
+        guard !secret.isEmpty, known.token(secret: secret) == nil else { return }
+
+        let token = ACLToken.management(
+            accessor: known.newTokenID(&leader.random),
+            secret: secret,
+            description: "Initial Management Token",
+            at: leader.clock
+        )
+
+        propose(
+            ACLCommand(tokens: [token], resetIndex: known.bootstrapIndex == nil ? 0 : nil),
+            logging: "Bootstrapped ACL token from configuration"
+        )
+    }
+
+    private func createAnonymousToken() {
+        guard leader.store.acl.token(secret: ACLToken.anonymousSecret) == nil else { return }
+
+        var token = ACLToken()
+        token.accessorID = Authorizer.anonymousID
+        token.secretID = ACLToken.anonymousSecret
+        token.description = "Anonymous Token"
+        token.createTime = leader.clock
+        propose(
+            ACLCommand(tokens: [token.hashed]),
+            logging: "Created ACL anonymous token from configuration"
+        )
+    }
+
+    private func propose(_ command: ACLCommand, logging message: String) {
+        leader.propose(.acl(command)) { [unowned self] outcome in
+            if case .success(.done) = outcome {
+                leader.log(.info, AgentLog.Line("agent.server", message))
+            }
+        }
+    }
+}
+
+extension ACLToken {
+    static func management(
+        accessor: String,
+        secret: String,
+        description: String,
+        at now: Instant
+    ) -> ACLToken {
+        var token = ACLToken()
+        token.accessorID = accessor
+        token.secretID = secret
+        token.description = description
+        token.policies = [ACLLink(id: ACLPolicy.globalManagementID)]
+        token.createTime = now
+        return token.hashed
+    }
+}
+
+extension ACLTables {
+    func newTokenID(_ random: inout SeededRandom) -> String {
+        random.uuid { !isFree(tokenID: $0) }
+    }
+
+    func isFree(tokenID id: String) -> Bool {
+        tokens[secondary: .uuid(id)] == nil && tokens[KVKey(id)] == nil && !ACLUUID.isReserved(id)
+    }
+}

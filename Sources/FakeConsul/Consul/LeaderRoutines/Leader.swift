@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: MIT
+
+/// A background task of the leader, such as expiring sessions (`consul agent/consul/leader.go`).
+///
+/// Each routine keeps its own state and depends only on the `Leader` protocol, so it can be tested without a cluster.
+protocol LeaderRoutine: AnyObject {
+    /// Starts the routine. At this point, the leader has applied all entries of earlier terms.
+    func begin()
+    func applied(_ command: Command, _ result: CommandResult)
+    /// Called when the leader of the primary datacenter has applied a command.
+    func primaryApplied(_ command: Command)
+    /// Called when the leader sees a member's status change.
+    func memberChanged(_ member: AgentIdentity, to status: Member.Status)
+    func groupChanged()
+    func end()
+}
+
+extension LeaderRoutine {
+    func begin() {}
+    func applied(_ command: Command, _ result: CommandResult) {}
+    func primaryApplied(_ command: Command) {}
+    func memberChanged(_ member: AgentIdentity, to status: Member.Status) {}
+    func groupChanged() {}
+    func end() {}
+}
+
+typealias Completion<Value> = (Result<Value, ConsulError>) -> Void
+
+/// The interface through which leader routines access their leader and its datacenter.
+protocol Leader: AnyObject {
+    var now: Instant { get }
+    /// The time on the leader's own clock, which may be skewed.
+    var clock: Instant { get }
+    var since: Instant { get }
+    var identity: AgentIdentity { get }
+    var configuration: AgentConfiguration { get }
+    var acl: ACLSettings { get }
+    var tokens: AgentTokens { get }
+    var random: SeededRandom { get set }
+
+    /// Schedules work. It is dropped if the leadership ends first.
+    @discardableResult
+    func runAfter(_ delay: Duration, _ work: @escaping () -> Void) -> EventID
+    func cancel(_ event: EventID)
+    /// Converts a duration on the leader's own clock to virtual time.
+    func duration(of counted: Duration) -> Duration
+
+    // MARK: State
+
+    var store: StateStore { get }
+    var commitIndex: LogIndex { get }
+    /// Appends a command to the Raft log. Calls `completion` with the result, unless the leadership ends first.
+    func propose(_ command: Command, then completion: @escaping Completion<CommandResult>)
+    /// Destroys an expired session. Failed attempts are retried, even after the leadership has ended.
+    func invalidate(session id: String)
+
+    // MARK: Servers
+
+    var members: [(identity: AgentIdentity, status: Member.Status)] { get }
+    var knownServers: [AutopilotMonitor.KnownServer] { get }
+    var group: RaftConfiguration { get }
+    var canChangeGroup: Bool { get }
+    /// Changes the Raft group once no other change is in progress, if the change is still needed by then.
+    func changeGroup(_ change: MembershipChange, if isNeeded: @escaping (RaftConfiguration) -> Bool)
+    var health: AutopilotMonitor { get }
+    func checkHealth()
+    /// Marks a failed server as left.
+    func forceLeave(_ id: ServerID)
+
+    // MARK: Other datacenters
+
+    /// The primary datacenter. Only routines in a secondary datacenter need it.
+    var primary: any PrimaryDatacenter { get }
+
+    // MARK: Logs and metrics
+
+    func log(_ level: LogLevel, _ line: AgentLog.Line)
+    func measure(_ event: Metric.Event, since start: Instant)
+}
+
+extension Leader {
+    func propose(_ command: Command) {
+        propose(command) { _ in }
+    }
+
+    var isInPrimaryDatacenter: Bool { configuration.identity.isInPrimaryDatacenter }
+}
+
+/// The primary datacenter, as a leader of a secondary one sees it. All calls use the replication token.
+protocol PrimaryDatacenter {
+    /// Reads the configuration entries. Waits until their index is greater than `index`.
+    func readConfigEntries(
+        beyond index: UInt64,
+        _ completed: @escaping Completion<(entries: [ConfigEntry], index: UInt64)>
+    )
+
+    /// The policies, roles and tokens of a reachable server; nil if no server is reachable.
+    var accessControl: PrimaryACLs? { get }
+    var replicationDelay: Duration { get }
+}
+
+struct PrimaryACLs {
+    let tables: ACLTables
+    /// True if another server in that datacenter has newer ACL data.
+    let isBehind: Bool
+}

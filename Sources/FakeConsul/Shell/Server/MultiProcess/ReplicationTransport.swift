@@ -1,0 +1,300 @@
+// SPDX-License-Identifier: MIT
+
+/// Drives `ProcessReplication`: performs its effects on the host's world, sockets and timers.
+final class ReplicationTransport {
+    /// The relationship between the host's world and the replicated log.
+    enum Mode {
+        case following
+        /// The world is replaying events whose effects have already been performed.
+        case replaying
+        /// The world runs without events from other processes.
+        case standalone
+    }
+
+    unowned let host: Host
+    private(set) var core: ProcessReplication
+    private(set) var mode = Mode.following
+    /// The number of this process's first agent in the world.
+    var firstAgent = 0
+    /// This process's agents in the previous world.
+    var previousAgents: [Agent] = []
+    /// The health probes that started while this process was replaying or joining a world, and have not run here yet.
+    var deferredProbes: [ProbeID: Effect] = [:]
+    /// The last event's join effects for agents of other processes. One of them may turn out to be ours, because a new
+    /// agent is assigned to its process only after the event that adds it.
+    var deferredJoins: [Effect] = []
+    /// This process's agents at the time it rejoined its peers, and the number of Raft log entries that they had
+    /// stored.
+    private var rejoinState: (agents: [AgentRecord], entries: LogIndex)?
+
+    var listeners: [Listener] = []
+    var links: [PeerConnectionID: PeerLink] = [:]
+    var lastLink: PeerConnectionID = 0
+    /// The joins that are waiting for a peer to be in the same world.
+    var outgoingJoins: [OutgoingJoin] = []
+    private var heldResponses: [RequestID: Response] = [:]
+    /// The log index of the last event that the world has applied.
+    private(set) var lastEvent: LogIndex = 0
+    /// The completion handlers of clients that are waiting for a reset.
+    private var resetCompletions: [(Result<Void, FaultError>) -> Void] = []
+
+    private var effects: [ReplicationEffect] = []
+    private var isBusy = false
+    private var timer: (id: EventID, deadline: Instant)?
+    var isMonitoring = false
+
+    private static let noLeader = Response.text("No cluster leader", .internalServerError)
+
+    init(_ host: Host, own: PeerHello) {
+        self.host = host
+        let random = SeededRandom(seed: .random(in: .min ... .max))
+        core = ProcessReplication(localPeer: own, seed: host.plan.seed, random: random)
+    }
+
+    func close() {
+        // Closing the connections must not trigger any effects.
+        isBusy = true
+        mode = .standalone
+
+        for listener in listeners {
+            listener.close()
+        }
+
+        for link in links.values {
+            link.close()
+        }
+    }
+
+    /// True if this process's events only take effect once they are committed to the replicated log.
+    var usesReplicatedLog: Bool { core.isShared && mode != .standalone }
+
+    // MARK: Inputs
+
+    func handle(_ input: ReplicationInput) {
+        effects += core.handle(input, at: host.loop.clock.now, worldTime: host.now)
+        if isBusy {
+            return
+        }
+
+        isBusy = true
+        var next = 0
+        while next < effects.count {
+            perform(effects[next])
+            next += 1
+        }
+
+        effects = []
+        isBusy = false
+
+        if core.mustReportStorage {
+            host.flushDirectories()
+            return handle(.storedData)
+        }
+
+        checkOutgoingJoins()
+        setTimer()
+    }
+
+    private func setTimer() {
+        let deadline = core.nextDeadline
+        guard deadline != timer?.deadline else { return }
+
+        if let timer {
+            host.loop.cancel(timer.id)
+        }
+
+        timer = deadline.map { deadline in
+            let id = host.loop.schedule(at: deadline) { [weak self] in
+                self?.timer = nil
+                self?.handle(.timePassed)
+            }
+            return (id, deadline)
+        }
+    }
+
+    /// Starts checking the state of all processes periodically.
+    func startMonitoring() {
+        isMonitoring = true
+        host.loop.schedule(after: ProcessReplication.tickInterval) { [weak self] in self?.startMonitoring() }
+        checkProcesses()
+    }
+
+    private func checkProcesses() {
+        let names = host.world.processes.keys
+        handle(.tick(Dictionary(uniqueKeysWithValues: names.map { ($0, processState($0)) })))
+    }
+
+    func processState(_ name: String) -> ProcessState {
+        host.world.state(of: name, seenBy: host.ownAgents.first)
+    }
+
+    /// Advances the shared time if an event is due or a request can make progress. Otherwise returns the time of the
+    /// next event. Does nothing unless this process is the leader.
+    func advance(to now: Instant) -> Instant? {
+        guard core.isLeader,
+            !core.replicatedLog.isTimeEventPending,
+            let next = host.world.cluster.machines.nextDeadline
+        else {
+            return nil
+        }
+
+        if next > now, host.world.cluster.nextStepOfRequests(upTo: now + Cluster.maxClockLead) == nil {
+            return next
+        }
+
+        handle(.worldDeadlineReached)
+        return nil
+    }
+
+    /// Sends a response. The response to a write is held until enough processes have stored the write.
+    func respond(_ id: RequestID, _ response: Response) {
+        guard usesReplicatedLog, response.status == .ok, let request = host.http?.pendingWrite(id) else {
+            return host.respond(id, response)
+        }
+        heldResponses[id] = response
+        let datacenter = request.query["dc"].flatMap { $0.isEmpty ? nil : $0 } ?? core.localPeer.datacenter
+        handle(.responseReady(id, at: lastEvent, leader: host.world.leader(of: datacenter)))
+    }
+
+    /// Restarts the shared world without any data. Calls `completion` once this process has applied the reset, or on
+    /// failure.
+    func reset(_ completion: @escaping (Result<Void, FaultError>) -> Void) {
+        if mode == .standalone {
+            return completion(.failure(FaultError("this process has lost contact with most of the others")))
+        }
+
+        var completion: ((Result<Void, FaultError>) -> Void)? = completion
+        resetCompletions.append { completion.take()?($0) }
+        self.handle(.proposed(.reset))
+        host.loop.schedule(after: ProcessReplication.rpcHoldTimeout) {
+            completion.take()?(.failure(FaultError("the processes have no leader")))
+        }
+    }
+
+    // MARK: Effects
+
+    private func perform(_ effect: ReplicationEffect) {
+        switch effect {
+        case .connect(let peer):
+            connect(to: peer)
+        case .sendHello(var hello, let link):
+            hello.purpose = purpose(of: link)
+            links[link]?.send(.hello(hello))
+        case .send(let message, let link):
+            links[link]?.send(message)
+        case .close(let link):
+            links[link]?.close()
+        case .rejected(let peer, let reason, let link):
+            handleRejectedJoin(peer, reason, over: link)
+        case .leaveWorld:
+            mode = .following
+            host.enterWorld(seed: 0, at: host.now)
+        case .proposeJoin:
+            let own = host.ownAgents.isEmpty ? previousAgents[...] : host.ownAgents
+            let agents = rejoinState?.agents ?? own.map { AgentRecord($0) }
+            handle(.proposed(.input(.processJoined(process: core.localPeer, agents))))
+        case .begin(let seed, let time):
+            host.enterWorld(seed: seed, at: time)
+        case .reset(let processes, let seed, let time):
+            heldResponses = [:]
+            host.resetShared(processes, seed: seed, at: time)
+            host.performEffects()
+            for completion in resetCompletions.takeAll() {
+                completion(.success(()))
+            }
+        case .apply(let event, let time, let index):
+            lastEvent = index
+            deferredJoins = []
+            do {
+                try host.world.apply(event, at: time)
+            } catch {
+                logSkippedEvent(error.message)
+            }
+            host.performEffects()
+        case .save(let snapshot):
+            do {
+                try save(snapshot)
+            } catch {
+                logSkippedEvent(error.message)
+            }
+        case .load(let snapshot):
+            do {
+                try load(snapshot)
+            } catch {
+                logSkippedEvent(error.message)
+            }
+        case .serve:
+            if mode != .replaying {
+                rejoinState = nil
+            }
+            host.serve(host.world.processes[core.localPeer.name] ?? [], through: self)
+            for join in deferredJoins.takeAll() {
+                host.perform(join)
+            }
+        case .skipped(let reason):
+            logSkippedEvent(reason)
+        case .tickNow:
+            checkProcesses()
+        case .detach:
+            mode = .standalone
+            host.runStandalone()
+        case .beginResync:
+            rejoinState = (host.ownAgents.map { AgentRecord($0) }, host.storedEntries)
+            mode = .replaying
+        case .endResync:
+            mode = .following
+            host.resumeExternalWork(deferredProbes)
+            deferredProbes = [:]
+            // If this server stored more entries while it was cut off, it contributes them, as it would after a
+            // restart.
+            if rejoinState?.entries ?? 0 > host.storedEntries {
+                handle(.hasNewerData)
+            } else {
+                rejoinState = nil
+            }
+        case .release(let id):
+            if let response = heldResponses.removeValue(forKey: id) {
+                host.respond(id, response)
+            }
+        case .fail(let id):
+            heldResponses[id] = nil
+            host.respond(id, Self.noLeader)
+        case .failWithLeaderLost(let id):
+            heldResponses[id] = nil
+            // On a client agent, the error has passed through two RPCs: to a server, and from there to the leader.
+            let calls = host.ownAgents.first?.server == nil ? 2 : 1
+            let text = String(repeating: "rpc error making call: ", count: calls) + "EOF"
+            host.respond(id, .text(text, .internalServerError))
+        case .failWaiting:
+            for waiting in host.http?.pendingRequests ?? [] {
+                host.respond(waiting.id, Self.noLeader)
+            }
+        }
+    }
+
+    private func save(_ snapshot: ReplicationSnapshot) throws(FormatError) {
+        lastEvent = snapshot.index
+        defer { host.performEffects() }
+        try host.world.apply(.checkpoint, at: snapshot.time)
+        guard let checkpoint = try host.world.takeCheckpoint() else { return }
+
+        var snapshot = snapshot
+        snapshot.world = host.clock.binaryEncoding + checkpoint.binaryEncoding
+        handle(.saved(snapshot))
+    }
+
+    private func load(_ snapshot: ReplicationSnapshot) throws(FormatError) {
+        var reader = BinaryReader(snapshot.world)
+        let (clock, checkpoint): (VirtualClock, Checkpoint) = (try reader.value(), try reader.value())
+        lastEvent = snapshot.index
+        deferredJoins = []
+        host.enterWorld(seed: snapshot.seed, at: checkpoint.time)
+        host.clock = clock
+        try host.world.apply(.checkpoint(checkpoint))
+        host.performEffects()
+    }
+
+    private func logSkippedEvent(_ reason: String) {
+        host.writeLog(.error, "Another process has sent an event that makes no sense", ["error": reason])
+    }
+}

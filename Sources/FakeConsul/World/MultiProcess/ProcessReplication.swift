@@ -1,0 +1,238 @@
+// SPDX-License-Identifier: MIT
+
+/// The state machine that replicates a world across several processes. It takes inputs and returns effects.
+///
+/// The processes form a Raft group that runs in real time, and whose log orders all events. Each process applies the
+/// events to its own copy of the world, and performs the effects that concern its own agents. This type decides which
+/// peers the process joins, what it appends to the log, and when it runs on its own. It has no sockets, clock or world:
+/// the shell passes in each `ReplicationInput` and performs the resulting `ReplicationEffect`s.
+///
+/// See `+Connections` for connecting to peers and merging worlds, `+Log` for appending, applying and compacting events,
+/// and `+Timeouts` for the periodic checks. `ReplicatedLog`, `Outbox` and `PendingResponses` hold parts of the state.
+struct ProcessReplication {
+    /// The state of this process's membership in a shared world.
+    enum Phase {
+        /// The process has its own world, and no other process has joined.
+        case standalone
+        /// The process is waiting for its agents to be admitted to the shared world.
+        case joining(JoinAttempt)
+        /// The process's agents are in the shared world. The join ID distinguishes its requests from those of its
+        /// peers.
+        case member(joinID: UInt64)
+        /// The process cannot reach a majority, and runs its copy of the world on its own.
+        case partitioned(joinID: UInt64)
+        /// The process is replaying the log to rejoin its peers, which may have declared its agents dead in the
+        /// meantime.
+        case resyncing(joinID: UInt64, wasDeclaredDead: Bool)
+    }
+
+    /// An attempt to join a shared world.
+    struct JoinAttempt {
+        /// The peer that received the join request. Nil if this process already has the log, or is bootstrapping it.
+        let seedPeer: PeerHello?
+        let since: Instant
+        var lastRequest: Instant
+        /// The last time the leader sent this process a part of the log.
+        var lastLeaderContact: Instant
+        /// Join requests from other processes, which wait until this process has joined.
+        var pendingJoins: [ReplicatedEntry] = []
+    }
+
+    /// A connection to another process.
+    struct PeerConnection {
+        let id: PeerConnectionID
+        let openedAt: Instant
+        /// The name of the expected peer, if this process opened the connection to a known one.
+        let expectedPeer: String?
+        /// The peer's hello, once it has arrived.
+        var hello: PeerHello?
+        /// The world that this process last announced to the peer.
+        var announcedWorld: Instant?
+        /// The index of the last snapshot sent to the peer since its latest hello.
+        var sentSnapshot: LogIndex = 0
+    }
+
+    /// The hello that describes this process.
+    var localPeer: PeerHello
+    let seed: UInt64
+    var phase = Phase.standalone
+    /// The open connections, oldest first.
+    var connections: [PeerConnection] = []
+    /// The number of consecutive connection failures, by process name.
+    var connectionFailures: [String: Int] = [:]
+    var replicatedLog: ReplicatedLog
+    var outbox = Outbox()
+    var responses = PendingResponses()
+
+    var now = Instant(nanoseconds: 0)
+    /// The virtual time in this process's copy of the world.
+    var worldTime = Instant(nanoseconds: 0)
+    /// The time of the last tick, and of the last tick that was late because this process had hung.
+    var lastTickAt = Instant(nanoseconds: 0), resumedAt = Instant(nanoseconds: 0)
+    var effects: [ReplicationEffect] = []
+    /// True if this process or a peer has changed state, so that there may be a better world to join.
+    var mustCompareWorlds = false
+    /// The inputs that have not been passed to Raft yet.
+    var raftInputs: [RaftInput] = []
+    private var random: SeededRandom
+
+    init(localPeer: PeerHello, seed: UInt64, random: SeededRandom) {
+        self.localPeer = localPeer
+        self.seed = seed
+        self.random = random
+        replicatedLog = ReplicatedLog(localPeer.name, random: random)
+    }
+
+    /// Handles an input. The caller must perform the returned effects in order.
+    mutating func handle(_ input: ReplicationInput, at now: Instant, worldTime: Instant) -> [ReplicationEffect] {
+        self.now = now
+        self.worldTime = worldTime
+
+        switch input {
+        case .opened(let connectionID, let expectedPeer):
+            connections.append(PeerConnection(id: connectionID, openedAt: now, expectedPeer: expectedPeer))
+            sendHello(connections.count - 1)
+        case .received(let message, let connectionID):
+            received(message, over: connectionID)
+        case .closed(let connectionID):
+            handleDisconnect(connectionID)
+        case .timePassed:
+            fireTimers()
+        case .tick(let processes):
+            // Fire timers first: if this process was itself hung, it must step down before it marks silent peers as
+            // hung.
+            fireTimers()
+            tick(processes)
+        case .proposed(let event):
+            propose(event)
+        case .worldDeadlineReached:
+            replicatedLog.isTimeEventPending = isLeader
+            append(.time)
+        case .hasNewerData:
+            rejoin()
+        // Later events come from a world that this process is about to leave.
+        case .changedData(let event):
+            if event <= replicatedLog.applied {
+                responses.lastChange = event
+            }
+        case .saved(let snapshot):
+            handleSavedSnapshot(snapshot)
+        case .storedData:
+            responses.storedIndexes[localPeer.name] = replicatedLog.applied
+            for connection in connections where connection.hello != nil {
+                emit(.send(.stored(replicatedLog.applied), over: connection.id))
+            }
+            releaseResponses()
+        case .responseReady(let id, let event, let leader):
+            // If there is currently no leader, the response came from the previous one.
+            let leader = leader ?? responses.lastLeader
+            responses.lastLeader = leader
+            let change = responses.lastChange
+            responses.waiting.append(
+                PendingResponses.Item(id: id, event: event, change: change, leader: leader, since: now)
+            )
+
+            // The leader's process, or a majority of processes, may have exited since the response was produced.
+            if let leader, connection(leader) == nil, connectionFailures[leader] != nil {
+                failResponses(of: leader)
+            }
+            if event < responses.takeoverIndex {
+                failResponses()
+            }
+
+            releaseResponses()
+        }
+
+        if mustCompareWorlds {
+            compareWorlds()
+        }
+
+        return effects.takeAll()
+    }
+
+    mutating func emit(_ effect: ReplicationEffect) {
+        effects.append(effect)
+    }
+
+    // MARK: State for the shell
+
+    /// True if there is a replicated log, in which case events only take effect through it.
+    var isShared: Bool {
+        if case .standalone = phase {
+            false
+        } else {
+            true
+        }
+    }
+
+    /// True while this process's agents are waiting to be admitted to a world.
+    var isJoining: Bool {
+        if case .joining = phase {
+            true
+        } else {
+            false
+        }
+    }
+
+    /// The ID that distinguishes this process's requests from those of its peers; nil outside a shared world.
+    var joinID: UInt64? {
+        switch phase {
+        case .standalone, .joining: nil
+        case .member(let joinID), .partitioned(let joinID), .resyncing(let joinID, _): joinID
+        }
+    }
+
+    /// True if this process is the Raft leader of the replicated log.
+    var isLeader: Bool { isShared && replicatedLog.raft.isLeader }
+
+    /// True if the process must report that it has stored the latest changes of its agents' data.
+    var mustReportStorage: Bool {
+        if case .member = phase {
+            responses.lastChange > responses.storedIndexes[localPeer.name, default: 0]
+        } else {
+            false
+        }
+    }
+
+    /// The next time at which `timePassed` is due.
+    var nextDeadline: Instant? { isShared ? replicatedLog.timers.map(\.deadline).min() : nil }
+
+    // MARK: Joining a shared world
+
+    /// Bootstraps a shared world with this process as its only member.
+    mutating func bootstrapWorld() {
+        leaveWorld(seedPeer: nil)
+        let member = RaftServer(suffrage: .voter, id: ServerID(localPeer.name), address: localPeer.name)
+        stepRaft { try? $0.bootstrap(RaftConfiguration(servers: [member])) }
+        stepRaft { $0.campaignIfAlone() }
+        append(.world(seed: seed))
+        requestJoin()
+    }
+
+    /// Removes this process and its agents from the current world.
+    mutating func leaveWorld(seedPeer: PeerHello?) {
+        phase = .joining(JoinAttempt(seedPeer: seedPeer, since: now, lastRequest: now, lastLeaderContact: now))
+        localPeer.joinStartedAt = now
+        outbox = Outbox()
+        responses = PendingResponses()
+        random = random.fork("next")
+        replicatedLog = ReplicatedLog(localPeer.name, random: random)
+        emit(.leaveWorld)
+        stepRaft { $0.start() }
+    }
+
+    /// Restarts this process's agents in the shared world, where they are marked as dead or have outdated data.
+    mutating func rejoin() {
+        phase = .joining(JoinAttempt(seedPeer: nil, since: now, lastRequest: now, lastLeaderContact: now))
+        localPeer.joinStartedAt = now
+        requestJoin()
+    }
+
+    /// Asks the shell to propose `Input.processJoined` with this process's agents.
+    mutating func requestJoin() {
+        guard case .joining(var attempt) = phase else { return }
+        attempt.lastRequest = now
+        phase = .joining(attempt)
+        emit(.proposeJoin)
+    }
+}

@@ -1,0 +1,269 @@
+// SPDX-License-Identifier: MIT
+
+/// Applying the events of a world that several processes share.
+extension World {
+    func apply(_ event: ReplicatedEvent, at time: Instant) throws(FormatError) {
+        let share = replicate.take()
+        defer { self.replicate = share }
+        cluster.advance(to: max(time, cluster.now))
+
+        switch event {
+        case .world, .reset, .time, .checkpoint:
+            break
+        case .takeover:
+            stepDownLeaders(of: cluster.agents[...])
+        case .input(let input):
+            // Input from a peer is untrusted.
+            if let agent = input.recipient, !cluster.agents.indices.contains(agent) {
+                break
+            }
+            try apply(input)
+        }
+
+        // As with a single process, clients don't wait in real time for RPCs between agents.
+        cluster.settleRequests(upTo: time + Cluster.maxClockLead)
+    }
+
+    /// Makes leaders step down when the world has diverged from another copy. The same leaders may still append entries
+    /// in that copy, and two different entries must never have the same term and index.
+    func stepDownLeaders(of agents: ArraySlice<Agent>) {
+        for agent in agents {
+            cluster.withRaft(agent) {
+                if $0.isLeader {
+                    $0.stepDown()
+                }
+            }
+        }
+    }
+
+    /// Starts a process's agents. An agent that the cluster already knows is restarted, with its data if the process
+    /// still has it.
+    func processJoined(_ process: PeerHello, with records: [AgentRecord]) throws(FormatError) {
+        if replicateOrRecord(.processJoined(process: process, records)) {
+            return
+        }
+
+        cluster.gossip.federate(process.datacenter, with: process.federation)
+        var numbers: [Int] = []
+        for record in records {
+            numbers.append(admit(try record.plan(), of: process).number)
+        }
+
+        processes[process.name] = numbers
+        launchTimes[process.name] = process.launchedAt
+        scheduleSync(numbers)
+        cluster.topologyChanged()
+        cluster.settle()
+    }
+
+    /// Starts an agent of a process, or reuses the matching known agent.
+    private func admit(_ plan: AgentPlan, of process: PeerHello) -> Agent {
+        var plan = plan
+        let own = (processes[process.name] ?? []).map { cluster.agents[$0] }
+        var known = own.first { $0.identity.isSameNode(as: plan.identity) }
+        if let known, canContinue(known, in: process) {
+            if !known.faults.isFrozen {
+                cluster.thaw(known)
+            }
+            return known
+        }
+
+        var conflictingAgent: Agent?
+        if let holder = cluster.nameHolder(for: plan.identity) {
+            if holder === known {
+                plan.identity.nameClaim = .holds
+            } else if plan.identity.nameClaim == .holds, known == nil, cluster.hasProcessEnded(holder) {
+                // The agent has moved to another address.
+                processes = processes.mapValues { $0.filter { $0 != holder.number } }
+                known = holder
+            } else if plan.identity.nameClaim == .holds {
+                let losesVote = !plan.identity.isServer && cluster.links[holder.machine] == .running
+                plan.identity.nameClaim = losesVote ? .lost : .waits
+                conflictingAgent = holder
+            }
+        }
+
+        if let known {
+            readmit(known, as: plan, in: process)
+        } else {
+            plan.name = cluster.unusedName(for: plan.identity)
+            cluster.start(plan)
+        }
+
+        let agent = known ?? cluster.agents[cluster.agents.count - 1]
+        if let conflictingAgent {
+            cluster.logNameConflict(of: agent, with: conflictingAgent)
+        }
+
+        // The agent is new in this world, but its process is older.
+        if plan.isRestarted {
+            agent.server?.autopilot.startedAt = min(process.joinStartedAt, cluster.now)
+        }
+
+        return agent
+    }
+
+    /// Returns true if a client agent can keep running, because its process has only rejoined and not restarted. An
+    /// agent that is waiting for its process to finish some work must restart, or it would wait forever.
+    private func canContinue(_ agent: Agent, in process: PeerHello) -> Bool {
+        agent.server == nil && cluster.links[agent.machine] != .dead && launchTimes[process.name] == process.launchedAt
+            && agent.streams.isEmpty && !cluster.requests.awaitsReports
+    }
+
+    private func readmit(_ agent: Agent, as plan: AgentPlan, in process: PeerHello) {
+        let isSame = agent.identity.nodeID == plan.identity.nodeID
+        // A new process retries its join request until it is admitted, so the request can arrive twice.
+        if isSame,
+            !plan.isRestarted,
+            cluster.links[agent.machine] != .dead,
+            agent.startedAt >= process.joinStartedAt
+        {
+            return
+        }
+
+        // After a rollback, the process has no log, but it is still the same server.
+        let isRolledBack =
+            isSame && agent.disk.file(LogFormat.markerFile) == nil
+            && plan.registrations.file(LogFormat.markerFile) != nil
+        cluster.cancelRestart(of: agent.number)
+        cluster.crash(agent)
+        let recovery = plan.registrations.file(PeersFile.recoveryMarkerName)
+
+        if let recovery, recovery != agent.disk.file(PeersFile.recoveryMarkerName), let state = plan.durable {
+            agent.server?.adopt(state)
+            agent.disk.apply(.write(.data, id: PeersFile.recoveryMarkerName, recovery))
+        } else {
+            agent.server?.adoptNewerData(of: plan, since: readyAt)
+        }
+
+        agent.configuration = plan.configuration
+        agent.identity = plan.identity
+        cluster.restart(agent, wipingData: !plan.isRestarted && !isRolledBack, hasNewID: !isSame)
+    }
+
+    /// Schedules another catalog sync for new servers. Their first sync often fails, because they do not know the
+    /// leader's address yet.
+    private func scheduleSync(_ newAgents: [Int]) {
+        for agent in newAgents.map({ cluster.agents[$0] }) where agent.identity.isServer {
+            cluster.runAfter(.seconds(1), at: agent) { [cluster] in
+                cluster.withLocal(of: agent) { $0.serverCameUp(at: cluster.now) }
+            }
+        }
+    }
+
+    func processExited(_ process: String) {
+        if replicateOrRecord(.processExited(process: process)) {
+            return
+        }
+
+        for agent in processes[process] ?? [] {
+            cluster.cancelRestart(of: agent)
+            cluster.crash(cluster.agents[agent])
+        }
+    }
+
+    /// Freezes the agents of a hung process, or resumes them when it responds again.
+    func processHung(_ process: String, isOver: Bool) {
+        if replicateOrRecord(.processHung(process: process, isOver: isOver)) {
+            return
+        }
+
+        for agent in (processes[process] ?? []).map({ cluster.agents[$0] }) where !agent.faults.isFrozen {
+            if isOver {
+                cluster.thaw(agent)
+            } else {
+                cluster.freeze(agent)
+            }
+        }
+    }
+
+    func processLeaving(_ process: String) {
+        if replicateOrRecord(.processLeaving(process: process)) {
+            return
+        }
+
+        for number in processes[process] ?? [] {
+            cluster.leave(cluster.agents[number]) { [cluster] in
+                cluster.effects.append(.stop(agent: number))
+            }
+        }
+    }
+
+    func processTerminating(_ process: String) {
+        if replicateOrRecord(.processTerminating(process: process)) {
+            return
+        }
+
+        for number in processes[process] ?? [] {
+            cluster.terminate(cluster.agents[number]) { [cluster] in
+                cluster.effects.append(.stop(agent: number, status: 1))
+            }
+        }
+    }
+
+    /// Returns the state of a process's agents.
+    ///
+    /// - Parameter observer: an agent of the calling process; nil if it has none yet.
+    func state(of process: String, seenBy observer: Agent?) -> ProcessState {
+        let agents = (processes[process] ?? []).map { cluster.agents[$0] }
+        var state = ProcessState()
+        state.hasServer = agents.contains { $0.identity.isServer }
+        state.isIneligibleToVote = agents.contains { agent in
+            agent.identity.nameClaim != .holds
+                || [.leaving, .left].contains(cluster.memberStatus(of: agent, seenBy: agent))
+        }
+
+        state.isRunning = agents.contains { cluster.links[$0.machine] != .dead }
+        state.isHung = agents.contains { cluster.links[$0.machine] == .frozen && !$0.faults.isFrozen }
+        guard let observer else { return state }
+
+        state.hasLeft = agents.allSatisfy { agent in
+            let isReplaced = agent.identity.nameClaim != .holds && cluster.hasProcessEnded(agent)
+            return isReplaced || cluster.memberStatus(of: agent, seenBy: observer) == .left
+        }
+
+        return state
+    }
+
+    /// Returns the process whose server leads a datacenter.
+    func leader(of datacenter: String) -> String? {
+        guard let leader = cluster.leader(of: datacenter)?.number else { return nil }
+        return processes.first { $0.value.contains(leader) }?.key
+    }
+
+    /// Advances the clock until every datacenter has a leader, by at most 30 seconds.
+    func electLeaders() {
+        let datacenters = Set(cluster.serverAgents.map(\.identity.datacenter))
+        let limit = cluster.now + .seconds(30)
+        while !datacenters.allSatisfy({ cluster.leader(of: $0) != nil }),
+            let next = cluster.machines.nextDeadline,
+            next <= limit
+        {
+            cluster.advance(to: next)
+        }
+    }
+}
+
+extension Server {
+    /// Adopts the data that a process stored during a partition, if it is newer than this copy of its server. Data that
+    /// is older than this world is ignored, because it predates a reset.
+    fileprivate func adoptNewerData(of plan: AgentPlan, since start: Instant) {
+        guard let state = plan.durable,
+            state.raft.log.lastIndex > raft.log.lastIndex,
+            let last = state.raft.log.heldEntries.last,
+            last.proposedAt >= start
+        else {
+            return
+        }
+
+        adopt(state)
+    }
+
+    /// Replaces the data from which the server's next process starts.
+    fileprivate func adopt(_ state: DurableState) {
+        raft.term = state.raft.term
+        raft.votedFor = state.raft.votedFor
+        raft.log = state.raft.log
+        snapshotState = state.state
+    }
+}

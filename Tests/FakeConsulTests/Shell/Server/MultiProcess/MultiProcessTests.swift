@@ -1,0 +1,308 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsulTestSupport
+import Foundation
+import Testing
+
+@testable import FakeConsul
+
+/// Several processes that form one cluster. Here, each process is simulated by a thread.
+@Suite(.live, .serialized)
+struct MultiProcessTests {
+    private final class Member: @unchecked Sendable {
+        let process: AgentProcess
+        let gossip: String
+
+        init(_ name: String, at port: Int, joining contact: String?, flags: [String] = []) throws {
+            gossip = "127.0.0.1:\(port)"
+            let all = [
+                "-node=\(name)",
+                "-bind=127.0.0.1",
+                "-http-port=0",
+                "-dns-port=-1",
+                "-grpc-port=-1",
+                "-server-port=\(port + 1)",
+                "-serf-lan-port=\(port)",
+                "-serf-wan-port=-1",
+                "-hcl=performance { raft_multiplier = 1 }",
+                "-hcl=log_level = \"error\"",
+            ]
+
+            let configuration = try load(all + flags + (contact.map { ["-retry-join=\($0)"] } ?? [])).configuration
+            process = try AgentProcess(configuration) { configuration }
+            process.loop.startThread()
+        }
+
+        func stop() {
+            let isClosed = Box<Bool>()
+            process.loop.perform { [self] in
+                process.host.close()
+                isClosed.put(true)
+            }
+
+            _ = isClosed.take()
+            process.loop.stop()
+        }
+
+        /// Sends a request to the agent, or to the control API.
+        func sendRequest(_ line: String, _ body: String = "", isControl: Bool = false) throws -> String {
+            let address = isControl ? process.host.simAddress : process.host.addresses(of: 0)[0]
+            let client = try TestClient(port: try require(address.split(separator: ":").last.flatMap { UInt16($0) }))
+            try client.send(
+                "\(line) HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Length: \(body.utf8.count)\r\n\r\n"
+                    + body
+            )
+
+            return client.readToEnd().split(separator: "\r\n\r\n").dropFirst().joined()
+        }
+
+        func waitFor(_ response: String, to line: String, isThere: Bool = true) throws {
+            for _ in 0..<200 {
+                // A process refuses connections while it is joining another world.
+                if (try? sendRequest(line))?.contains(response) == isThere {
+                    return
+                }
+                usleep(100_000)
+            }
+
+            Issue.record("\(line) \(isThere ? "lacks" : "still has") \(response): \(try sendRequest(line))")
+        }
+    }
+
+    private func servers(from port: Int) throws -> [Member] {
+        try (0..<3).map { number in
+            try Member(
+                "p\(number)",
+                at: port + 10 * number,
+                joining: "127.0.0.1:\(port)",
+                flags: ["-server", "-bootstrap-expect=3", "-data-dir=\(TemporaryDirectory().path)"]
+            )
+        }
+    }
+
+    @Test func threeProcesses_areOneCluster_andOutliveTheLossOfOne() throws {
+        let members = try servers(from: 28_300)
+        for member in members {
+            try member.waitFor("127.0.0.1", to: "GET /v1/status/leader")
+        }
+
+        try expectEqual(members[0].sendRequest("PUT /v1/kv/a", "1"), "true")
+        try expectEqual(members[2].sendRequest("GET /v1/kv/a?raw"), "1")
+
+        members[0].stop()
+        try members[1].waitFor("true", to: "PUT /v1/kv/b")
+        try members[2].waitFor("1", to: "GET /v1/kv/a?raw")
+
+        // It is critical only until autopilot removes it.
+        try members[2].waitFor("p0", to: "GET /v1/health/state/passing", isThere: false)
+        // One of them may be an event behind for a moment.
+        let agree = try (0..<50).contains { _ in
+            usleep(20_000)
+            return try Set(
+                members[1...].map {
+                    try $0.sendRequest("GET /sim/v1/trace?lines=0", isControl: true)
+                }
+            ).count == 1
+        }
+        expect(agree)
+
+        for member in members[1...] {
+            member.stop()
+        }
+    }
+
+    @Test func resetAndReload_concernTheWholeCluster() throws {
+        let members = try servers(from: 28_900)
+        for member in members {
+            try member.waitFor("127.0.0.1", to: "GET /v1/status/leader")
+        }
+
+        try members[0].waitFor("true", to: "PUT /v1/kv/a")
+        try expect(members[1].sendRequest("PUT /v1/agent/reload").isEmpty)
+        try expect(members[2].sendRequest("POST /sim/v1/reset", isControl: true), contains: "now")
+
+        for member in members {
+            // The others restart a moment later.
+            for _ in 0..<50 where try !member.sendRequest("GET /v1/kv/a?stale").isEmpty {
+                usleep(100_000)
+            }
+            try expect(member.sendRequest("GET /v1/kv/a?stale").isEmpty)
+        }
+
+        try members[1].waitFor("true", to: "PUT /v1/kv/b")
+        try members[2].waitFor("\"b\"", to: "GET /v1/kv/?keys")
+
+        for member in members {
+            member.stop()
+        }
+    }
+
+    @Test func agentWithInstances_staysAlone() throws {
+        let server = try Member("s", at: 28_520, joining: nil, flags: ["-dev"])
+        let client = try Member(
+            "c",
+            at: 28_530,
+            joining: nil,
+            flags: ["-data-dir=\(TemporaryDirectory().path)"]
+        )
+
+        let scale = #"{"kind":"scale","service":"web","count":1}"#
+        try expect(server.sendRequest("POST /sim/v1/faults", scale, isControl: true), contains: "scale")
+        try expect(!client.sendRequest("PUT /v1/agent/join/\(server.gossip)").isEmpty)
+        try expect(
+            server.sendRequest("PUT /v1/agent/join/\(client.gossip)"),
+            contains: "an agent with instances cannot join"
+        )
+        try expect(server.sendRequest("GET /sim/v1/instances", isControl: true), contains: "web-1")
+
+        for member in [server, client] {
+            member.stop()
+        }
+    }
+
+    @Test func loneServer_keepsItsData_whenAClientJoins() throws {
+        let server = try Member("s", at: 28_400, joining: nil, flags: ["-dev"])
+        try server.waitFor("true", to: "PUT /v1/kv/a")
+        let client = try Member(
+            "c",
+            at: 28_410,
+            joining: nil,
+            flags: ["-data-dir=\(TemporaryDirectory().path)"]
+        )
+        try expect(client.sendRequest("PUT /v1/agent/join/127.0.0.1:1"), contains: "connection refused")
+        try expect(client.sendRequest("PUT /v1/agent/join/\(server.gossip)").isEmpty)
+
+        // Both know each other once the join request has completed.
+        try expect(server.sendRequest("GET /v1/agent/members"), contains: #""c""#)
+        try expect(client.sendRequest("GET /v1/agent/members"), contains: #""s""#)
+
+        try client.waitFor("\"a\"", to: "GET /v1/kv/a")
+        client.stop()
+        server.stop()
+    }
+
+    @Test func retryJoin_continues_inASharedWorld() throws {
+        let wan = ["-serf-wan-port=28102", "-retry-join-wan=127.0.0.1:28122", "-retry-interval-wan=1s"]
+        let server = try Member("server", at: 28_100, joining: nil, flags: ["-dev"] + wan)
+        let client = try Member(
+            "client",
+            at: 28_110,
+            joining: server.gossip,
+            flags: ["-data-dir=\(TemporaryDirectory().path)"]
+        )
+
+        try server.waitFor("client", to: "GET /v1/catalog/nodes")
+        let other = try Member(
+            "other",
+            at: 28_120,
+            joining: nil,
+            flags: ["-dev", "-datacenter=dc2", "-serf-wan-port=28122"]
+        )
+
+        try server.waitFor("dc2", to: "GET /v1/catalog/datacenters")
+        for member in [server, client, other] {
+            member.stop()
+        }
+    }
+
+    @Test func blockingQuery_continues_whenAClientJoins() throws {
+        let server = try Member("s", at: 28_700, joining: nil, flags: ["-dev"])
+        try server.waitFor("true", to: "PUT /v1/kv/a")
+        let index = try require(server.sendRequest("GET /v1/kv/a").firstMatch(of: /"ModifyIndex": (\d+)/)).1
+        let response = Box<String>()
+        Thread.detachNewThread {
+            response.put((try? server.sendRequest("GET /v1/kv/a?raw&index=\(index)")) ?? "the connection broke")
+        }
+        let data = "-data-dir=\(TemporaryDirectory().path)"
+        let client = try Member("c", at: 28_710, joining: server.gossip, flags: [data])
+        try server.waitFor(#""c""#, to: "GET /v1/agent/members")
+        try expect(server.sendRequest("PUT /v1/kv/a", "changed"), hasPrefix: "true")
+        expectEqual(response.take(), "changed")
+
+        client.stop()
+        server.stop()
+    }
+
+    @Test func command_isRunByItsProcessOnly() throws {
+        let server = try Member(
+            "s",
+            at: 28_200,
+            joining: nil,
+            flags: ["-dev", "-hcl=disable_remote_exec = false"]
+        )
+
+        let folder = TemporaryDirectory()
+        let client = try Member(
+            "c",
+            at: 28_210,
+            joining: server.gossip,
+            flags: ["-data-dir=\(folder.path)"]
+        )
+
+        try server.waitFor(#""c""#, to: "GET /v1/agent/members")
+        let session = try require(server.sendRequest("PUT /v1/session/create").firstMatch(of: /"ID": ?"(.+?)"/)).1
+        let key = "/v1/kv/_rexec/\(session)"
+        let job = #"{"Command": "echo run >> \#(folder.path)/runs", "Wait": 1000000000}"#
+        try expect(server.sendRequest("PUT \(key)/job?acquire=\(session)", job), hasPrefix: "true")
+
+        _ = try server.sendRequest(
+            "PUT /v1/event/fire/_rexec",
+            #"{"Prefix": "_rexec", "Session": "\#(session)"}"#
+        )
+
+        try server.waitFor("0", to: "GET \(key)/s/exit?raw")
+        // The other process has received the same command, and would be done by now.
+        usleep(300_000)
+        expectEqual(folder.content("runs"), Array("run\n".utf8))
+
+        client.stop()
+        server.stop()
+    }
+
+    @Test func clustersOfTwoProcesses_canBePeered() throws {
+        let flags = { (name: String, port: Int) in
+            ["-dev", "-datacenter=\(name)", "-grpc-tls-port=\(port)"]
+        }
+        let first = try Member("a", at: 28_800, joining: nil, flags: flags("dc1", 28_803))
+        let second = try Member("b", at: 28_810, joining: nil, flags: flags("dc2", 28_813))
+        try first.waitFor("true", to: "PUT /v1/kv/a")
+        try second.waitFor("true", to: "PUT /v1/kv/b")
+        let token = try first.sendRequest("POST /v1/peering/token", #"{"PeerName": "second"}"#)
+        let order = token.replacingOccurrences(of: "{", with: #"{"PeerName": "first", "#)
+        try expect(second.sendRequest("POST /v1/peering/establish", order), hasPrefix: "{}")
+
+        try second.waitFor(#""State": "ACTIVE""#, to: "GET /v1/peering/first")
+        try first.waitFor(#""State": "ACTIVE""#, to: "GET /v1/peering/second")
+
+        // They share nothing else.
+        try expect(!second.sendRequest("GET /v1/catalog/datacenters").contains("dc1"))
+        try expect(second.sendRequest("GET /v1/kv/a").isEmpty)
+
+        first.stop()
+        second.stop()
+    }
+
+    @Test func agentWithMetrics_canEnterASharedWorld() throws {
+        let metrics = "-hcl=telemetry { statsd_address = \"127.0.0.1:9\" }"
+        let member = try Member("m", at: 28_600, joining: nil, flags: ["-dev", metrics])
+        let name = Box<String>()
+        member.process.loop.perform { [member] in
+            let host = member.process.host
+            host.enterWorld(seed: 1, at: host.now)
+            // The metrics are sent at the end of this loop iteration.
+            host.loop.later { name.put(host.ownAgent(0).identity.nodeName) }
+        }
+        expectEqual(name.take(), "m")
+
+        member.stop()
+    }
+
+    @Test func otherGossipKey_isRejected() throws {
+        let key = { (byte: String) in "-encrypt=" + String(repeating: byte, count: 42) + "E=" }
+        let first = try Member("a", at: 28_500, joining: nil, flags: ["-dev", key("A")])
+        let second = try Member("b", at: 28_510, joining: nil, flags: ["-dev", key("B")])
+        try expect(second.sendRequest("PUT /v1/agent/join/\(first.gossip)"), contains: "different 'encrypt' keys")
+        first.stop()
+        second.stop()
+    }
+}
