@@ -4,6 +4,7 @@
 Like Docker, it gives each container namespaces, an address, and its own copy of the image's files. It ignores the keys
 in IGNORED, and refuses others that it does not know.
 """
+
 import itertools
 import os
 import re
@@ -16,8 +17,18 @@ import time
 import yaml
 
 IGNORED = {"image", "ports", "container_name", "restart"}
-KNOWN = {"build", "entrypoint", "command", "environment", "user", "hostname", "volumes", "depends_on", "healthcheck",
-         "x-ends"}
+KNOWN = {
+    "build",
+    "entrypoint",
+    "command",
+    "environment",
+    "user",
+    "hostname",
+    "volumes",
+    "depends_on",
+    "healthcheck",
+    "x-ends",
+}
 PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 MOUNT = """
 files=$1; hostname "$2"; user=$3; shift 3
@@ -46,13 +57,20 @@ def pairs(environment):
     """The variables of a list or a mapping. Those without a value would come from the environment of Compose."""
     if isinstance(environment, list):
         environment = dict(line.split("=", 1) for line in environment if "=" in line)
-    return {name: str(value).replace("$$", "$") for name, value in (environment or {}).items() if value is not None}
+    return {
+        name: str(value).replace("$$", "$")
+        for name, value in (environment or {}).items()
+        if value is not None
+    }
 
 
 def built_variables(image, service):
     """The variables that the Dockerfile sets, with the service's build arguments."""
     build = service.get("build")
-    arguments = {**pairs([image["ARG"]]), **pairs(build.get("args") if isinstance(build, dict) else None)}
+    arguments = {
+        **pairs([image["ARG"]]),
+        **pairs(build.get("args") if isinstance(build, dict) else None),
+    }
     return pairs([string.Template(image["ENV"]).substitute(arguments)])
 
 
@@ -62,10 +80,18 @@ class Container:
     def __init__(self, image, service, name, top):
         assert not service.keys() - IGNORED - KNOWN, service.keys() - IGNORED - KNOWN
         number = next(numbers)
-        self.service, self.name, self.address = service, name, f"10.1.{number // 250}.{number % 250 + 1}"
+        self.service, self.name, self.address = (
+            service,
+            name,
+            f"10.1.{number // 250}.{number % 250 + 1}",
+        )
         self.hostname = service.get("hostname", name)
-        self.environment = {"PATH": PATH, "HOSTNAME": self.hostname, **built_variables(image, service),
-                            **pairs(service.get("environment"))}
+        self.environment = {
+            "PATH": PATH,
+            "HOSTNAME": self.hostname,
+            **built_variables(image, service),
+            **pairs(service.get("environment")),
+        }
         self.files, self.network = f"/run/{number}", f"/run/netns/{number}"
         for folder in ("upper/etc", "work", "root"):
             os.makedirs(f"{self.files}/{folder}")
@@ -74,14 +100,19 @@ class Container:
             shutil.copytree(os.path.join(top, source), f"{self.files}/upper{target}")
         self.add_network(number)
         self.command = words(service.get("entrypoint", image["ENTRYPOINT"]))
-        self.command += words(service.get("command", [] if "entrypoint" in service else image["CMD"]))
+        self.command += words(
+            service.get("command", [] if "entrypoint" in service else image["CMD"])
+        )
 
     def add_network(self, number):
         subprocess.run(
             f"ip netns add {number} && ip link add v{number} type veth peer name eth0 netns {number} && "
             f"ip link set v{number} master br0 up && ip -n {number} link set lo up && "
             f"ip -n {number} addr add {self.address}/16 dev eth0 && ip -n {number} link set eth0 up && "
-            f"ip -n {number} route add default via 10.1.255.254", shell=True, check=True)
+            f"ip -n {number} route add default via 10.1.255.254",
+            shell=True,
+            check=True,
+        )
 
     def start(self, hosts):
         with open(f"{self.files}/upper/etc/hosts", "w") as file:
@@ -89,9 +120,29 @@ class Container:
         user = str(self.service.get("user", "0:0"))
         with open(f"{self.files}/log", "w") as log:
             self.process = subprocess.Popen(
-                ["nsenter", f"--net={self.network}", "unshare", "--uts", "--mount", "--pid", "--fork", "--kill-child",
-                 "sh", "-ec", MOUNT, "sh", self.files, self.hostname, user, *self.command],
-                env=self.environment, stdout=log, stderr=log, stdin=subprocess.DEVNULL)
+                [
+                    "nsenter",
+                    f"--net={self.network}",
+                    "unshare",
+                    "--uts",
+                    "--mount",
+                    "--pid",
+                    "--fork",
+                    "--kill-child",
+                    "sh",
+                    "-ec",
+                    MOUNT,
+                    "sh",
+                    self.files,
+                    self.hostname,
+                    user,
+                    *self.command,
+                ],
+                env=self.environment,
+                stdout=log,
+                stderr=log,
+                stdin=subprocess.DEVNULL,
+            )
 
     def log(self):
         with open(f"{self.files}/log", errors="replace") as file:
@@ -107,19 +158,38 @@ class Container:
 
     def run(self, *command):
         """Runs a command in the container, as `docker exec` does."""
-        inside = ["nsenter", f"--target={self.signal('0')}", "--net", "--uts", "--mount", "--pid", "--root", "--wd=/"]
-        return subprocess.run(inside + list(command), env=self.environment, timeout=30, text=True,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        inside = [
+            "nsenter",
+            f"--target={self.signal('0')}",
+            "--net",
+            "--uts",
+            "--mount",
+            "--pid",
+            "--root",
+            "--wd=/",
+        ]
+        return subprocess.run(
+            inside + list(command),
+            env=self.environment,
+            timeout=30,
+            text=True,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+        )
 
     def fail(self, why):
-        raise AssertionError(f"{self.name} ({shlex.join(self.command)}) {why}. Its log:\n{self.log()[-3000:]}")
+        raise AssertionError(
+            f"{self.name} ({shlex.join(self.command)}) {why}. Its log:\n{self.log()[-3000:]}"
+        )
 
     def is_healthy(self):
         if self.process.poll() is not None:
             self.fail(f"has ended with status {self.process.returncode}")
         test = self.service["healthcheck"]["test"]
         kind, *command = test if isinstance(test, list) else ["CMD-SHELL", test]
-        self.answer = self.run(*(["/bin/sh", "-c", *words(command)] if kind == "CMD-SHELL" else words(command)))
+        self.answer = self.run(
+            *(["/bin/sh", "-c", *words(command)] if kind == "CMD-SHELL" else words(command))
+        )
         return self.answer.returncode == 0
 
     def await_state(self, condition):
@@ -158,17 +228,23 @@ class Project:
     """A compose file whose containers run. Use it in a `with` statement."""
 
     def __init__(self, image, services, top):
-        self.containers = {name: Container(image, service or {}, name, top) for name, service in services.items()}
+        self.containers = {
+            name: Container(image, service or {}, name, top) for name, service in services.items()
+        }
 
     def __enter__(self):
-        hosts = "".join(f"{container.address} {container.hostname} {name}\n"
-                        for name, container in self.containers.items())
+        hosts = "".join(
+            f"{container.address} {container.hostname} {name}\n"
+            for name, container in self.containers.items()
+        )
         self.started = []
         try:
             for container in self.containers.values():
                 needed = container.service.get("depends_on", {})
                 for name in needed:
-                    self.containers[name].await_state(needed[name]["condition"] if isinstance(needed, dict) else "")
+                    self.containers[name].await_state(
+                        needed[name]["condition"] if isinstance(needed, dict) else ""
+                    )
                 container.start(hosts)
                 self.started.append(container)
             for container in self.started:

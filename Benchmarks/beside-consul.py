@@ -4,6 +4,7 @@
 
 Usage: beside-consul.py FAKE_CONSUL CONSUL. Needs wrk.
 """
+
 import json
 import os
 import pathlib
@@ -34,15 +35,20 @@ class Agent:
         for each in sockets:
             each.close()
         names = ["http", "dns", "server", "serf_lan", "serf_wan"]
-        settings = {"ports": dict(zip(names, ports), grpc=-1, grpc_tls=-1), "bind_addr": "127.0.0.1",
-                    "disable_update_check": True, "log_level": "error"}
+        settings = {
+            "ports": dict(zip(names, ports), grpc=-1, grpc_tls=-1),
+            "bind_addr": "127.0.0.1",
+            "disable_update_check": True,
+            "log_level": "error",
+        }
         self.url = f"http://127.0.0.1:{ports[0]}"
         self.file = tempfile.NamedTemporaryFile("w", suffix=".json")
         self.file.write(json.dumps(settings))
         self.file.flush()
         begin = time.perf_counter()
         self.process = subprocess.Popen(
-            [binary, "agent", "-dev", "-config-file", self.file.name], stdout=subprocess.DEVNULL)
+            [binary, "agent", "-dev", "-config-file", self.file.name], stdout=subprocess.DEVNULL
+        )
         while not self.put("/v1/kv/key", "a value of some length, as configuration has"):
             time.sleep(0.0005)
         self.seconds = time.perf_counter() - begin
@@ -62,10 +68,15 @@ class Agent:
         """Requests a second over 32 connections."""
         method, path = request.split()
         with tempfile.NamedTemporaryFile("w", suffix=".lua") as script:
-            script.write(f'wrk.method = "{method}"\n' + ('wrk.body = "another value"\n' if method == "PUT" else ""))
+            script.write(
+                f'wrk.method = "{method}"\n'
+                + ('wrk.body = "another value"\n' if method == "PUT" else "")
+            )
             script.flush()
             report = subprocess.check_output(
-                ["wrk", "-t", "1", "-c", "32", "-d", "3", "-s", script.name, self.url + path], text=True)
+                ["wrk", "-t", "1", "-c", "32", "-d", "3", "-s", script.name, self.url + path],
+                text=True,
+            )
         assert "Non-2xx" not in report, report
         return float(re.search(r"Requests/sec:\s+([\d.]+)", report)[1])
 
@@ -88,15 +99,27 @@ for _ in range(9):
 agents = [Agent(os.path.abspath(binary)) for binary in starts]
 try:
     print("| | fake-consul | Consul | ratio |\n|---|---|---|---|")
-    show("from the start to the first accepted write", *map(statistics.median, starts.values()), " ms")
+    show(
+        "from the start to the first accepted write",
+        *map(statistics.median, starts.values()),
+        " ms",
+    )
     time.sleep(10)
     show("memory of an idle agent", *[agent.megabytes() for agent in agents], " MiB")
     for agent in agents:
         for number in range(10):
-            agent.put("/v1/agent/service/register", json.dumps({"ID": f"web-{number}", "Name": "web", "Port": 80}))
+            agent.put(
+                "/v1/agent/service/register",
+                json.dumps({"ID": f"web-{number}", "Name": "web", "Port": 80}),
+            )
     for name, request in LOADS.items():
         rates = [[agent.rate(request) for agent in agents] for _ in range(3)]
-        show(f"{name}, requests a second", *map(statistics.median, zip(*rates)), "", more_is_better=True)
+        show(
+            f"{name}, requests a second",
+            *map(statistics.median, zip(*rates)),
+            "",
+            more_is_better=True,
+        )
 finally:
     for agent in agents:
         agent.stop()

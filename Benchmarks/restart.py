@@ -6,6 +6,7 @@ usage: restart.py BINARY [MINUTES]
 Three servers and a client agent have a process each. Four clients read and write as fast as they can, for 5 minutes by default.
 Then the client agents of this cluster and of a new one restart in turns. Joining takes a random time, so the median of many counts.
 """
+
 import http.client
 import os
 import statistics
@@ -29,7 +30,11 @@ class Cluster:
     """The processes 1 to 3 are servers, and 4 is the client agent."""
 
     def __init__(self, binary, first_host):
-        self.binary, self.first_host, self.folder = binary, first_host, tempfile.TemporaryDirectory()
+        self.binary, self.first_host, self.folder = (
+            binary,
+            first_host,
+            tempfile.TemporaryDirectory(),
+        )
         self.processes = {number: self.start(number) for number in (1, 2, 3, 4)}
         self.requests = dict.fromkeys(self.processes, 0)
 
@@ -43,21 +48,44 @@ class Cluster:
         self.folder.cleanup()
 
     def address(self, number):
-        return "127.%d.%d.%d" % (os.getpid() >> 8 & 127 | 128, os.getpid() & 255, self.first_host + number)
+        return "127.%d.%d.%d" % (
+            os.getpid() >> 8 & 127 | 128,
+            os.getpid() & 255,
+            self.first_host + number,
+        )
 
     def start(self, number):
         address = self.address(number)
         role = ["-server", "-bootstrap-expect=3"] if number < 4 else []
         return subprocess.Popen(
-            [self.binary, "agent", "-node=n%d" % number, "-bind", address, "-client", address, "-sim-addr", address + ":8400",
-             "-data-dir=%s/%d" % (self.folder.name, number), "-retry-join", self.address(1), *role], stdout=subprocess.DEVNULL)
+            [
+                self.binary,
+                "agent",
+                "-node=n%d" % number,
+                "-bind",
+                address,
+                "-client",
+                address,
+                "-sim-addr",
+                address + ":8400",
+                "-data-dir=%s/%d" % (self.folder.name, number),
+                "-retry-join",
+                self.address(1),
+                *role,
+            ],
+            stdout=subprocess.DEVNULL,
+        )
 
     def await_answer(self):
         """Waits until the client agent has read a key from the servers."""
         end = time.monotonic() + 120
         while time.monotonic() < end:
             try:
-                if ask(http.client.HTTPConnection(self.address(4), 8500, timeout=120), "GET", "/v1/kv/0") in (200, 404):
+                if ask(
+                    http.client.HTTPConnection(self.address(4), 8500, timeout=120),
+                    "GET",
+                    "/v1/kv/0",
+                ) in (200, 404):
                     return
             except (OSError, http.client.HTTPException):
                 pass
@@ -79,16 +107,29 @@ class Cluster:
         while time.monotonic() < end:
             count = self.requests[number] = self.requests[number] + 1
             is_write = count % 3 == 0
-            ask(connection, "PUT" if is_write else "GET", "/v1/kv/%d" % (count % 100), "x" if is_write else None)
+            ask(
+                connection,
+                "PUT" if is_write else "GET",
+                "/v1/kv/%d" % (count % 100),
+                "x" if is_write else None,
+            )
 
     def load(self, seconds):
         """Returns the most memory that a server has had, in MB."""
-        clients = [threading.Thread(target=self.work, args=(number, time.monotonic() + seconds)) for number in self.processes]
+        clients = [
+            threading.Thread(target=self.work, args=(number, time.monotonic() + seconds))
+            for number in self.processes
+        ]
         for client in clients:
             client.start()
         for client in clients:
             client.join()
-        return int(open("/proc/%d/status" % self.processes[1].pid).read().split("VmHWM:")[1].split()[0]) / 1024
+        return (
+            int(
+                open("/proc/%d/status" % self.processes[1].pid).read().split("VmHWM:")[1].split()[0]
+            )
+            / 1024
+        )
 
 
 def measure(binary, minutes):
@@ -107,6 +148,11 @@ def measure(binary, minutes):
 
 
 if __name__ == "__main__":
-    new, old, requests, memory = measure(sys.argv[1], float(sys.argv[2]) if len(sys.argv) > 2 else 5)
-    print("restart in a new cluster: %.3f s; after %d requests: %.3f s, %.1f ×" % (new, requests, old, old / new))
+    new, old, requests, memory = measure(
+        sys.argv[1], float(sys.argv[2]) if len(sys.argv) > 2 else 5
+    )
+    print(
+        "restart in a new cluster: %.3f s; after %d requests: %.3f s, %.1f ×"
+        % (new, requests, old, old / new)
+    )
     print("most memory of a server: %d MB after half of them, %d MB after all" % tuple(memory))

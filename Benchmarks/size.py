@@ -6,6 +6,7 @@ usage: size.py OLD NEW [MINUTES]
 Measures processor time, which depends less on other programs than real time. The builds take turns, and the median of each counts. The
 older one only gets the sizes that it can simulate. MINUTES is the length of the load before a restart, 5 by default (see restart.py).
 """
+
 import collections
 import glob
 import http.client
@@ -28,11 +29,21 @@ Play = collections.namedtuple("Play", "seconds real virtual memory")
 
 
 def seconds(process):
-    return sum(int(open(thread).read().split()[0]) for thread in glob.glob("/proc/%d/task/*/schedstat" % process.pid)) / 1e9
+    return (
+        sum(
+            int(open(thread).read().split()[0])
+            for thread in glob.glob("/proc/%d/task/*/schedstat" % process.pid)
+        )
+        / 1e9
+    )
 
 
 def registration(number):
-    return "PUT", "/v1/agent/service/register", json.dumps({"Name": "web", "ID": "web-%d" % (number % 50)})
+    return (
+        "PUT",
+        "/v1/agent/service/register",
+        json.dumps({"Name": "web", "ID": "web-%d" % (number % 50)}),
+    )
 
 
 def write_or_read(number):
@@ -44,14 +55,33 @@ def agent(binary, servers, clients, request=None, requests=0):
     with tempfile.TemporaryDirectory() as folder:
         ready = os.path.join(folder, "ready.json")
         process = subprocess.Popen(
-            [binary, "agent", "-dev", "-http-port", "0", "-dns-port", "-1", "-sim-servers", str(servers), "-sim-seed", "1",
-             "-sim-clients", str(clients), "-sim-ready-file", ready], stdout=subprocess.DEVNULL)
+            [
+                binary,
+                "agent",
+                "-dev",
+                "-http-port",
+                "0",
+                "-dns-port",
+                "-1",
+                "-sim-servers",
+                str(servers),
+                "-sim-seed",
+                "1",
+                "-sim-clients",
+                str(clients),
+                "-sim-ready-file",
+                ready,
+            ],
+            stdout=subprocess.DEVNULL,
+        )
         while not os.path.exists(ready):
             if process.poll() is not None:
                 raise SystemExit("%s did not start with %d clients" % (binary, clients))
             time.sleep(0.01)
         start = seconds(process)
-        memory = int(re.search(r"RssAnon:\s+(\d+)", open("/proc/%d/status" % process.pid).read())[1])
+        memory = int(
+            re.search(r"RssAnon:\s+(\d+)", open("/proc/%d/status" % process.pid).read())[1]
+        )
         connection = http.client.HTTPConnection(json.load(open(ready))["agents"][0]["http"][0])
         for number in range(requests):
             connection.request(*request(number))
@@ -64,14 +94,21 @@ def agent(binary, servers, clients, request=None, requests=0):
 
 def play(binary, *arguments):
     begin = time.monotonic()
-    process = subprocess.Popen([binary, "scenario", "run", *arguments], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
+    process = subprocess.Popen(
+        [binary, "scenario", "run", *arguments],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.DEVNULL,
+        text=True,
+    )
     output = process.stdout.read()
     _, status, usage = os.wait4(process.pid, 0)
     if status != 0:
         raise SystemExit("%s failed with %s" % (binary, " ".join(arguments)))
     # The table of `-vary` has no virtual time.
     virtual = sum(map(float, re.findall(r"([\d.]+)s of virtual time", output)[:1]))
-    return Play(usage.ru_utime + usage.ru_stime, time.monotonic() - begin, virtual, usage.ru_maxrss / 1024)
+    return Play(
+        usage.ru_utime + usage.ru_stime, time.monotonic() - begin, virtual, usage.ru_maxrss / 1024
+    )
 
 
 def in_turns(turns, measure, *cases):
@@ -81,7 +118,10 @@ def in_turns(turns, measure, *cases):
 
 
 def row(what, old, new, unit, wanted):
-    shown = [("{:,.0f} {}" if value >= 100 else "{:.3g} {}").format(value, unit).strip() for value in (old, new)]
+    shown = [
+        ("{:,.0f} {}" if value >= 100 else "{:.3g} {}").format(value, unit).strip()
+        for value in (old, new)
+    ]
     print("| %s | %s | %s | %.3g × | %s |" % (what, *shown, new / old, wanted), flush=True)
 
 
@@ -90,33 +130,85 @@ def both(turns, measure, *arguments):
 
 
 print("| | before | now | ratio | wanted |\n|---|---|---|---|---|")
-row("start of 3 servers and 800 clients", *[each.start for each in both(3, agent, 3, 800)], "s", "≤ 0.025")
+row(
+    "start of 3 servers and 800 clients",
+    *[each.start for each in both(3, agent, 3, 800)],
+    "s",
+    "≤ 0.025",
+)
 sizes = zip(both(1, agent, 3, 990), both(1, agent, 3, 0))
-row("memory of each idle agent, at 1,000", *[(many.memory - few.memory) / 990 for many, few in sizes], "KB", "≤ 0.33")
+row(
+    "memory of each idle agent, at 1,000",
+    *[(many.memory - few.memory) / 990 for many, few in sizes],
+    "KB",
+    "≤ 0.33",
+)
 for name in ("leader-loss", "split-brain", "thundering-herd"):
-    row("seeds a second of `%s`" % name, *[100 / each.seconds for each in both(5, play, name, "-seeds", "1..100")], "", "≥ 1.5")
+    row(
+        "seeds a second of `%s`" % name,
+        *[100 / each.seconds for each in both(5, play, name, "-seeds", "1..100")],
+        "",
+        "≥ 1.5",
+    )
 single = both(25, agent, 1, 0, write_or_read, 2_000)
 row("a single agent's start", *[each.start * 1e3 for each in single], "ms", "≤ 1")
 row("a single agent's own memory", *[each.memory for each in single], "KB", "≤ 1")
-row("a single agent's KV writes and reads a second", *[1e6 / each.request for each in single], "", "≥ 1")
+row(
+    "a single agent's KV writes and reads a second",
+    *[1e6 / each.request for each in single],
+    "",
+    "≥ 1",
+)
 
-print("\nThe new build alone:\n\n| | beside | 10,000 agents | ratio | wanted |\n|---|---|---|---|---|")
-ten, thousand, most = in_turns(3, agent, *[(NEW, 3, clients, registration, 2_000) for clients in (7, 997, 9_997)])
+print(
+    "\nThe new build alone:\n\n| | beside | 10,000 agents | ratio | wanted |\n|---|---|---|---|---|"
+)
+ten, thousand, most = in_turns(
+    3, agent, *[(NEW, 3, clients, registration, 2_000) for clients in (7, 997, 9_997)]
+)
 row("start, beside 1,000 agents", thousand.start, most.start, "s", "≤ 12")
 row("a registration, beside 10 agents", ten.request, most.request, "µs", "≤ 1.2")
 with tempfile.NamedTemporaryFile("w", suffix=".hcl") as file:
-    story = open(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../Sources/Scenarios/Library/leader-loss.hcl")).read()
+    story = open(
+        os.path.join(
+            os.path.dirname(os.path.abspath(__file__)),
+            "../Sources/Scenarios/Library/leader-loss.hcl",
+        )
+    ).read()
     file.write(re.sub(r"\b(clients|watchers) *= *\d+", r"\1 = 10000", story))
     file.flush()
     loss = play(NEW, file.name)
-row("`leader-loss` with 10,000 watchers, beside its virtual time", loss.virtual, loss.real, "s", "< 1")
+row(
+    "`leader-loss` with 10,000 watchers, beside its virtual time",
+    loss.virtual,
+    loss.real,
+    "s",
+    "< 1",
+)
 row("its memory, beside 2 GB", 2_000, loss.memory, "MB", "< 1")
 for name, load in (("mass-registration", "registrars"), ("large-cluster", "watchers")):
-    few, many = [play(NEW, name, "-vary", "clients=%d" % size, "-vary", "%s=%d" % (load, size)) for size in (2_500, 10_000)]
-    row("`%s` with as many %s, beside 2,500 agents" % (name, load), few.seconds, many.seconds, "s", "about 4")
+    few, many = [
+        play(NEW, name, "-vary", "clients=%d" % size, "-vary", "%s=%d" % (load, size))
+        for size in (2_500, 10_000)
+    ]
+    row(
+        "`%s` with as many %s, beside 2,500 agents" % (name, load),
+        few.seconds,
+        many.seconds,
+        "s",
+        "about 4",
+    )
     row("its memory", few.memory, many.memory, "MB", "about 4")
 
-print("\nA process for each agent:\n\n| | beside | after the load | ratio | wanted |\n|---|---|---|---|---|")
+print(
+    "\nA process for each agent:\n\n| | beside | after the load | ratio | wanted |\n|---|---|---|---|---|"
+)
 new, old, requests, memory = restart.measure(NEW, float(sys.argv[3]) if len(sys.argv) > 3 else 5)
-row("restart of a client agent after {:,} requests, beside a new cluster".format(requests), new, old, "s", "≤ 2")
+row(
+    "restart of a client agent after {:,} requests, beside a new cluster".format(requests),
+    new,
+    old,
+    "s",
+    "≤ 2",
+)
 row("most memory of a server, beside that after half of them", *memory, "MB", "about 1")

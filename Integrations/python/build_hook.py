@@ -24,7 +24,9 @@ class BinaryHook(BuildHookInterface):
     def initialize(self, version, build_data):
         binary = Path(os.environ.get("FAKE_CONSUL_BINARY", ""))
         if not binary.is_file():
-            raise SystemExit("Set FAKE_CONSUL_BINARY to a built fake-consul: the wheel contains it.")
+            raise SystemExit(
+                "Set FAKE_CONSUL_BINARY to a built fake-consul: the wheel contains it."
+            )
         build_data["shared_scripts"] = {str(binary.absolute()): "fake-consul"}
         build_data["pure_python"] = False
         build_data["tag"] = "py3-none-" + platform_tag(binary)
@@ -51,7 +53,11 @@ def linux_tag(description: str) -> str:
     A binary that needs more libraries, such as Swift's own, gets a tag that PyPI refuses.
     """
     machine = "aarch64" if "littleaarch64" in description else "x86_64"
-    foreign = [name for name in re.findall(r"NEEDED\s+(\S+)", description) if not MANYLINUX_LIBRARIES.fullmatch(name)]
+    foreign = [
+        name
+        for name in re.findall(r"NEEDED\s+(\S+)", description)
+        if not MANYLINUX_LIBRARIES.fullmatch(name)
+    ]
     if foreign:
         return "linux_" + machine
     minor = max(int(version) for version in re.findall(r"GLIBC_2\.(\d+)", description))

@@ -4,6 +4,7 @@
 
 Usage: alerts.py BINARY. Needs promtool, prometheus and an Alertmanager on PATH.
 """
+
 import pathlib
 import shutil
 import subprocess
@@ -18,8 +19,13 @@ binary = sys.argv[1]
 
 
 def run(*arguments, statuses=(0,)):
-    result = subprocess.run([binary, "alerts", *map(str, arguments)], text=True, capture_output=True)
-    print(f"$ fake-consul alerts {' '.join(map(str, arguments))}\n{result.stdout}{result.stderr}", flush=True)
+    result = subprocess.run(
+        [binary, "alerts", *map(str, arguments)], text=True, capture_output=True
+    )
+    print(
+        f"$ fake-consul alerts {' '.join(map(str, arguments))}\n{result.stdout}{result.stderr}",
+        flush=True,
+    )
     assert result.returncode in statuses, f"exit status {result.returncode}"
     return result.stdout
 
@@ -49,9 +55,13 @@ def judge_published_rules():
 def watch_a_cluster(cluster, folder):
     """Runs the set-up of docs/alerts.md on free ports, with alerts that wait for a shorter time."""
     web, alertmanager = free_ports(2)
-    places = dict(zip(["127.0.0.1:8500", "127.0.0.1:9500", "127.0.0.1:10500"], cluster.agents.values()))
+    places = dict(
+        zip(["127.0.0.1:8500", "127.0.0.1:9500", "127.0.0.1:10500"], cluster.agents.values())
+    )
     places |= {"127.0.0.1:8400": cluster.sim_addr, "127.0.0.1:9093": f"127.0.0.1:{alertmanager}"}
-    settings = (root / "docs/alerts/prometheus.yml").read_text().replace("_interval: 5s", "_interval: 1s")
+    settings = (
+        (root / "docs/alerts/prometheus.yml").read_text().replace("_interval: 5s", "_interval: 1s")
+    )
     for old, new in places.items():
         assert old in settings, old
         settings = settings.replace(f'"{old}"', f'"{new}"')
@@ -73,16 +83,26 @@ def watch_a_cluster(cluster, folder):
         return [alert for alert in alerts if alert["labels"]["alertname"] == "ConsulAgentDown"]
 
     try:
-        start("prometheus", f"--config.file={folder}/prometheus.yml", f"--storage.tsdb.path={folder}/prometheus",
-              f"--web.listen-address=127.0.0.1:{web}")
-        start(shutil.which("alertmanager") or "prometheus-alertmanager",
-              f"--config.file={root}/docs/alerts/alertmanager.yml", f"--storage.path={folder}/alertmanager",
-              f"--web.listen-address=127.0.0.1:{alertmanager}", "--cluster.listen-address=")
+        start(
+            "prometheus",
+            f"--config.file={folder}/prometheus.yml",
+            f"--storage.tsdb.path={folder}/prometheus",
+            f"--web.listen-address=127.0.0.1:{web}",
+        )
+        start(
+            shutil.which("alertmanager") or "prometheus-alertmanager",
+            f"--config.file={root}/docs/alerts/alertmanager.yml",
+            f"--storage.path={folder}/alertmanager",
+            f"--web.listen-address=127.0.0.1:{alertmanager}",
+            "--cluster.listen-address=",
+        )
         wait_for("scrapes of all agents and the exporter", 60, all_up)
         cluster.sim("crash", "leader")
         begin = time.monotonic()
         alert = wait_for("an alert in Alertmanager", 90, arrived)[0]
-        print(f"After {time.monotonic() - begin:.0f} s, Alertmanager has: {alert['annotations']['summary']}")
+        print(
+            f"After {time.monotonic() - begin:.0f} s, Alertmanager has: {alert['annotations']['summary']}"
+        )
     finally:
         for program in programs:
             program.terminate()

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
 """Drives a real Chromium without a window, through chromedriver and the WebDriver protocol."""
+
 import json
 import os
 import re
@@ -10,7 +11,9 @@ import time
 import urllib.error
 import urllib.request
 
-CHROMIUM = shutil.which("chromium") or shutil.which("chromium-browser") or shutil.which("google-chrome")
+CHROMIUM = (
+    shutil.which("chromium") or shutil.which("chromium-browser") or shutil.which("google-chrome")
+)
 IS_HERE = bool(CHROMIUM and shutil.which("chromedriver"))
 
 KEYS = {"Control": "\ue009", "Enter": "\ue007"}
@@ -36,8 +39,12 @@ def start_driver(folder):
     # Sometimes it chooses a port that is free for IPv6 only, and ends.
     for _ in range(10):
         driver = subprocess.Popen(
-            ["chromedriver", "--port=0"], env={**os.environ, "TMPDIR": folder},
-            stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
+            ["chromedriver", "--port=0"],
+            env={**os.environ, "TMPDIR": folder},
+            stdout=subprocess.PIPE,
+            stderr=subprocess.DEVNULL,
+            text=True,
+        )
         for line in driver.stdout:
             if found := re.search(r"started successfully on port (\d+)", line):
                 return driver, found.group(1)
@@ -61,10 +68,20 @@ class Browser:
 
     def start_session(self, url):
         # Root has no sandbox. With a pipe, Chromium ends when chromedriver does.
-        arguments = ["--headless=new", "--no-sandbox", "--disable-gpu", "--hide-scrollbars", "--remote-debugging-pipe"]
+        arguments = [
+            "--headless=new",
+            "--no-sandbox",
+            "--disable-gpu",
+            "--hide-scrollbars",
+            "--remote-debugging-pipe",
+        ]
         options = {"binary": CHROMIUM, "args": arguments}
-        wanted = {"browserName": "chrome", "goog:chromeOptions": options, "goog:loggingPrefs": {"browser": "ALL"},
-                  "timeouts": {"script": 10000, "pageLoad": 10000}}
+        wanted = {
+            "browserName": "chrome",
+            "goog:chromeOptions": options,
+            "goog:loggingPrefs": {"browser": "ALL"},
+            "timeouts": {"script": 10000, "pageLoad": 10000},
+        }
         answer = self.send("POST", url, {"capabilities": {"alwaysMatch": wanted}})
         self.session = "%s/%s" % (url, answer["sessionId"])
 
@@ -87,7 +104,9 @@ class Browser:
 
     def send(self, method, url, body=None):
         data = None if body is None else json.dumps(body).encode()
-        request = urllib.request.Request(url, data, {"Content-Type": "application/json"}, method=method)
+        request = urllib.request.Request(
+            url, data, {"Content-Type": "application/json"}, method=method
+        )
         try:
             with urllib.request.urlopen(request, timeout=30) as answer:
                 return json.load(answer)["value"]
@@ -103,12 +122,20 @@ class Browser:
     # What the user sees
 
     def resize(self, width, height):
-        self.tell_chromium("Emulation.setDeviceMetricsOverride",
-                           width=width, height=height, deviceScaleFactor=1, mobile=False)
+        self.tell_chromium(
+            "Emulation.setDeviceMetricsOverride",
+            width=width,
+            height=height,
+            deviceScaleFactor=1,
+            mobile=False,
+        )
 
     def prefer(self, scheme):
         """Chooses the colours: light or dark."""
-        self.tell_chromium("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": scheme}])
+        self.tell_chromium(
+            "Emulation.setEmulatedMedia",
+            features=[{"name": "prefers-color-scheme", "value": scheme}],
+        )
 
     def open(self, url):
         self.ask("/url", {"url": url})
@@ -119,7 +146,11 @@ class Browser:
 
     def errors(self):
         """The errors in the console since the last call."""
-        return [entry["message"] for entry in self.ask("/se/log", {"type": "browser"}) if entry["level"] == "SEVERE"]
+        return [
+            entry["message"]
+            for entry in self.ask("/se/log", {"type": "browser"})
+            if entry["level"] == "SEVERE"
+        ]
 
     def run(self, script, *arguments):
         """Runs JavaScript in the page. A promise is awaited."""
@@ -130,8 +161,10 @@ class Browser:
         until = time.monotonic() + seconds
         while not (result := condition()):
             if time.monotonic() > until:
-                raise SystemExit("browser: waited %d seconds for %s. The page says:\n%s" % (
-                    seconds, what, self.run("return document.body.innerText.slice(0, 2000)")))
+                raise SystemExit(
+                    "browser: waited %d seconds for %s. The page says:\n%s"
+                    % (seconds, what, self.run("return document.body.innerText.slice(0, 2000)"))
+                )
             time.sleep(0.05)
         return result
 

@@ -3,6 +3,7 @@
 
 usage: deployment.py BINARY
 """
+
 import json
 import os
 import socket
@@ -33,7 +34,7 @@ def resolve(dns):
         question = b"\3web\7service\6consul\0\0\1\0\1"
         client.sendto(b"\0\1\1\0\0\1\0\0\0\0\0\0" + question, (host, int(port)))
         answer = client.recv(4096)
-    return socket.inet_ntoa(answer[12 + len(question) + 12:][:4])
+    return socket.inet_ntoa(answer[12 + len(question) + 12 :][:4])
 
 
 def call(dns):
@@ -62,8 +63,11 @@ def real_failures(binary):
     with Cluster(binary, "-dns-port", "0", "-hcl", f"simulation {{ {INSTANCES} }}") as cluster:
         begin = time.monotonic()
         callers = [
-            threading.Thread(target=work, args=(cluster.dns, begin + number / RATE / CALLERS, begin + LASTS))
-            for number in range(CALLERS)]
+            threading.Thread(
+                target=work, args=(cluster.dns, begin + number / RATE / CALLERS, begin + LASTS)
+            )
+            for number in range(CALLERS)
+        ]
         for caller in callers:
             caller.start()
         time.sleep(2)
@@ -79,8 +83,20 @@ def virtual_failures(binary, folder):
     with open(story, "w") as file:
         file.write(SCENARIO)
     subprocess.run(
-        [binary, "scenario", "run", story, "-vary", f"load.shop.rate={RATE}/s", "-seeds", "1..10", "-report", table],
-        check=True)
+        [
+            binary,
+            "scenario",
+            "run",
+            story,
+            "-vary",
+            f"load.shop.rate={RATE}/s",
+            "-seeds",
+            "1..10",
+            "-report",
+            table,
+        ],
+        check=True,
+    )
     with open(table) as file:
         median = json.load(file)[0]["median"]
     # Callers ask Consul before each call.

@@ -3,6 +3,7 @@
 
 usage: exam.py BINARY [ROUNDS]
 """
+
 import json
 import os
 import subprocess
@@ -26,13 +27,18 @@ CALLS = {
     "no-retry": ["tries no other instance"],
     "old-addresses": ["fails in deployments"],
 }
-ONLY_CALLS = ["-only", "peace,dead-instance,returned-instance,silent-instance,refusing-instance,deployment"]
+ONLY_CALLS = [
+    "-only",
+    "peace,dead-instance,returned-instance,silent-instance,refusing-instance,deployment",
+]
 
 
 def hold(kind, folder, *flags):
     report = os.path.join(folder, kind + ".json")
     command = [BINARY, "exam", "-report", report, *flags, "--", sys.executable, PROGRAM, kind]
-    return report, subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
+    return report, subprocess.Popen(
+        command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True
+    )
 
 
 def examine(programs, *flags):
@@ -45,8 +51,15 @@ def examine(programs, *flags):
                 found = json.load(file)
             flaws = sorted(flaw["rule"] for flaw in found["flaws"])
             if flaws != programs[kind] or process.returncode != (2 if flaws else 0):
-                sys.exit("exam: the %s program has %s, status %d:\n%s" % (kind, flaws, process.returncode, output))
-            print("exam: the %s program has %d flaws, after %d s" % (kind, len(flaws), found["seconds"]), flush=True)
+                sys.exit(
+                    "exam: the %s program has %s, status %d:\n%s"
+                    % (kind, flaws, process.returncode, output)
+                )
+            print(
+                "exam: the %s program has %d flaws, after %d s"
+                % (kind, len(flaws), found["seconds"]),
+                flush=True,
+            )
 
 
 for number in range(ROUNDS):

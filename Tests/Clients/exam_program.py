@@ -12,6 +12,7 @@ without its lock. The program keep-alive has no flaw: it makes all its calls ove
   no-retry        does not try another instance
   old-addresses   looks up each instance's address once
 """
+
 import http.client
 import json
 import os
@@ -28,7 +29,9 @@ instances = {}
 
 def ask(method, path, body=None, wait=0):
     """Returns an answer's body and its index, or raises an OSError."""
-    connection = http.client.HTTPConnection(os.environ["CONSUL_HTTP_ADDR"], timeout=wait + 5 if GOOD else None)
+    connection = http.client.HTTPConnection(
+        os.environ["CONSUL_HTTP_ADDR"], timeout=wait + 5 if GOOD else None
+    )
     try:
         connection.request(method, path, body)
         answer = connection.getresponse()
@@ -44,14 +47,16 @@ def ask(method, path, body=None, wait=0):
 
 def rest(failures):
     if GOOD:
-        time.sleep(min(2 ** failures, 10) * random.uniform(0.5, 1))
+        time.sleep(min(2**failures, 10) * random.uniform(0.5, 1))
 
 
 def follow(service):
     index = failures = 0
     while True:
         try:
-            text, new = ask("GET", "/v1/health/service/%s?passing&wait=10s&index=%d" % (service, index), wait=11)
+            text, new = ask(
+                "GET", "/v1/health/service/%s?passing&wait=10s&index=%d" % (service, index), wait=11
+            )
             note([entry["Service"] for entry in json.loads(text)])
             index = new if new >= index else 0 if GOOD else index
             failures = 0

@@ -3,6 +3,7 @@
 
 usage: go_testutil.py BINARY
 """
+
 import json
 import os
 import signal
@@ -27,7 +28,10 @@ def free_ports(names):
 def known_leader(port):
     try:
         with urllib.request.urlopen("http://127.0.0.1:%d/v1/catalog/nodes" % port) as answer:
-            return answer.headers["X-Consul-KnownLeader"] == "true" and int(answer.headers["X-Consul-Index"]) >= 2
+            return (
+                answer.headers["X-Consul-KnownLeader"] == "true"
+                and int(answer.headers["X-Consul-Index"]) >= 2
+            )
     except urllib.error.URLError:
         return False
 
@@ -37,16 +41,38 @@ with tempfile.TemporaryDirectory() as folder:
     os.symlink(os.path.abspath(sys.argv[1]), consul)
     version = json.loads(subprocess.check_output([consul, "version", "-format=json"]))["Version"]
     node = str(uuid.uuid4())
-    ports = free_ports(["dns", "http", "https", "serf_lan", "serf_wan", "server", "grpc", "grpc_tls"])
+    ports = free_ports(
+        ["dns", "http", "https", "serf_lan", "serf_wan", "server", "grpc", "grpc_tls"]
+    )
     with open(os.path.join(folder, "config.json"), "w") as file:
-        json.dump({
-            "node_name": "node-" + node, "node_id": node, "performance": {"raft_multiplier": 1}, "bootstrap": True,
-            "server": True, "data_dir": os.path.join(folder, "data"), "segments": None, "disable_update_check": True,
-            "log_level": "debug", "bind_addr": "127.0.0.1", "addresses": {}, "ports": ports, "acl": {"tokens": {}},
-            "connect": {"ca_config": {"cluster_id": "11111111-2222-3333-4444-555555555555"}, "enabled": True},
-            "skip_leave_on_interrupt": True, "peering": {"enabled": True}, "version": version,
-        }, file)
-    agent = subprocess.Popen([consul, "agent", "-config-file", file.name], stdout=subprocess.DEVNULL)
+        json.dump(
+            {
+                "node_name": "node-" + node,
+                "node_id": node,
+                "performance": {"raft_multiplier": 1},
+                "bootstrap": True,
+                "server": True,
+                "data_dir": os.path.join(folder, "data"),
+                "segments": None,
+                "disable_update_check": True,
+                "log_level": "debug",
+                "bind_addr": "127.0.0.1",
+                "addresses": {},
+                "ports": ports,
+                "acl": {"tokens": {}},
+                "connect": {
+                    "ca_config": {"cluster_id": "11111111-2222-3333-4444-555555555555"},
+                    "enabled": True,
+                },
+                "skip_leave_on_interrupt": True,
+                "peering": {"enabled": True},
+                "version": version,
+            },
+            file,
+        )
+    agent = subprocess.Popen(
+        [consul, "agent", "-config-file", file.name], stdout=subprocess.DEVNULL
+    )
     try:
         until = time.monotonic() + 10
         while not known_leader(ports["http"]):

@@ -53,8 +53,18 @@ class Agent:
             file.write(configuration)
         ports = ["-http-port=0", "-dns-port=-1", "-grpc-port=-1"]
         self.process = subprocess.Popen(
-            [binary, "agent", "-dev", "-config-file=" + os.path.join(folder, "agent.hcl"), "-sim-ready-file=" + ready] + ports,
-            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+            [
+                binary,
+                "agent",
+                "-dev",
+                "-config-file=" + os.path.join(folder, "agent.hcl"),
+                "-sim-ready-file=" + ready,
+            ]
+            + ports,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+        )
         for _ in range(200):
             if os.path.exists(ready) and os.path.getsize(ready) > 0:
                 break
@@ -65,8 +75,18 @@ class Agent:
     def curl(self, *arguments, host="localhost"):
         port = self.address.rsplit(":", 1)[1]
         return subprocess.run(
-            ["curl", "-sS", "--max-time", "10", *arguments, f"https://{host}:{port}/v1/status/leader"],
-            cwd=self.folder, capture_output=True, text=True)
+            [
+                "curl",
+                "-sS",
+                "--max-time",
+                "10",
+                *arguments,
+                f"https://{host}:{port}/v1/status/leader",
+            ],
+            cwd=self.folder,
+            capture_output=True,
+            text=True,
+        )
 
     def stop(self):
         self.process.kill()
@@ -86,7 +106,11 @@ key_file = "{folder}/server-key.pem"
 
 
 def expect_leader(result):
-    assert result.returncode == 0 and result.stdout.startswith('"127.0.0.1:'), (result.returncode, result.stdout, result.stderr)
+    assert result.returncode == 0 and result.stdout.startswith('"127.0.0.1:'), (
+        result.returncode,
+        result.stdout,
+        result.stderr,
+    )
 
 
 def break_handshakes(address):
@@ -104,26 +128,58 @@ def check_auto_encrypt(binary, folder):
     """A client agent without a certificate of its own serves one from the Connect CA."""
     ca = f'ca_file = "{folder}/ca.pem"\nverify_outgoing = true\n'
     serf, rpc, http, https = free_ports(4)
-    ports = f"serf_lan = {serf}  serf_wan = -1  server = {rpc}  http = {http}  dns = -1  grpc_tls = -1"
+    ports = (
+        f"serf_lan = {serf}  serf_wan = -1  server = {rpc}  http = {http}  dns = -1  grpc_tls = -1"
+    )
     agents = {
         "127.0.0.1": f"""server = true  bootstrap = true  auto_encrypt {{ allow_tls = true }}  ports {{ {ports} }}
             cert_file = "{folder}/server.pem"  key_file = "{folder}/server-key.pem"
             """,
         "127.0.0.2": f"""retry_join = ["127.0.0.1"]  auto_encrypt {{ tls = true  ip_san = ["127.0.0.2"] }}
             ports {{ {ports}  https = {https} }}
-            """}
+            """,
+    }
     processes = []
     try:
         for number, (address, settings) in enumerate(agents.items()):
-            processes.append(subprocess.Popen(
-                [binary, "agent", f"-node=n{number}", f"-bind={address}", f"-client={address}",
-                 f"-data-dir={folder}/n{number}", "-hcl", ca + settings], stdout=subprocess.DEVNULL))
-            roots = wait_for("the Connect CA", 60, lambda: get(f"http://127.0.0.1:{http}/v1/connect/ca/roots")["Roots"])
+            processes.append(
+                subprocess.Popen(
+                    [
+                        binary,
+                        "agent",
+                        f"-node=n{number}",
+                        f"-bind={address}",
+                        f"-client={address}",
+                        f"-data-dir={folder}/n{number}",
+                        "-hcl",
+                        ca + settings,
+                    ],
+                    stdout=subprocess.DEVNULL,
+                )
+            )
+            roots = wait_for(
+                "the Connect CA",
+                60,
+                lambda: get(f"http://127.0.0.1:{http}/v1/connect/ca/roots")["Roots"],
+            )
         with open(os.path.join(folder, "root.pem"), "w") as file:
             file.write(roots[0]["RootCert"])
-        command = ["curl", "-fsS", "--max-time", "10", "--cacert", "root.pem", f"https://127.0.0.2:{https}/v1/status/leader"]
-        wait_for("HTTPS with auto_encrypt", 60,
-                 lambda: subprocess.run(command, cwd=folder, capture_output=True).stdout.startswith(b'"127.0.0.1:'))
+        command = [
+            "curl",
+            "-fsS",
+            "--max-time",
+            "10",
+            "--cacert",
+            "root.pem",
+            f"https://127.0.0.2:{https}/v1/status/leader",
+        ]
+        wait_for(
+            "HTTPS with auto_encrypt",
+            60,
+            lambda: subprocess.run(command, cwd=folder, capture_output=True).stdout.startswith(
+                b'"127.0.0.1:'
+            ),
+        )
     finally:
         for process in processes:
             process.kill()
@@ -141,7 +197,9 @@ def main(binary):
         for host in ["localhost", "127.0.0.1"]:
             expect_leader(agent.curl("--cacert", "ca.pem", host=host))
         expect_leader(agent.curl("--cacert", "ca.pem", "--tls-max", "1.2"))
-        assert agent.curl().returncode == 60, "a client that does not know the authority is not to trust it"
+        assert agent.curl().returncode == 60, (
+            "a client that does not know the authority is not to trust it"
+        )
         break_handshakes(agent.address)
         expect_leader(agent.curl("--cacert", "ca.pem"))
         agent.stop()
@@ -149,17 +207,29 @@ def main(binary):
         agent = Agent(binary, folder, configuration(folder, "true"))
         for more in [[], ["--tls-max", "1.2"]]:
             refused = agent.curl("--cacert", "ca.pem", *more)
-            assert refused.returncode in (35, 56) and not refused.stdout, (refused.returncode, refused.stdout)
-        expect_leader(agent.curl("--cacert", "ca.pem", "--cert", "client.pem", "--key", "client-key.pem"))
+            assert refused.returncode in (35, 56) and not refused.stdout, (
+                refused.returncode,
+                refused.stdout,
+            )
+        expect_leader(
+            agent.curl("--cacert", "ca.pem", "--cert", "client.pem", "--key", "client-key.pem")
+        )
         agent.stop()
 
         mismatched = configuration(folder, "true").replace("server-key.pem", "client-key.pem")
         with open(os.path.join(folder, "agent.hcl"), "w") as file:
             file.write(mismatched)
         refused = subprocess.run(
-            [binary, "agent", "-dev", f"-config-file={folder}/agent.hcl"], capture_output=True, text=True, timeout=20)
+            [binary, "agent", "-dev", f"-config-file={folder}/agent.hcl"],
+            capture_output=True,
+            text=True,
+            timeout=20,
+        )
         words = "Failed to load cert/key pair: tls: private key does not match public key"
-        assert refused.returncode == 1 and words in refused.stderr, (refused.returncode, refused.stderr)
+        assert refused.returncode == 1 and words in refused.stderr, (
+            refused.returncode,
+            refused.stderr,
+        )
         check_auto_encrypt(binary, folder)
     print("HTTPS: curl is served, and refused without a certificate where one is required")
 

@@ -3,6 +3,7 @@
 
 usage: instances.py BINARY    Needs Debian's packages haproxy and nginx, and grpcio.
 """
+
 import collections
 import functools
 import json
@@ -89,7 +90,7 @@ class Caller:
     def at_once(self, since):
         """How many instances get calls in turn: the usual number in six calls that follow each other."""
         who = [who for when, who in list(self.calls) if when >= since]
-        return statistics.median(len(set(who[index:index + 6])) for index in range(len(who) - 5))
+        return statistics.median(len(set(who[index : index + 6])) for index in range(len(who) - 5))
 
 
 def ask(port):
@@ -108,13 +109,17 @@ class Shop:
     def __init__(self):
         self.server = grpc.server(futures.ThreadPoolExecutor(4))
         method = grpc.unary_unary_rpc_method_handler(lambda _, context: context.peer().encode())
-        self.server.add_generic_rpc_handlers([grpc.method_handlers_generic_handler("shop", {"Buy": method})])
+        self.server.add_generic_rpc_handlers(
+            [grpc.method_handlers_generic_handler("shop", {"Buy": method})]
+        )
         self.port = self.server.add_insecure_port("127.0.0.1:0")
         self.server.start()
 
 
 def grpc_client(dns):
-    channel = grpc.insecure_channel(f"dns://{dns}/shop.service.consul:9000", [("grpc.lb_policy_name", "round_robin")])
+    channel = grpc.insecure_channel(
+        f"dns://{dns}/shop.service.consul:9000", [("grpc.lb_policy_name", "round_robin")]
+    )
     buy = channel.unary_unary("/shop/Buy")
 
     def call():
@@ -128,13 +133,19 @@ def grpc_client(dns):
 
 def check(cluster, callers):
     haproxy, large, nginx, shop = callers.values()
-    wait_for("all have their instances", 15, lambda: (
-        len(large.latest()) == 5 and len(nginx.latest()) >= 3 and len(shop.latest()) == 3))
+    wait_for(
+        "all have their instances",
+        15,
+        lambda: len(large.latest()) == 5 and len(nginx.latest()) >= 3 and len(shop.latest()) == 3,
+    )
     begin = time.monotonic()
     wait_for("nginx has called each instance", 15, lambda: len(nginx.answers(begin)) == 5)
     time.sleep(2)
     for name, caller in callers.items():
-        print(f"{name}: {caller.at_once(begin):g} of 5 at once; in percent {caller.shares(begin)}", flush=True)
+        print(
+            f"{name}: {caller.at_once(begin):g} of 5 at once; in percent {caller.shares(begin)}",
+            flush=True,
+        )
     assert large.at_once(begin) == 5 and max(large.shares(begin).values()) <= 25
     assert haproxy.at_once(begin) <= 3 and nginx.at_once(begin) <= 3
     assert max(shop.shares(begin).values()) <= 38
@@ -161,16 +172,26 @@ def check(cluster, callers):
 def main(binary, folder):
     shop = Shop()
     with Cluster(
-            binary, "-dns-port", "0", "-sim-instances", "web=5",
-            "-hcl", f'simulation {{ instances "shop" {{ count = 5  port = 9000  forward = "127.0.0.1:{shop.port}" }} }}'
+        binary,
+        "-dns-port",
+        "0",
+        "-sim-instances",
+        "web=5",
+        "-hcl",
+        f'simulation {{ instances "shop" {{ count = 5  port = 9000  forward = "127.0.0.1:{shop.port}" }} }}',
     ) as cluster:
         web, large, nginx = free_ports(3)
         (folder / "haproxy.cfg").write_text(HAPROXY.format(dns=cluster.dns, web=web, large=large))
         (folder / "nginx.conf").write_text(NGINX.format(dns=cluster.dns, port=nginx))
         balancers = [
-            subprocess.Popen(command, stdout=(folder / "log").open("a"), stderr=subprocess.STDOUT, cwd=folder)
+            subprocess.Popen(
+                command, stdout=(folder / "log").open("a"), stderr=subprocess.STDOUT, cwd=folder
+            )
             for command in (
-                ["haproxy", "-db", "-f", "haproxy.cfg"], ["nginx", "-p", ".", "-c", "nginx.conf", "-e", "log"])]
+                ["haproxy", "-db", "-f", "haproxy.cfg"],
+                ["nginx", "-p", ".", "-c", "nginx.conf", "-e", "log"],
+            )
+        ]
         try:
             callers = {"HAProxy": web, "HAProxy, large answers": large, "nginx": nginx}
             callers = {name: Caller(functools.partial(ask, port)) for name, port in callers.items()}

@@ -6,6 +6,7 @@ Usage: kombu_queue.py BINARY. Needs kombu and python-consul from PyPI.
 A waiting consumer gets every message, in order. If a consumer cannot release its lock, the next one has to wait until
 the session has expired and the lock-delay is over. That takes 75 seconds, which the test skips.
 """
+
 import json
 import queue
 import sys
@@ -35,7 +36,9 @@ def take(source, seconds):
 
 def delivers(cluster):
     producer, consumer, taken = open_queue(cluster), open_queue(cluster), []
-    thread = threading.Thread(target=lambda: taken.extend(take(consumer, 15) for _ in range(5)), daemon=True)
+    thread = threading.Thread(
+        target=lambda: taken.extend(take(consumer, 15) for _ in range(5)), daemon=True
+    )
     thread.start()
     time.sleep(0.5)
     for number in range(5):
@@ -46,9 +49,17 @@ def delivers(cluster):
 
 def survives_a_lock(cluster):
     producer, first, second = (open_queue(cluster) for _ in range(3))
-    cluster.sim("wire", "add", json.dumps({
-        "match": {"method": "DELETE", "path": "/v1/kv/kombu/orders.lock"}, "count": 1,
-        "action": {"answer": {"status": 500, "body": "No cluster leader"}}}))
+    cluster.sim(
+        "wire",
+        "add",
+        json.dumps(
+            {
+                "match": {"method": "DELETE", "path": "/v1/kv/kombu/orders.lock"},
+                "count": 1,
+                "action": {"answer": {"status": 500, "body": "No cluster leader"}},
+            }
+        ),
+    )
     producer.put("lost")
     try:
         raise AssertionError(f"the lock was released: {take(first, 15)}")

@@ -6,6 +6,7 @@ usage: leader_loss.py BINARY
 python-consul writes through a follower while the leader is killed: it gets Consul's errors, and then the writes go on. `curl`
 reads stale values on the isolated side of a partition. Ends with status 1 at the first thing that is not as with Consul.
 """
+
 import json
 import subprocess
 import sys
@@ -29,7 +30,9 @@ def client(address):
 def leader_of(cluster, asked):
     """The name of the leader, found by who answers for its address."""
     told = client(cluster.agents[asked]).status.leader()
-    members = {"%s:8300" % m["Addr"]: m["Name"] for m in client(cluster.agents[asked]).agent.members()}
+    members = {
+        "%s:8300" % m["Addr"]: m["Name"] for m in client(cluster.agents[asked]).agent.members()
+    }
     return members.get(told)
 
 
@@ -43,7 +46,11 @@ def write(c, key, value):
 
 def curl(address, path):
     """The headers and the body of an answer."""
-    done = subprocess.run(["curl", "-s", "-i", "-m", "20", "http://%s%s" % (address, path)], capture_output=True, text=True)
+    done = subprocess.run(
+        ["curl", "-s", "-i", "-m", "20", "http://%s%s" % (address, path)],
+        capture_output=True,
+        text=True,
+    )
     head, _, body = done.stdout.replace("\r\n", "\n").partition("\n\n")
     headers = dict(line.split(": ", 1) for line in head.split("\n")[1:] if ": " in line)
     return headers, body
@@ -64,7 +71,9 @@ def loses_its_leader(cluster):
         errors.add(error)
         check("the writes go on", time.monotonic() - begin < 20, errors)
         time.sleep(0.05)
-    check("the errors are Consul's", any("connect: connection refused" in e for e in errors), errors)
+    check(
+        "the errors are Consul's", any("connect: connection refused" in e for e in errors), errors
+    )
     check("the errors are server errors", all("500" in e for e in errors), errors)
     check("another leads", leader_of(cluster, survivors[0]) in survivors)
     cluster.sim("heal")
@@ -90,8 +99,20 @@ def is_cut_in_two(cluster):
     # Calls that went to the lost leader hang: the client gives them up and asks anew.
     while True:
         done = subprocess.run(
-            ["curl", "-s", "-m", "1", "-X", "PUT", "-d", "after", "http://%s/v1/kv/color" % cluster.agents[others[0]]],
-            capture_output=True, text=True)
+            [
+                "curl",
+                "-s",
+                "-m",
+                "1",
+                "-X",
+                "PUT",
+                "-d",
+                "after",
+                "http://%s/v1/kv/color" % cluster.agents[others[0]],
+            ],
+            capture_output=True,
+            text=True,
+        )
         if done.stdout.strip() == "true":
             break
         check("the majority goes on", time.monotonic() < until, done.stdout)
@@ -99,8 +120,14 @@ def is_cut_in_two(cluster):
     check("the isolated side is stale", body == "before", body)
     check("it knows of no leader", headers.get("X-Consul-Knownleader") == "false", headers)
     check("it says how old its news is", int(headers.get("X-Consul-Lastcontact", 0)) > 0, headers)
-    check("the majority has the new value", curl(cluster.agents[others[0]], "/v1/kv/color?raw")[1] == "after")
-    check("the isolated side names no leader", json.loads(curl(cluster.agents[alone], "/v1/status/leader")[1]) == "")
+    check(
+        "the majority has the new value",
+        curl(cluster.agents[others[0]], "/v1/kv/color?raw")[1] == "after",
+    )
+    check(
+        "the isolated side names no leader",
+        json.loads(curl(cluster.agents[alone], "/v1/status/leader")[1]) == "",
+    )
     cluster.sim("heal")
     until = time.monotonic() + 60
     while curl(cluster.agents[alone], "/v1/kv/color?stale&raw")[1] != "after":

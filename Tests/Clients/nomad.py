@@ -6,6 +6,7 @@ is evaluated again. This was measured with a real Consul 1.22.7.
 
 Usage: nomad.py BINARY NOMAD
 """
+
 import json
 import os
 import pathlib
@@ -24,7 +25,7 @@ ACL = f'''acl {{ enabled = true  default_policy = "deny"
 # As root, Nomad would create cgroups and mounts.
 USER = "nobody" if os.geteuid() == 0 else None
 
-AGENT = '''
+AGENT = """
 data_dir             = "%(folder)s/data"
 bind_addr            = "127.0.0.1"
 disable_update_check = true
@@ -63,9 +64,9 @@ consul {
     ttl = "1h"
   }
 }
-'''
+"""
 
-JOB = '''
+JOB = """
 job "%(name)s" {
   type = "%(type)s"
   group "main" {
@@ -97,7 +98,7 @@ job "%(name)s" {
     }
   }
 }
-'''
+"""
 
 
 class Nomad:
@@ -108,23 +109,41 @@ class Nomad:
         self.url = f"http://127.0.0.1:{http}"
         self.environment = {"PATH": "/usr/bin:/bin", "HOME": str(folder), "NOMAD_ADDR": self.url}
         file = folder / "agent.hcl"
-        file.write_text(AGENT % dict(folder=folder, http=http, rpc=rpc, serf=serf, consul=consul, token=TOKEN))
+        file.write_text(
+            AGENT % dict(folder=folder, http=http, rpc=rpc, serf=serf, consul=consul, token=TOKEN)
+        )
         self.log = folder / "nomad.log"
         with open(self.log, "w") as log:
             self.process = subprocess.Popen(
-                [program, "agent", f"-config={file}"], user=USER, cwd=folder, env=self.environment, stdout=log,
-                stderr=subprocess.STDOUT)
+                [program, "agent", f"-config={file}"],
+                user=USER,
+                cwd=folder,
+                env=self.environment,
+                stdout=log,
+                stderr=subprocess.STDOUT,
+            )
 
     def run(self, *arguments, text=None):
-        environment = self.environment | {"CONSUL_HTTP_ADDR": self.consul, "CONSUL_HTTP_TOKEN": TOKEN}
+        environment = self.environment | {
+            "CONSUL_HTTP_ADDR": self.consul,
+            "CONSUL_HTTP_TOKEN": TOKEN,
+        }
         done = subprocess.run(
-            [self.program, *arguments], input=text, env=environment, capture_output=True, text=True, timeout=120)
+            [self.program, *arguments],
+            input=text,
+            env=environment,
+            capture_output=True,
+            text=True,
+            timeout=120,
+        )
         assert done.returncode == 0, f"nomad {' '.join(arguments)}: {done.stdout}{done.stderr}"
         return done.stdout
 
     def parse(self, name, kind):
         """Returns a job in JSON, so that submitting it takes no time."""
-        return self.run("job", "run", "-output", "-", text=JOB % dict(name=name, type=kind)).encode()
+        return self.run(
+            "job", "run", "-output", "-", text=JOB % dict(name=name, type=kind)
+        ).encode()
 
     def submit(self, job):
         urllib.request.urlopen(f"{self.url}/v1/jobs", job, timeout=30).close()
@@ -145,14 +164,18 @@ class Nomad:
         try:
             for job in [job["ID"] for job in get(f"{self.url}/v1/jobs")]:
                 self.run("job", "stop", "-detach", job)
-                wait_for(f"{job} stops", 60, lambda: not {"pending", "running"} & set(self.states(job)))
+                wait_for(
+                    f"{job} stops", 60, lambda: not {"pending", "running"} & set(self.states(job))
+                )
         finally:
             self.process.kill()
             self.process.wait()
 
 
 def consul_request(consul, method, path, body=None):
-    request = urllib.request.Request(f"http://{consul}/v1/{path}", body, {"X-Consul-Token": TOKEN}, method=method)
+    request = urllib.request.Request(
+        f"http://{consul}/v1/{path}", body, {"X-Consul-Token": TOKEN}, method=method
+    )
     with urllib.request.urlopen(request, timeout=30) as response:
         return json.load(response)
 
@@ -160,7 +183,9 @@ def consul_request(consul, method, path, body=None):
 def served_color(consul, service):
     """Returns the rendered template, as a passing instance serves it."""
     for entry in consul_request(consul, "GET", f"health/service/{service}?passing"):
-        with urllib.request.urlopen(f"http://127.0.0.1:{entry['Service']['Port']}/color", timeout=5) as response:
+        with urllib.request.urlopen(
+            f"http://127.0.0.1:{entry['Service']['Port']}/color", timeout=5
+        ) as response:
             return response.read().decode()
 
 
@@ -181,12 +206,18 @@ def crash_leader(nomad, consul, cluster):
     system_job = nomad.parse("exporter", "system")
     cluster.sim("crash", "leader")
     nomad.submit(system_job)
-    wait_for("the system job fails twice", 60, lambda: nomad.states("exporter") == ["failed", "failed"])
+    wait_for(
+        "the system job fails twice", 60, lambda: nomad.states("exporter") == ["failed", "failed"]
+    )
     events = json.dumps([allocation["TaskStates"] for allocation in nomad.allocations("exporter")])
     assert "Unexpected response code: 500" in events, events
 
-    wait_for("Consul has a new leader", 60, lambda: consul_request(consul, "PUT", "kv/color", b"green"))
-    wait_for("the running job has the new value", 90, lambda: served_color(consul, "web") == "green")
+    wait_for(
+        "Consul has a new leader", 60, lambda: consul_request(consul, "PUT", "kv/color", b"green")
+    )
+    wait_for(
+        "the running job has the new value", 90, lambda: served_color(consul, "web") == "green"
+    )
     [web] = nomad.allocations("web")
     assert web["TaskStates"]["server"]["Restarts"] == 0, web
     time.sleep(20)
@@ -199,7 +230,16 @@ def crash_leader(nomad, consul, cluster):
 
 
 def main(binary, program):
-    flags = ["-sim-clients", "1", "-dns-port", "0", "-hcl", "performance { raft_multiplier = 5 }", "-hcl", ACL]
+    flags = [
+        "-sim-clients",
+        "1",
+        "-dns-port",
+        "0",
+        "-hcl",
+        "performance { raft_multiplier = 5 }",
+        "-hcl",
+        ACL,
+    ]
     with tempfile.TemporaryDirectory() as folder, Cluster(binary, *flags) as cluster:
         if USER:
             shutil.chown(folder, USER)

@@ -7,6 +7,7 @@ Breaks and repairs servers and service instances on the page, edits a key, plays
 Ends with status 1 if the page does not show what happens, or if the browser reports an error. Without Chromium and
 chromedriver, it checks nothing and says so.
 """
+
 import json
 import os
 import shutil
@@ -37,7 +38,9 @@ def ask(address, method, target, body=None, program="page.py"):
     data = json.dumps(body).encode() if isinstance(body, dict) else body
     # HTTP sends UTF-8 in headers as it is, but Python wants it as Latin-1.
     headers = {"User-Agent": program.encode().decode("latin-1")}
-    request = urllib.request.Request("http://%s%s" % (address, target), data, headers, method=method)
+    request = urllib.request.Request(
+        "http://%s%s" % (address, target), data, headers, method=method
+    )
     try:
         with urllib.request.urlopen(request, timeout=10) as answer:
             return answer.read()
@@ -58,8 +61,12 @@ def break_and_repair(browser, cluster):
     browser.click("[role=button]", leader, "leader")
     browser.click("button", "Crash")
     browser.find("li", leader + " is down")
-    browser.wait("a new leader", lambda: any(
-        name + " leads dc1" in browser.run("return document.body.innerText") for name in others))
+    browser.wait(
+        "a new leader",
+        lambda: any(
+            name + " leads dc1" in browser.run("return document.body.innerText") for name in others
+        ),
+    )
     browser.click("[role=button]", others[0])
     browser.click("button", "Slow down")
     browser.click("button", "Repair everything")
@@ -74,7 +81,9 @@ def copy_command(browser, cluster):
     browser.click("button", "Cut off")
     command = "fake-consul sim partition c1 -sim-addr=" + cluster.sim_addr
     browser.find(".copies code", command)
-    heights = browser.run("return [...document.querySelectorAll('.copies code span')].map(word => word.offsetHeight)")
+    heights = browser.run(
+        "return [...document.querySelectorAll('.copies code span')].map(word => word.offsetHeight)"
+    )
     check("no word of the command is broken", len(set(heights)) == 1, heights)
     cluster.sim("heal")
 
@@ -110,7 +119,12 @@ def look_back(browser):
     browser.find("h2", "requests around")
     read_edges = "const { top, bottom } = document.querySelector('.map').getBoundingClientRect(); return [top, bottom]"
     top, foot = browser.run(read_edges)
-    check("the cluster is in the window", top >= 0 and foot <= browser.run("return innerHeight * .6"), top, foot)
+    check(
+        "the cluster is in the window",
+        top >= 0 and foot <= browser.run("return innerHeight * .6"),
+        top,
+        foot,
+    )
     browser.click("button", "Back to now")
 
 
@@ -121,29 +135,40 @@ def break_something_else(browser, cluster):
     browser.type("followers", "details input[list=selectors]")
     browser.type("1/2", "details input[placeholder='0.1']")
     browser.click("details button", "Break it")
-    fault, = browser.wait("the fault", lambda: json.loads(ask(cluster.sim_addr, "GET", "/sim/v1/faults")))
+    (fault,) = browser.wait(
+        "the fault", lambda: json.loads(ask(cluster.sim_addr, "GET", "/sim/v1/faults"))
+    )
     values = [fault.get(name) for name in ("kind", "selector", "ratio")]
     check("the fault is as in the form", values == ["lose", "followers", "1/2"], fault)
     browser.type("wire", "details select", "wire rule")
     browser.type("delay", "details .fields select", "Delay: fixed")
     browser.type("50ms", "details input[placeholder='200ms']")
     browser.click("details button", "Break it")
-    rule, = browser.wait("the rule", lambda: json.loads(ask(cluster.sim_addr, "GET", "/sim/v1/wire")))
+    (rule,) = browser.wait(
+        "the rule", lambda: json.loads(ask(cluster.sim_addr, "GET", "/sim/v1/wire"))
+    )
     check("the rule is as in the form", rule["actions"] == [{"delay": {"fixed": "50ms"}}], rule)
     cluster.sim("heal")
 
 
 def edit_key(browser, cluster):
     address = cluster.agents["s1"]
-    browser.wait("an agent that writes again", lambda: ask(address, "PUT", "/v1/kv/shop/color", b"blue"))
+    browser.wait(
+        "an agent that writes again", lambda: ask(address, "PUT", "/v1/kv/shop/color", b"blue")
+    )
     browser.click("a", "Catalog")
     for link in ("Keys", "shop/", "color"):
         browser.click("#catalog a", link)
-    browser.wait("the value", lambda: browser.run("return document.querySelector('textarea').value") == "blue")
+    browser.wait(
+        "the value",
+        lambda: browser.run("return document.querySelector('textarea').value") == "blue",
+    )
     browser.type("-green", "textarea")
     browser.press("Control", "Enter")
     browser.find("[role=status]", "Saved.")
-    check("the key has the new value", ask(address, "GET", "/v1/kv/shop/color?raw") == b"blue-green")
+    check(
+        "the key has the new value", ask(address, "GET", "/v1/kv/shop/color?raw") == b"blue-green"
+    )
 
 
 def play_films(browser, recording):
@@ -177,7 +202,12 @@ def read_hostile_names(browser, cluster):
         ask(address, "PUT", "/v1/agent/service/register", {"Name": text, "Tags": HOSTILE})
         ask(address, "PUT", "/v1/catalog/register", {"Node": text, "Address": text})
         ask(address, "PUT", "/v1/session/create", {"Name": text})
-    ask(cluster.sim_addr, "POST", "/sim/v1/faults", {"kind": "gray", "selector": "s2", "error": HOSTILE[0]})
+    ask(
+        cluster.sim_addr,
+        "POST",
+        "/sim/v1/faults",
+        {"kind": "gray", "selector": "s2", "error": HOSTILE[0]},
+    )
     ask(cluster.agents["s2"], "GET", "/v1/kv/shop/color", program=HOSTILE[1])
     browser.click("a", "Cluster")
     check_hostile_names(browser, "the cluster")
@@ -207,11 +237,21 @@ def check_hostile_names(browser, place):
 def refuse_other_pages(browser, cluster):
     """A page of another port can send requests, but the simulation must not obey."""
     browser.open("http://%s/v1/status/leader" % cluster.agents["s1"])
-    browser.run("""return fetch(arguments[0], { method: "POST", mode: "no-cors", body: arguments[1] }).then(() => 0)""",
-                "http://%s/sim/v1/faults" % cluster.sim_addr, json.dumps({"kind": "crash", "selector": "leader"}))
-    check("another page breaks nothing", json.loads(ask(cluster.sim_addr, "GET", "/sim/v1/faults")) == [])
+    browser.run(
+        """return fetch(arguments[0], { method: "POST", mode: "no-cors", body: arguments[1] }).then(() => 0)""",
+        "http://%s/sim/v1/faults" % cluster.sim_addr,
+        json.dumps({"kind": "crash", "selector": "leader"}),
+    )
+    check(
+        "another page breaks nothing",
+        json.loads(ask(cluster.sim_addr, "GET", "/sim/v1/faults")) == [],
+    )
     errors = browser.errors()
-    check("the simulation refuses it", any("/sim/v1/faults" in error and "403" in error for error in errors), errors)
+    check(
+        "the simulation refuses it",
+        any("/sim/v1/faults" in error and "403" in error for error in errors),
+        errors,
+    )
 
 
 def turn_dark(browser):
@@ -227,7 +267,10 @@ def show_agent_ui(browser, cluster):
     browser.open("http://%s/ui/" % cluster.agents["s2"])
     browser.find("a", "consul")
     browser.open("http://%s/ui/dc1/kv/shop/color/edit" % cluster.agents["s2"])
-    browser.wait("the value", lambda: browser.run("return document.querySelector('textarea')?.value") == "blue-green")
+    browser.wait(
+        "the value",
+        lambda: browser.run("return document.querySelector('textarea')?.value") == "blue-green",
+    )
 
 
 def find_among_many(browser, cluster):
@@ -240,8 +283,14 @@ def find_among_many(browser, cluster):
     browser.click(".node", "c69")
     browser.click("button", "Open its ports")
     browser.find(".controls code", "http://")
-    address = browser.run("return document.querySelector('.controls code').textContent").removeprefix("http://")
-    check("it answers at its new port", b'"NodeName": "c69"' in ask(address, "GET", "/v1/agent/self"), address)
+    address = browser.run(
+        "return document.querySelector('.controls code').textContent"
+    ).removeprefix("http://")
+    check(
+        "it answers at its new port",
+        b'"NodeName": "c69"' in ask(address, "GET", "/v1/agent/self"),
+        address,
+    )
 
 
 if not IS_HERE:
@@ -250,7 +299,17 @@ if not IS_HERE:
 with tempfile.TemporaryDirectory() as folder, Browser() as browser:
     recording = os.path.join(folder, "run.simrec")
     allow_all_names = "disable_http_unprintable_char_filter = true"
-    flags = ["-dev", "-sim-clients", "1", "-sim-instances", "web=3", "-hcl", allow_all_names, "-sim-record", recording]
+    flags = [
+        "-dev",
+        "-sim-clients",
+        "1",
+        "-sim-instances",
+        "web=3",
+        "-hcl",
+        allow_all_names,
+        "-sim-record",
+        recording,
+    ]
     with Cluster(sys.argv[1], *flags) as cluster:
         browser.open("http://%s/" % cluster.sim_addr)
         break_and_repair(browser, cluster)

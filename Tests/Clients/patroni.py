@@ -3,6 +3,7 @@
 
 Usage: patroni.py BINARY. Needs Debian's packages patroni, python3-consul and postgresql.
 """
+
 import glob
 import json
 import os
@@ -25,29 +26,49 @@ class Node:
     def __init__(self, name, folder, consul):
         self.name, self.data = name, folder / name
         self.rest, self.port = free_ports(2)
-        login = {"superuser": {"username": "postgres", "password": "p"},
-                 "replication": {"username": "replicator", "password": "r"}}
+        login = {
+            "superuser": {"username": "postgres", "password": "p"},
+            "replication": {"username": "replicator", "password": "r"},
+        }
         settings = {
-            "scope": "orders", "name": name, "consul": {"host": consul, "register_service": True},
-            "restapi": {"listen": f"127.0.0.1:{self.rest}", "connect_address": f"127.0.0.1:{self.rest}"},
-            "bootstrap": {"dcs": {"ttl": 20, "loop_wait": 1, "retry_timeout": 5},
-                          "pg_hba": ["host all all 127.0.0.1/32 md5", "host replication all 127.0.0.1/32 md5"]},
+            "scope": "orders",
+            "name": name,
+            "consul": {"host": consul, "register_service": True},
+            "restapi": {
+                "listen": f"127.0.0.1:{self.rest}",
+                "connect_address": f"127.0.0.1:{self.rest}",
+            },
+            "bootstrap": {
+                "dcs": {"ttl": 20, "loop_wait": 1, "retry_timeout": 5},
+                "pg_hba": [
+                    "host all all 127.0.0.1/32 md5",
+                    "host replication all 127.0.0.1/32 md5",
+                ],
+            },
             "postgresql": {
-                "listen": f"127.0.0.1:{self.port}", "connect_address": f"127.0.0.1:{self.port}",
-                "data_dir": str(self.data), "pgpass": str(folder / f"{name}.pgpass"),
+                "listen": f"127.0.0.1:{self.port}",
+                "connect_address": f"127.0.0.1:{self.port}",
+                "data_dir": str(self.data),
+                "pgpass": str(folder / f"{name}.pgpass"),
                 "bin_dir": sorted(glob.glob("/usr/lib/postgresql/*/bin"))[-1],
-                "authentication": login, "parameters": {"unix_socket_directories": str(folder)}}}
+                "authentication": login,
+                "parameters": {"unix_socket_directories": str(folder)},
+            },
+        }
         file = folder / f"{name}.yml"
         file.write_text(json.dumps(settings))
         self.log = open(folder / f"{name}.log", "w")
         self.process = subprocess.Popen(
-            ["patroni", str(file)], user=USER, cwd=folder, stdout=self.log, stderr=subprocess.STDOUT)
+            ["patroni", str(file)], user=USER, cwd=folder, stdout=self.log, stderr=subprocess.STDOUT
+        )
 
     def role(self):
         """`master`, `replica`, or an empty text if PostgreSQL does not run yet."""
         assert self.process.poll() is None, f"Patroni ended with status {self.process.returncode}"
         try:
-            with urllib.request.urlopen(f"http://127.0.0.1:{self.rest}/patroni", timeout=2) as answer:
+            with urllib.request.urlopen(
+                f"http://127.0.0.1:{self.rest}/patroni", timeout=2
+            ) as answer:
                 state = json.load(answer)
         except OSError:
             return ""
@@ -80,9 +101,14 @@ def fail_over(cluster, folder):
         nodes[0].kill()
         begin = time.monotonic()
         wait_for("the second node leads", 60, lambda: nodes[1].role() == "master")
-        print(f"Patroni: the second node leads {time.monotonic() - begin:.0f} s after the end of the first")
-        found = wait_for("Consul lists the new primary", 30, lambda: get(
-            f"http://{consul}/v1/health/service/orders?passing&tag=primary"))
+        print(
+            f"Patroni: the second node leads {time.monotonic() - begin:.0f} s after the end of the first"
+        )
+        found = wait_for(
+            "Consul lists the new primary",
+            30,
+            lambda: get(f"http://{consul}/v1/health/service/orders?passing&tag=primary"),
+        )
         assert [entry["Service"]["Port"] for entry in found] == [nodes[1].port], found
     except BaseException:
         for node in nodes:

@@ -3,6 +3,7 @@
 
 Usage: paused_clock.py BINARY
 """
+
 import os
 import pathlib
 import re
@@ -128,19 +129,40 @@ sim reset
 WAIT_FOR_TIME = ["debug", "exec", "leave", "monitor"]
 # These need no agent, start their own, or run until they are stopped. The other commands of `sim` send one request.
 NOT_CLIENTS = [
-    "agent", "alerts", "connect proxy", "exam", "keygen", "replay", "resource", "run", "scenario", "sim",
-    "snapshot decode", "snapshot inspect", "tls", "upgrade", "validate", "version"]
+    "agent",
+    "alerts",
+    "connect proxy",
+    "exam",
+    "keygen",
+    "replay",
+    "resource",
+    "run",
+    "scenario",
+    "sim",
+    "snapshot decode",
+    "snapshot inspect",
+    "tls",
+    "upgrade",
+    "validate",
+    "version",
+]
 
 
 def check_completeness(commands):
     root = pathlib.Path(__file__).parents[2]
-    names = re.findall(r"^## (.+?) \|", (root / "Sources/fake-consul/commands.txt").read_text(), re.MULTILINE)
-    names = [name for name in names if not name.endswith(" options") and not name.startswith("faults ")]
+    names = re.findall(
+        r"^## (.+?) \|", (root / "Sources/fake-consul/commands.txt").read_text(), re.MULTILINE
+    )
+    names = [
+        name for name in names if not name.endswith(" options") and not name.startswith("faults ")
+    ]
     known = [command.removeprefix("! ") + " " for command in commands + WAIT_FOR_TIME]
     missing = [
-        name for name in names
+        name
+        for name in names
         if not any(line.startswith(name + " ") for line in known)
-        and not any((name + " ").startswith(other + " ") for other in NOT_CLIENTS)]
+        and not any((name + " ").startswith(other + " ") for other in NOT_CLIENTS)
+    ]
     assert not missing, f"not tested with a paused clock: {missing}"
     documentation = (root / "docs/time.md").read_text()
     assert all(f"`{name}`" in documentation for name in WAIT_FOR_TIME)
@@ -148,24 +170,43 @@ def check_completeness(commands):
 
 def run(binary, commands, agent):
     """Runs the commands against an agent of a new cluster, and returns the problems."""
-    flags = ["-sim-clients", "2", "-sim-paused", "-sim-consul-version", "2.0", "-hcl", CONFIGURATION]
+    flags = [
+        "-sim-clients",
+        "2",
+        "-sim-paused",
+        "-sim-consul-version",
+        "2.0",
+        "-hcl",
+        CONFIGURATION,
+    ]
     problems = []
     with tempfile.TemporaryDirectory() as folder, Cluster(binary, *flags) as cluster:
         for name, text in FILES.items():
             pathlib.Path(folder, name).write_text(text)
         environment = dict(
-            os.environ, CONSUL_HTTP_ADDR=cluster.agents[agent], CONSUL_SIM_ADDR=cluster.sim_addr,
-            CONSUL_SIM_CONSUL_VERSION="2.0")
+            os.environ,
+            CONSUL_HTTP_ADDR=cluster.agents[agent],
+            CONSUL_SIM_ADDR=cluster.sim_addr,
+            CONSUL_SIM_CONSUL_VERSION="2.0",
+        )
         for command in commands:
             line = 'exec "$0" ' + command.removeprefix("! ")
             try:
                 done = subprocess.run(
-                    ["sh", "-c", line, binary], cwd=folder, env=environment, capture_output=True, text=True, timeout=30)
+                    ["sh", "-c", line, binary],
+                    cwd=folder,
+                    env=environment,
+                    capture_output=True,
+                    text=True,
+                    timeout=30,
+                )
             except subprocess.TimeoutExpired:
                 problems.append(f"at {agent}, {command} does not return")
                 continue
             if (done.returncode != 0) != command.startswith("!"):
-                problems.append(f"at {agent}, {command} ends with status {done.returncode}: {done.stderr}")
+                problems.append(
+                    f"at {agent}, {command} ends with status {done.returncode}: {done.stderr}"
+                )
             environment["CONSUL_HTTP_TOKEN"] = FILES["root.token"]
     return problems
 

@@ -3,6 +3,7 @@
 
 usage: see py_consul_suite.sh
 """
+
 import collections
 import os
 import subprocess
@@ -15,7 +16,9 @@ ROOT = "0123456789abcdef0123456789abcdef"
 
 
 def agent_at(address):
-    settings = requests.get("http://%s/v1/agent/self" % address, headers={"X-Consul-Token": ROOT}).json()
+    settings = requests.get(
+        "http://%s/v1/agent/self" % address, headers={"X-Consul-Token": ROOT}
+    ).json()
     return Agent(int(address.rsplit(":", 1)[1]), settings["Config"]["Version"])
 
 
@@ -34,8 +37,19 @@ def consul_port():
 def acl_consul_instance():
     """An agent with ACLs. It gets the release from the environment."""
     settings = 'acl { enabled = true, tokens { initial_management = "%s" } }' % ROOT
-    command = ["fake-consul", "run", "-hcl", settings, "--", "sh", "-c", "echo $CONSUL_HTTP_ADDR; cat"]
-    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
+    command = [
+        "fake-consul",
+        "run",
+        "-hcl",
+        settings,
+        "--",
+        "sh",
+        "-c",
+        "echo $CONSUL_HTTP_ADDR; cat",
+    ]
+    with subprocess.Popen(
+        command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
+    ) as process:
         yield agent_at(process.stdout.readline().strip()), ROOT
 
 
@@ -43,7 +57,9 @@ def pytest_collection_modifyitems(items):
     release = agent_at(ADDRESS).version
     for item in items:
         if item.name in ("test_agent_checks", "test_service_multi_check", "test_agent_leave"):
-            item.add_marker(pytest.mark.skip("needs a container of its own, with the agent at port 8500"))
+            item.add_marker(
+                pytest.mark.skip("needs a container of its own, with the agent at port 8500")
+            )
         elif "templated" in item.name and release.startswith("1.16"):
             item.add_marker(pytest.mark.skip("Consul 1.16 has no templated policies"))
         elif item.name == "test_agent_metrics" and release.startswith("2.0"):

@@ -6,6 +6,7 @@ usage: fake-consul run -- python3 python_consul.py
 Registers services with TTL and HTTP checks, reads health with blocking queries from two threads, takes and loses a lock,
 and writes keys with CAS. Ends with status 1 at the first thing that is not as with Consul.
 """
+
 import http.server
 import sys
 import threading
@@ -66,13 +67,25 @@ def watched(service, wanted, change):
     change()
     for t in threads:
         t.join(30)
-    check("two blocking threads see %d of %s" % (wanted, service), len(results) == 2 and results[0] == results[1])
+    check(
+        "two blocking threads see %d of %s" % (wanted, service),
+        len(results) == 2 and results[0] == results[1],
+    )
 
 
 def services(c):
     agent = c.agent
-    check("register with a TTL check", agent.service.register(
-        "web", service_id="web-1", address="127.0.0.1", port=8000, tags=["a", "b"], check=consul.Check.ttl("10s")))
+    check(
+        "register with a TTL check",
+        agent.service.register(
+            "web",
+            service_id="web-1",
+            address="127.0.0.1",
+            port=8000,
+            tags=["a", "b"],
+            check=consul.Check.ttl("10s"),
+        ),
+    )
     check("a TTL check begins critical", c.health.service("web", passing=True)[1] == [])
     watched("web", 1, lambda: agent.check.ttl_pass("service:web-1"))
     agent.check.ttl_warn("service:web-1", notes="slow")
@@ -82,10 +95,14 @@ def services(c):
     server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Target)
     threading.Thread(target=server.serve_forever, daemon=True).start()
     url = "http://127.0.0.1:%d/health" % server.server_port
-    agent.service.register("web", service_id="web-2", port=8001, check=consul.Check.http(url, "1s", timeout="2s"))
+    agent.service.register(
+        "web", service_id="web-2", port=8001, check=consul.Check.http(url, "1s", timeout="2s")
+    )
     eventually("an HTTP check passes", lambda: len(c.health.service("web", passing=True)[1]) == 2)
     Target.status = 500
-    eventually("an HTTP check turns critical", lambda: len(c.health.service("web", passing=True)[1]) == 1)
+    eventually(
+        "an HTTP check turns critical", lambda: len(c.health.service("web", passing=True)[1]) == 1
+    )
     check("the catalog knows both", len(c.catalog.service("web")[1]) == 2)
     check("the tag filters", len(c.catalog.service("web", tag="a")[1]) == 1)
     watched("web", 0, lambda: agent.check.ttl_fail("service:web-1"))
@@ -105,7 +122,9 @@ def lock(c):
     seen = []
 
     def follow():
-        seen.append(consul.Consul().kv.get("lock/leader", index=index, wait="20s")[1].get("Session"))
+        seen.append(
+            consul.Consul().kv.get("lock/leader", index=index, wait="20s")[1].get("Session")
+        )
 
     thread = threading.Thread(target=follow)
     thread.start()
@@ -123,7 +142,9 @@ def kv(c):
     check("put", c.kv.put("app/color", "blue"))
     index, pair = c.kv.get("app/color")
     check("get", pair["Value"] == b"blue")
-    check("CAS with an old index fails", not c.kv.put("app/color", "red", cas=pair["ModifyIndex"] - 1))
+    check(
+        "CAS with an old index fails", not c.kv.put("app/color", "red", cas=pair["ModifyIndex"] - 1)
+    )
     check("CAS with the right one succeeds", c.kv.put("app/color", "red", cas=pair["ModifyIndex"]))
     check("CAS 0 creates", c.kv.put("app/new", "x", cas=0) and not c.kv.put("app/new", "y", cas=0))
     check("keys", c.kv.get("app/", keys=True)[1] == ["app/color", "app/new"])

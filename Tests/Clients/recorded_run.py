@@ -6,6 +6,7 @@ usage: recorded_run.py BINARY...
 Real clients write, wait and hold locks while a cluster loses its leader. Then the process is killed, and every binary
 replays the recording. Ends with status 1 where the replay differs.
 """
+
 import json
 import os
 import subprocess
@@ -42,7 +43,9 @@ def watch(address, until):
 
 def lock(address, until):
     while time.monotonic() < until:
-        session = json.loads(ask(address, "PUT", "/v1/session/create", b'{"TTL":"10s"}') or b"{}").get("ID")
+        session = json.loads(
+            ask(address, "PUT", "/v1/session/create", b'{"TTL":"10s"}') or b"{}"
+        ).get("ID")
         ask(address, "PUT", "/v1/kv/lock?acquire=%s" % session, b"mine")
         ask(address, "PUT", "/v1/session/destroy/%s" % session)
 
@@ -50,8 +53,11 @@ def lock(address, until):
 def record(binary, path):
     with Cluster(binary, "-sim-record", path) as cluster:
         until = time.monotonic() + 6
-        clients = [threading.Thread(target=client, args=(address, until))
-                   for address in cluster.agents.values() for client in (write, watch, lock)]
+        clients = [
+            threading.Thread(target=client, args=(address, until))
+            for address in cluster.agents.values()
+            for client in (write, watch, lock)
+        ]
         for client in clients:
             client.start()
         time.sleep(1)
@@ -71,6 +77,12 @@ with tempfile.TemporaryDirectory() as folder:
             begin = time.monotonic()
             done = subprocess.run([binary, "replay", file], capture_output=True, text=True)
             if done.returncode != 0 or "The same happened" not in done.stdout:
-                sys.exit("recorded run: %s recorded, %s replays:\n%s%s" % (recorder, binary, done.stdout, done.stderr))
+                sys.exit(
+                    "recorded run: %s recorded, %s replays:\n%s%s"
+                    % (recorder, binary, done.stdout, done.stderr)
+                )
             told = [line for line in done.stdout.splitlines() if " requests and " in line]
-            print("recorded run: %s; %d KB, replayed in %.1f s" % (told[0], size >> 10, time.monotonic() - begin))
+            print(
+                "recorded run: %s; %d KB, replayed in %.1f s"
+                % (told[0], size >> 10, time.monotonic() - begin)
+            )

@@ -4,6 +4,7 @@ service instances.
 
 usage: screenshots.py BINARY
 """
+
 import collections
 import concurrent.futures
 import json
@@ -50,13 +51,18 @@ def send(method, url, body, program="screenshots"):
 def use(cluster, workers, seconds):
     """Lets the programs use a cluster with a paused clock, so that the same happens each time."""
     with urllib.request.urlopen("http://%s/sim/v1/instances" % cluster.sim_addr) as answer:
-        addresses = {**cluster.agents, **{instance["name"]: instance["address"] for instance in json.load(answer)}}
+        addresses = {
+            **cluster.agents,
+            **{instance["name"]: instance["address"] for instance in json.load(answer)},
+        }
     requests = {}
     for _ in range(seconds * 10):
         for program, method, name, path, chance in REQUESTS:
             is_waiting = name + path in requests and not requests[name + path].done()
             if random.random() < chance and not is_waiting:
-                requests[name + path] = workers.submit(send, method, addresses[name] + path, b"1", program)
+                requests[name + path] = workers.submit(
+                    send, method, addresses[name] + path, b"1", program
+                )
         # Without a leader, writes wait for the clock.
         concurrent.futures.wait(requests.values(), timeout=0.05)
         send("POST", cluster.sim_addr + "/sim/v1/clock/advance", b'{"by":"100ms"}')
@@ -71,11 +77,16 @@ def write_png(path, pixels, width):
     palette, places = [], {}
     for pixel, _ in collections.Counter(pixels).most_common():
         colour = struct.pack("<I", pixel)[:3]
-        places[pixel] = next((place for place, known in enumerate(palette) if are_similar(colour, known)), len(palette))
+        places[pixel] = next(
+            (place for place, known in enumerate(palette) if are_similar(colour, known)),
+            len(palette),
+        )
         if places[pixel] == len(palette):
             palette.append(colour)
-    rows = [b"\0" + bytes(places[pixel] for pixel in pixels[start:start + width])
-            for start in range(0, len(pixels), width)]
+    rows = [
+        b"\0" + bytes(places[pixel] for pixel in pixels[start : start + width])
+        for start in range(0, len(pixels), width)
+    ]
     chunks = {
         b"IHDR": struct.pack(">IIBBBBB", width, len(rows), 8, 3, 0, 0, 0),
         b"PLTE": b"".join(palette),
@@ -85,7 +96,12 @@ def write_png(path, pixels, width):
     with open(path, "wb") as file:
         file.write(b"\x89PNG\r\n\x1a\n")
         for kind, data in chunks.items():
-            file.write(struct.pack(">I", len(data)) + kind + data + struct.pack(">I", zlib.crc32(kind + data)))
+            file.write(
+                struct.pack(">I", len(data))
+                + kind
+                + data
+                + struct.pack(">I", zlib.crc32(kind + data))
+            )
 
 
 def save(browser, name, selector, edge):
@@ -126,7 +142,18 @@ if not IS_HERE:
     sys.exit("screenshots: there is no Chromium or no chromedriver")
 random.seed(1)
 os.makedirs(IMAGES, exist_ok=True)
-flags = ["-dev", "-sim-seed", "1", "-sim-paused", "-http-port", "8500", "-sim-clients", "1", "-sim-instances", "api=3"]
+flags = [
+    "-dev",
+    "-sim-seed",
+    "1",
+    "-sim-paused",
+    "-http-port",
+    "8500",
+    "-sim-clients",
+    "1",
+    "-sim-instances",
+    "api=3",
+]
 with Browser(WIDTH) as chromium, Cluster(sys.argv[1], *flags) as simulation:
     take_cluster(chromium, simulation)
     take_scenario(chromium, simulation)

@@ -6,6 +6,7 @@ usage: several_processes.py BINARY [ROUNDS]
 Every process has an address of its own in 127.0.0.0/8. Ends with status 1 at the first thing that a Consul cluster would do
 differently. Then the data directories and logs stay, and the message says where.
 """
+
 import base64
 import calendar
 import concurrent.futures
@@ -39,12 +40,31 @@ class Process:
 
     def __init__(self, name, number, *flags, joins=True):
         self.name, self.address = name, NETWORK + str(number)
-        self.log, self.recording = os.path.join(FOLDER, name + ".log"), os.path.join(FOLDER, name + ".simrec")
+        self.log, self.recording = (
+            os.path.join(FOLDER, name + ".log"),
+            os.path.join(FOLDER, name + ".simrec"),
+        )
         contacts = ["-retry-join=%s%d" % (NETWORK, server) for server in (1, 2, 3)] if joins else []
         self.command = [
-            BINARY, "agent", "-node", name, "-bind", self.address, "-client", self.address, "-sim-addr",
-            self.address + ":8400", "-sim-record", self.recording, "-data-dir", os.path.join(FOLDER, name),
-            "-hcl", "performance { raft_multiplier = 1 }", *contacts, *flags]
+            BINARY,
+            "agent",
+            "-node",
+            name,
+            "-bind",
+            self.address,
+            "-client",
+            self.address,
+            "-sim-addr",
+            self.address + ":8400",
+            "-sim-record",
+            self.recording,
+            "-data-dir",
+            os.path.join(FOLDER, name),
+            "-hcl",
+            "performance { raft_multiplier = 1 }",
+            *contacts,
+            *flags,
+        ]
         Process.all.append(self)
         self.start()
 
@@ -64,7 +84,9 @@ class Process:
         if not self.is_killed and self.process.poll() is not None:
             with open(self.log) as log:
                 last = log.read().strip().splitlines()[-1:]
-            raise Failure("%s ended by itself with status %s: %s" % (self.name, self.process.returncode, last))
+            raise Failure(
+                "%s ended by itself with status %s: %s" % (self.name, self.process.returncode, last)
+            )
 
     def ask(self, method, path, body=None, port=8500, timeout=10):
         """Returns an answer's status and text; None and the reason if there is none."""
@@ -85,14 +107,20 @@ class Process:
 
     def must(self, method, path, body=None):
         """Repeats a request until the agent accepts it."""
+
         def attempt():
             answer = self.ask(method, path, body)
             return answer[0] == 200, answer
+
         wait("%s accepts %s %s" % (self.name, method, path), attempt)
 
     def members(self):
         """Returns the names of the members that are alive in this agent's view."""
-        return sorted(member["Name"] for member in self.get("/v1/agent/members") or [] if member["Status"] == 1)
+        return sorted(
+            member["Name"]
+            for member in self.get("/v1/agent/members") or []
+            if member["Status"] == 1
+        )
 
 
 class Writer(threading.Thread):
@@ -156,7 +184,11 @@ def are_members(servers):
     # Autopilot gives a server that was gone for long its vote only after ten seconds.
     group = (servers[0].get("/v1/operator/raft/configuration") or {}).get("Servers", [])
     voters = sorted(server["Node"] for server in group if server["Voter"])
-    return is_same and voters == names and all(view == names for view in views), (views, leaders, voters)
+    return is_same and voters == names and all(view == names for view in views), (
+        views,
+        leaders,
+        voters,
+    )
 
 
 def same_trace(servers):
@@ -167,11 +199,16 @@ def same_trace(servers):
 
 def check_numbers(servers, acknowledged):
     """Every acknowledged write is there, in the data of every server."""
+
     def lost(server, mode):
         pairs = server.get("/v1/kv/numbers/?recurse&" + mode) or []
         values = {pair["Key"]: base64.b64decode(pair["Value"]).decode() for pair in pairs}
         missing = [n for n in acknowledged if values.get("numbers/%d" % n) != "value %d" % n]
-        return "%d of %d are lost: %s" % (len(missing), len(acknowledged), missing[:20]) if missing else None
+        return (
+            "%d of %d are lost: %s" % (len(missing), len(acknowledged), missing[:20])
+            if missing
+            else None
+        )
 
     for server in servers:
         facts = lost(server, "consistent")
@@ -179,8 +216,11 @@ def check_numbers(servers, acknowledged):
             raise Failure("%s does not have all acknowledged writes: %s" % (server.name, facts))
     # A follower applies the last writes with the next heartbeat.
     for server in servers:
-        wait("all acknowledged writes are in the data of %s" % server.name, lambda: (
-            not lost(server, "stale"), lost(server, "stale")), 5)
+        wait(
+            "all acknowledged writes are in the data of %s" % server.name,
+            lambda: (not lost(server, "stale"), lost(server, "stale")),
+            5,
+        )
 
 
 def kill_each_in_turn(servers, writer):
@@ -190,16 +230,28 @@ def kill_each_in_turn(servers, writer):
         victim.kill()
         victim.process.wait()
         killed = time.monotonic()
-        took = wait("round %d: writes after the end of %s" % (number + 1, victim.name),
-                    lambda: (writer.last_begin > killed, writer.errors))
+        took = wait(
+            "round %d: writes after the end of %s" % (number + 1, victim.name),
+            lambda: (writer.last_begin > killed, writer.errors),
+        )
         slowest["writes again"] = max(slowest["writes again"], took)
         # Some servers come back before the others have noticed.
         time.sleep(random.uniform(0, 1))
         victim.start()
-        took = wait("round %d: %s is a member again" % (number + 1, victim.name), lambda: are_members(servers), 60)
+        took = wait(
+            "round %d: %s is a member again" % (number + 1, victim.name),
+            lambda: are_members(servers),
+            60,
+        )
         slowest["member again"] = max(slowest["member again"], took)
-    print("several processes: %d rounds, %d writes; %s" % (
-        ROUNDS, len(writer.acknowledged), ", ".join("%s after at most %.1f s" % pair for pair in slowest.items())))
+    print(
+        "several processes: %d rounds, %d writes; %s"
+        % (
+            ROUNDS,
+            len(writer.acknowledged),
+            ", ".join("%s after at most %.1f s" % pair for pair in slowest.items()),
+        )
+    )
 
 
 def kill_two_at_once(servers):
@@ -217,7 +269,9 @@ def kill_two_at_once(servers):
             answer = survivor.ask("PUT", "/v1/kv/survivor", survivor.name)
             return answer[0] == 200, answer
 
-        slowest = max(slowest, wait("%s accepts a write after the end of the others" % survivor.name, write))
+        slowest = max(
+            slowest, wait("%s accepts a write after the end of the others" % survivor.name, write)
+        )
         wait("all others are back beside %s" % survivor.name, lambda: are_members(servers), 60)
     print("several processes: two of three killed; writes again after at most %.1f s" % slowest)
 
@@ -248,11 +302,17 @@ def leader_ends(servers):
             writer.join()
         later = sorted(answer[1:] for answer in answers if answer[0] > killed[0])
         if later[0][1]:
-            raise Failure("a write was acknowledged %.3f s after the end of the leader" % (later[0][0] - killed[0]))
+            raise Failure(
+                "a write was acknowledged %.3f s after the end of the leader"
+                % (later[0][0] - killed[0])
+            )
         delays.append(later[0][0] - killed[0])
         victim.start()
         wait("the former leader is a member again", lambda: are_members(servers), 60)
-    print("several processes: the leader ended; first errors after %.3f to %.3f s" % (min(delays), max(delays)))
+    print(
+        "several processes: the leader ended; first errors after %.3f to %.3f s"
+        % (min(delays), max(delays))
+    )
 
 
 def cut_off_one(servers):
@@ -268,7 +328,10 @@ def cut_off_one(servers):
     before = times()
     for other in others:
         other.process.send_signal(signal.SIGSTOP)
-    wait("%s notices that it is alone" % alone.name, lambda: (times() > before, "its log says nothing"))
+    wait(
+        "%s notices that it is alone" % alone.name,
+        lambda: (times() > before, "its log says nothing"),
+    )
     for other in others:
         other.process.send_signal(signal.SIGCONT)
     wait("all servers are members again", lambda: are_members(servers), 60)
@@ -278,8 +341,13 @@ def cut_off_one(servers):
     alone.process.wait()
     alone.start()
     wait("%s is a member after its restart" % alone.name, lambda: are_members(servers), 60)
-    wait("%s has all keys" % alone.name, lambda: (
-        len(alone.get("/v1/kv/cut/?keys&stale") or []) == 21, alone.ask("GET", "/v1/kv/cut/?keys&stale")))
+    wait(
+        "%s has all keys" % alone.name,
+        lambda: (
+            len(alone.get("/v1/kv/cut/?keys&stale") or []) == 21,
+            alone.ask("GET", "/v1/kv/cut/?keys&stale"),
+        ),
+    )
     print("several processes: one was cut off")
 
 
@@ -296,8 +364,12 @@ def client_agent(servers):
         views = []
         for server in servers:
             found = server.get("/v1/health/service/web") or []
-            views.append({check["CheckID"]: check["Status"] for entry in found for check in entry["Checks"]})
-        return all(view == {"serfHealth": status, "service:web": "passing"} for view in views), views
+            views.append(
+                {check["CheckID"]: check["Status"] for entry in found for check in entry["Checks"]}
+            )
+        return all(
+            view == {"serfHealth": status, "service:web": "passing"} for view in views
+        ), views
 
     wait("all servers show the service", lambda: web("passing"))
     client.kill()
@@ -305,8 +377,13 @@ def client_agent(servers):
     wait("the dead client agent is critical", lambda: web("critical"), 30)
     client.start()
     wait("the client agent is healthy again", lambda: web("passing"))
-    wait("the client agent still has its service", lambda: (
-        "web" in (client.get("/v1/agent/services") or {}), client.ask("GET", "/v1/agent/services")))
+    wait(
+        "the client agent still has its service",
+        lambda: (
+            "web" in (client.get("/v1/agent/services") or {}),
+            client.ask("GET", "/v1/agent/services"),
+        ),
+    )
     return client
 
 
@@ -315,7 +392,10 @@ def restart_after_load(servers, client):
     servers[0].must("PUT", "/v1/kv/watched", "old")
     index, answers = servers[0].get("/v1/kv/watched")[0]["ModifyIndex"], []
     watcher = threading.Thread(
-        target=lambda: answers.append(servers[1].ask("GET", "/v1/kv/watched?raw&index=%d" % index, timeout=120)))
+        target=lambda: answers.append(
+            servers[1].ask("GET", "/v1/kv/watched?raw&index=%d" % index, timeout=120)
+        )
+    )
     watcher.start()
     for _ in range(1000):
         client.ask("GET", "/v1/kv/watched")
@@ -325,10 +405,17 @@ def restart_after_load(servers, client):
     client.must("PUT", "/v1/kv/watched", "new")
     watcher.join()
     if client.get("/sim/v1/trace?lines=1", port=8400)["recorded"] > 1000:
-        raise Failure("the restarted process has repeated the requests, instead of loading a checkpoint")
+        raise Failure(
+            "the restarted process has repeated the requests, instead of loading a checkpoint"
+        )
     if answers != [(200, "new")]:
-        raise Failure("a blocking query did not last through a restart after many requests: %s" % answers)
-    wait("the traces are equal after a restart after many requests", lambda: same_trace([*servers, client]))
+        raise Failure(
+            "a blocking query did not last through a restart after many requests: %s" % answers
+        )
+    wait(
+        "the traces are equal after a restart after many requests",
+        lambda: same_trace([*servers, client]),
+    )
 
 
 def clock_under_load(servers, client):
@@ -344,7 +431,9 @@ def clock_under_load(servers, client):
     client.must("PUT", "/v1/agent/check/deregister/load")
     client.ask("PUT", "/sim/v1/clock", '{"mode": "paused"}', port=8400)
     with concurrent.futures.ThreadPoolExecutor(8) as pool:
-        answers = set(pool.map(lambda one: one.ask("PUT", "/v1/kv/load", "x"), [*servers, client] * 50))
+        answers = set(
+            pool.map(lambda one: one.ask("PUT", "/v1/kv/load", "x"), [*servers, client] * 50)
+        )
     client.ask("PUT", "/sim/v1/clock", '{"mode": "running"}', port=8400)
     if answers != {(200, "true")}:
         raise Failure("writes failed while the clock was paused: %s" % answers)
@@ -352,16 +441,20 @@ def clock_under_load(servers, client):
 
 def jump_while_frozen(servers, client):
     """A process that learns of a jump and of later events at once advances its clock only once."""
+
     def clock(process):
         now = process.get("/sim/v1/clock", port=8400)["now"]
         return calendar.timegm(time.strptime(now[:19], "%Y-%m-%dT%H:%M:%S")) - time.time()
+
     client.process.send_signal(signal.SIGSTOP)
     servers[0].ask("POST", "/sim/v1/clock/advance", '{"by": "20s"}', port=8400)
     servers[0].must("PUT", "/v1/kv/load", "x")
     client.process.send_signal(signal.SIGCONT)
     client.must("PUT", "/v1/kv/load", "x")
     if abs(clock(client) - clock(servers[0])) > 10:
-        raise Failure("the clocks differ after a jump: %s" % [clock(one) for one in (*servers, client)])
+        raise Failure(
+            "the clocks differ after a jump: %s" % [clock(one) for one in (*servers, client)]
+        )
 
 
 def kill_all(servers, client, writer):
@@ -376,8 +469,10 @@ def kill_all(servers, client, writer):
         time.sleep(0.3)
     wait("the cluster is back after the end of all processes", lambda: are_members(servers), 30)
     check_numbers(servers, writer.acknowledged)
-    wait("the service is back after the end of all processes", lambda: (
-        all(server.get("/v1/catalog/service/web") for server in servers), "no service"))
+    wait(
+        "the service is back after the end of all processes",
+        lambda: (all(server.get("/v1/catalog/service/web") for server in servers), "no service"),
+    )
 
 
 def reset(servers):
@@ -441,7 +536,9 @@ def joined_by_hand():
 
 def each_elected_itself():
     """Two servers that have each elected themselves see each other after a join, and both keep their data."""
-    servers = [Process("own-%d" % n, n, "-server", "-bootstrap-expect=1", joins=False) for n in (9, 10)]
+    servers = [
+        Process("own-%d" % n, n, "-server", "-bootstrap-expect=1", joins=False) for n in (9, 10)
+    ]
     for server in servers:
         server.must("PUT", "/v1/kv/" + server.name, "x")
     servers[0].must("PUT", "/v1/agent/join/" + servers[1].address)
@@ -508,11 +605,18 @@ def upgrade():
 
     def lead(server):
         wait("all servers are members", lambda: are_members(servers), 60)
-        transfer = "/v1/operator/raft/transfer-leader?id=" + server.get("/v1/agent/self")["Config"]["NodeID"]
+        transfer = (
+            "/v1/operator/raft/transfer-leader?id="
+            + server.get("/v1/agent/self")["Config"]["NodeID"]
+        )
 
         def leads():
             leader = server.get("/v1/status/leader") or ""
-            return (True, "") if leader.startswith(server.address + ":") else (False, server.ask("POST", transfer))
+            return (
+                (True, "")
+                if leader.startswith(server.address + ":")
+                else (False, server.ask("POST", transfer))
+            )
 
         wait("%s leads" % server.name, leads)
 
@@ -535,7 +639,10 @@ def upgrade():
     lead(first)
     gaps.append(longest_gap([second, third], leave))
     start_as_new(first)
-    facts = "writes paused for %.1f s with a frozen follower, and for %.1f s when the leader left" % tuple(gaps)
+    facts = (
+        "writes paused for %.1f s with a frozen follower, and for %.1f s when the leader left"
+        % tuple(gaps)
+    )
     if max(gaps) > 6:
         raise Failure(facts)
     print("several processes: " + facts)
@@ -544,7 +651,10 @@ def upgrade():
     second.must("PUT", "/v1/kv/polled", "x")
     path = "/v1/kv/polled?raw&index=%d" % second.get("/v1/kv/polled")[0]["ModifyIndex"]
     answers = []
-    polls = [threading.Thread(target=lambda s=server: answers.append(s.ask("GET", path))) for server in (first, third)]
+    polls = [
+        threading.Thread(target=lambda s=server: answers.append(s.ask("GET", path)))
+        for server in (first, third)
+    ]
     for poll in polls:
         poll.start()
     time.sleep(2)
@@ -553,7 +663,9 @@ def upgrade():
     for poll in polls:
         poll.join()
     if (200, "x") not in answers:
-        raise Failure("blocking queries did not return unchanged at the leader's SIGTERM: %s" % answers)
+        raise Failure(
+            "blocking queries did not return unchanged at the leader's SIGTERM: %s" % answers
+        )
     second.process.wait()
     start_as_new(second)
     wait("all servers are members", lambda: are_members(servers), 60)
@@ -564,15 +676,19 @@ def upgrade():
 
 def rollback(name, born, status):
     """A single server goes to 1.22, then to 1.16. Its key has this status then."""
-    server = Process(name, 11, "-server", "-bootstrap-expect=1", "-sim-consul-version=" + born, joins=False)
+    server = Process(
+        name, 11, "-server", "-bootstrap-expect=1", "-sim-consul-version=" + born, joins=False
+    )
     server.must("PUT", "/v1/kv/a", "x")
     for release, wanted in (("1.22", 200), ("1.16", status)):
         server.kill()
         server.process.wait()
         server.command[-1] = "-sim-consul-version=" + release
         server.start()
-        wait("%s answers %d with %s" % (name, wanted, release), lambda: (
-            server.ask("GET", "/v1/kv/a")[0] == wanted, server.ask("GET", "/v1/kv/a")))
+        wait(
+            "%s answers %d with %s" % (name, wanted, release),
+            lambda: (server.ask("GET", "/v1/kv/a")[0] == wanted, server.ask("GET", "/v1/kv/a")),
+        )
     server.kill()
     server.process.wait()
 
@@ -583,7 +699,10 @@ def cluster_states():
         if process.is_killed or process.process.poll() is not None:
             continue
         cluster = process.get("/sim/v1/cluster", port=8400) or {"now": "no answer", "agents": []}
-        agents = ["%s %s %s" % (agent["node"], agent["process"], agent.get("raft")) for agent in cluster["agents"]]
+        agents = [
+            "%s %s %s" % (agent["node"], agent["process"], agent.get("raft"))
+            for agent in cluster["agents"]
+        ]
         yield "\n  ".join(["%s at %s" % (process.name, cluster["now"]), *agents])
 
 
@@ -609,7 +728,10 @@ def run():
     jump_while_frozen(servers, client)
     count = len(writer.acknowledged)
     writer = Writer(servers, writer.acknowledged)
-    wait("writes before the end of all processes", lambda: (len(writer.acknowledged) > count + 50, writer.errors))
+    wait(
+        "writes before the end of all processes",
+        lambda: (len(writer.acknowledged) > count + 50, writer.errors),
+    )
     kill_all(servers, client, writer)
     wait("the traces of all servers are equal at the end", lambda: same_trace([*servers, client]))
     key = base64.b64encode(bytes(32)).decode()
@@ -625,7 +747,10 @@ signal.signal(signal.SIGTERM, lambda *_: sys.exit("several processes: stopped fr
 try:
     run()
 except Failure as failure:
-    sys.exit("several processes: %s\n%s\nLogs and data: %s" % (failure, "\n".join(cluster_states()), FOLDER))
+    sys.exit(
+        "several processes: %s\n%s\nLogs and data: %s"
+        % (failure, "\n".join(cluster_states()), FOLDER)
+    )
 finally:
     for process in Process.all:
         process.process.kill()

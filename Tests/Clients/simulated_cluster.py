@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
 """Starts three servers in one process; what it needs of them the other clients here share."""
+
 import json
 import os
 import socket
@@ -19,10 +20,29 @@ class Cluster:
         ready = os.path.join(self.folder.name, "ready.json")
         self.log = open(os.path.join(self.folder.name, "log"), "wb")
         self.process = subprocess.Popen(
-            [binary, "agent", "-server", "-bind", "127.0.0.1", "-data-dir", os.path.join(self.folder.name, "data"),
-             "-http-port", "0", "-dns-port", "-1", "-hcl", "performance { raft_multiplier = 1 }",
-             "-sim-servers", "3", "-sim-ready-file", ready, *flags],
-            stdout=self.log, stderr=subprocess.STDOUT)
+            [
+                binary,
+                "agent",
+                "-server",
+                "-bind",
+                "127.0.0.1",
+                "-data-dir",
+                os.path.join(self.folder.name, "data"),
+                "-http-port",
+                "0",
+                "-dns-port",
+                "-1",
+                "-hcl",
+                "performance { raft_multiplier = 1 }",
+                "-sim-servers",
+                "3",
+                "-sim-ready-file",
+                ready,
+                *flags,
+            ],
+            stdout=self.log,
+            stderr=subprocess.STDOUT,
+        )
         until = time.monotonic() + 30
         while not os.path.exists(ready) or os.path.getsize(ready) == 0:
             if self.process.poll() is not None or time.monotonic() > until:
@@ -37,7 +57,10 @@ class Cluster:
     def sim(self, *arguments):
         """A `fake-consul sim` command."""
         done = subprocess.run(
-            [self.binary, "sim", *arguments, "-sim-addr", self.sim_addr], capture_output=True, text=True)
+            [self.binary, "sim", *arguments, "-sim-addr", self.sim_addr],
+            capture_output=True,
+            text=True,
+        )
         if done.returncode != 0:
             raise SystemExit("sim %s: %s%s" % (" ".join(arguments), done.stdout, done.stderr))
         return done.stdout

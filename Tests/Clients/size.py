@@ -6,6 +6,7 @@ usage: size.py BINARY
 Counts the events and the memory of a new cluster with 2,000 client agents, and of one with 8,000. Ends with status 1 if the larger
 one has much more than four times as much.
 """
+
 import re
 import sys
 
@@ -13,7 +14,9 @@ from simulated_cluster import Cluster
 
 
 def cost(clients):
-    with Cluster(sys.argv[1], "-sim-paused", "-sim-seed", "1", "-sim-clients", str(clients)) as cluster:
+    with Cluster(
+        sys.argv[1], "-sim-paused", "-sim-seed", "1", "-sim-clients", str(clients)
+    ) as cluster:
         events = int(re.search(r"of (\d+) lines", cluster.sim("trace")).group(1))
         status = open("/proc/%d/status" % cluster.process.pid).read()
         return events, int(re.search(r"VmRSS:\s+(\d+)", status).group(1))
@@ -22,6 +25,9 @@ def cost(clients):
 empty, small, large = cost(1), cost(2_000), cost(8_000)
 for what, alone, few, many in zip(("events", "KB of memory"), empty, small, large):
     growth = (many - alone) / (few - alone)
-    print("size: %d %s with 2,000 agents, %d with 8,000: %.2f times as many" % (few, what, many, growth))
+    print(
+        "size: %d %s with 2,000 agents, %d with 8,000: %.2f times as many"
+        % (few, what, many, growth)
+    )
     if growth > 4.4:
         sys.exit("size: the %s grow faster than the number of agents" % what)

@@ -3,6 +3,7 @@
 
 usage: twins.py BINARY TRAEFIK    Needs HAProxy.
 """
+
 import json
 import os
 import subprocess
@@ -38,19 +39,32 @@ def findings(report):
     """Returns for each situation and rule the verdict and the measured number."""
     with open(report) as file:
         situations = json.load(file)["situations"]
-    return {(one["name"], finding["rule"]): (finding["verdict"], finding["value"])
-            for one in situations for finding in one["findings"]
-            # The real clients are not asked for theirs.
-            if finding["rule"] != "forgets its state"}
+    return {
+        (one["name"], finding["rule"]): (finding["verdict"], finding["value"])
+        for one in situations
+        for finding in one["findings"]
+        # The real clients are not asked for theirs.
+        if finding["rule"] != "forgets its state"
+    }
 
 
 def compare(name, real, twin):
     assert real.keys() == twin.keys(), "%s: %s" % (name, sorted(real.keys() ^ twin.keys()))
     for key, (verdict, value) in real.items():
-        assert verdict == twin[key][0], "%s: %s is %s, and %s for its twin" % (name, key, verdict, twin[key])
+        assert verdict == twin[key][0], "%s: %s is %s, and %s for its twin" % (
+            name,
+            key,
+            verdict,
+            twin[key],
+        )
         if key[1] in ("asks too often", "no back-off"):
             # HAProxy asks more the more instances there are.
-            assert 0.4 < value / twin[key][1] < 2.5, "%s: %s is %s, and %s for its twin" % (name, key, value, twin[key])
+            assert 0.4 < value / twin[key][1] < 2.5, "%s: %s is %s, and %s for its twin" % (
+                name,
+                key,
+                value,
+                twin[key],
+            )
     print("twins: %s and its twin agree in %d findings" % (name, len(real)))
 
 
@@ -58,9 +72,15 @@ with tempfile.TemporaryDirectory() as folder:
     config = os.path.join(folder, "haproxy.cfg")
     with open(config, "w") as file:
         file.write(HAPROXY)
-    traefik = " ".join([
-        "exec", TRAEFIK, "--providers.consulcatalog", "--providers.consulcatalog.endpoint.address=$CONSUL_HTTP_ADDR",
-        "--entrypoints.web.address=:$EXAM_PORT"])
+    traefik = " ".join(
+        [
+            "exec",
+            TRAEFIK,
+            "--providers.consulcatalog",
+            "--providers.consulcatalog.endpoint.address=$CONSUL_HTTP_ADDR",
+            "--entrypoints.web.address=:$EXAM_PORT",
+        ]
+    )
     exams = {
         "traefik": hold("traefik", folder, "--", "sh", "-c", traefik),
         "haproxy": hold("haproxy", folder, "--", "haproxy", "-db", "-f", config),

@@ -6,6 +6,7 @@ With leave_on_terminate = false, Vault stays active. Both were measured with a r
 
 Usage: vault.py BINARY VAULT
 """
+
 import contextlib
 import json
 import pathlib
@@ -27,19 +28,33 @@ class Vault:
         self.url = f"http://127.0.0.1:{port}"
         settings = {
             "storage": {"consul": {"address": consul, "path": "vault/"}},
-            "listener": {"tcp": {
-                "address": f"127.0.0.1:{port}", "cluster_address": f"127.0.0.1:{cluster_port}", "tls_disable": True}},
-            "api_addr": self.url, "cluster_addr": f"https://127.0.0.1:{cluster_port}", "disable_mlock": True}
+            "listener": {
+                "tcp": {
+                    "address": f"127.0.0.1:{port}",
+                    "cluster_address": f"127.0.0.1:{cluster_port}",
+                    "tls_disable": True,
+                }
+            },
+            "api_addr": self.url,
+            "cluster_addr": f"https://127.0.0.1:{cluster_port}",
+            "disable_mlock": True,
+        }
         file = folder / f"{agent}.json"
         file.write_text(json.dumps(settings))
         self.log = folder / f"{agent}.log"
         with open(self.log, "w") as log:
             self.process = subprocess.Popen(
-                [program, "server", f"-config={file}"], env={"HOME": str(folder)}, stdout=log, stderr=subprocess.STDOUT)
+                [program, "server", f"-config={file}"],
+                env={"HOME": str(folder)},
+                stdout=log,
+                stderr=subprocess.STDOUT,
+            )
 
     def request(self, method, path, body=None, token=""):
         data = None if body is None else json.dumps(body).encode()
-        request = urllib.request.Request(f"{self.url}/v1/{path}", data, {"X-Vault-Token": token}, method=method)
+        request = urllib.request.Request(
+            f"{self.url}/v1/{path}", data, {"X-Vault-Token": token}, method=method
+        )
         with urllib.request.urlopen(request, timeout=60) as response:
             return json.loads(response.read() or "{}")
 
@@ -92,7 +107,11 @@ def lock_session(cluster):
 
 def expect_service(vault, token):
     """Checks that a Vault has the old secret, and can store a new one."""
-    wait_for("Vault stores a secret", 30, lambda: vault.request("PUT", "secret/size", {"value": "9"}, token) == {})
+    wait_for(
+        "Vault stores a secret",
+        30,
+        lambda: vault.request("PUT", "secret/size", {"value": "9"}, token) == {},
+    )
     assert vault.request("GET", "secret/color", token=token)["data"] == {"value": "blue"}
 
 
@@ -101,9 +120,15 @@ def fail_over(binary, program):
         session = lock_session(cluster)
         start = time.monotonic()
         cluster.sim("restart", "c1", "-graceful", "-json")
-        wait_for("the active Vault steps down", 30, lambda: not any(vault.is_active() for vault in vaults))
+        wait_for(
+            "the active Vault steps down",
+            30,
+            lambda: not any(vault.is_active() for vault in vaults),
+        )
         # Either Vault can get the lock.
-        active = wait_for("a Vault is active again", 60, lambda: next(filter(Vault.is_active, vaults), None))
+        active = wait_for(
+            "a Vault is active again", 60, lambda: next(filter(Vault.is_active, vaults), None)
+        )
         gap = time.monotonic() - start
         assert gap >= LOCK_DELAY, f"a Vault was active after {gap:.1f} s, within the lock-delay"
         assert lock_session(cluster) not in [None, session]
@@ -112,7 +137,11 @@ def fail_over(binary, program):
 
 
 def stay_active(binary, program):
-    with two_vaults(binary, program, "-hcl", "leave_on_terminate = false") as (cluster, vaults, token):
+    with two_vaults(binary, program, "-hcl", "leave_on_terminate = false") as (
+        cluster,
+        vaults,
+        token,
+    ):
         session = lock_session(cluster)
         cluster.sim("restart", "c1", "-graceful")
         for _ in range(10):

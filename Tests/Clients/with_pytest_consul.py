@@ -3,6 +3,7 @@
 
 Usage: python -m pytest --consul-binary BINARY with_pytest_consul.py
 """
+
 import consul as client
 
 

@@ -7,6 +7,7 @@
 Each FILE has a case without answers: `name`, `area`, `about`, `config` and `steps` (README.md). The
 script runs the steps, and writes the answers into the file. What differs from run to run becomes a token.
 """
+
 import argparse
 import json
 import subprocess
@@ -17,7 +18,9 @@ parser = argparse.ArgumentParser()
 parser.add_argument("--binary", required=True, help="a real Consul")
 parser.add_argument("files", nargs="+")
 options = parser.parse_args()
-version = json.loads(subprocess.check_output([options.binary, "version", "-format=json"]))["Version"]
+version = json.loads(subprocess.check_output([options.binary, "version", "-format=json"]))[
+    "Version"
+]
 
 for path in options.files:
     with open(path, encoding="utf-8") as file:

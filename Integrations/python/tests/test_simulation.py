@@ -64,14 +64,18 @@ def test_instances_answer_and_count_calls_after_their_death(consul_cluster):
         assert (dead.process, dead.calls) == ("dead", 1)
         assert dead.note.startswith("1 call after its death")
     consul_cluster.faults.scale("web", 3)
-    consul_cluster.wait_until(lambda: all(one.process == "running" for one in consul_cluster.instances.values()))
+    consul_cluster.wait_until(
+        lambda: all(one.process == "running" for one in consul_cluster.instances.values())
+    )
     assert list(consul_cluster.instances) == ["web-1", "web-2", "db-1", "web-3"]
 
 
 @pytest.mark.fake_consul(servers=1, clients=1)
 def test_a_graceful_restart_leaves_first_and_then_stays_down(consul):
     def process():
-        return next(agent["process"] for agent in consul.cluster()["agents"] if agent["name"] == "c1")
+        return next(
+            agent["process"] for agent in consul.cluster()["agents"] if agent["name"] == "c1"
+        )
 
     consul.clock.pause()
     consul.faults.restart("c1", graceful=True, down="5s")
@@ -180,7 +184,9 @@ def test_a_wait_says_what_is_in_its_way(consul):
 
 
 def test_rules_break_what_clients_see(consul):
-    with consul.wire.add(actions.delay("1ms"), actions.answer(500, "boom"), path="/v1/kv/*", count=1) as rule:
+    with consul.wire.add(
+        actions.delay("1ms"), actions.answer(500, "boom"), path="/v1/kv/*", count=1
+    ) as rule:
         assert ask(consul, "GET", "/v1/kv/color") == 500
         assert ask(consul, "GET", "/v1/kv/color") == 404
         assert rule.acted() == 1
@@ -198,7 +204,11 @@ ACTIONS = [
 def arguments(function) -> "dict[str, str]":
     """A value for each named parameter."""
     parameters = inspect.signature(function).parameters.values()
-    return {parameter.name: "1s" for parameter in parameters if parameter.kind is not parameter.VAR_POSITIONAL}
+    return {
+        parameter.name: "1s"
+        for parameter in parameters
+        if parameter.kind is not parameter.VAR_POSITIONAL
+    }
 
 
 def test_faults_and_actions_are_those_that_the_simulation_describes(consul):
@@ -260,7 +270,9 @@ def test_the_journal_judges_clients(consul):
     for _ in range(3):
         ask(consul, "GET", "/v1/kv/color?raw")
     consul.journal.verify(exactly=3, path="/v1/kv/*", status=404)
-    with pytest.raises(AssertionError, match=r"(?s)3 requests.*GET /v1/kv/color\?raw at .*: 404 in"):
+    with pytest.raises(
+        AssertionError, match=r"(?s)3 requests.*GET /v1/kv/color\?raw at .*: 404 in"
+    ):
         consul.journal.verify(at_most=1, path="/v1/kv/*")
     [last] = consul.journal.requests(limit=1)
     assert (last.method, last.query, last.status) == ("GET", "raw", 404)

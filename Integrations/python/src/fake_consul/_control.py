@@ -21,8 +21,12 @@ class Control:
         self._address = address
         self._explain = explain
 
-    def call(self, method: str, path: str, body: Json | None = None, *, query: Json | None = None) -> Any:
-        status, text = self._send(method, path + ("?" + urlencode(_given(query)) if query else ""), body)
+    def call(
+        self, method: str, path: str, body: Json | None = None, *, query: Json | None = None
+    ) -> Any:
+        status, text = self._send(
+            method, path + ("?" + urlencode(_given(query)) if query else ""), body
+        )
         if status != 200:
             raise FakeConsulError(text.strip())
         return json.loads(text)
@@ -38,7 +42,9 @@ class Control:
             text = None if body is None else json.dumps(_given(body))
             status, answer = request(self._address, method, "/sim/v1" + target, text)
         except OSError as error:
-            raise FakeConsulError(f"The simulation does not answer ({error}). {self._explain()}") from None
+            raise FakeConsulError(
+                f"The simulation does not answer ({error}). {self._explain()}"
+            ) from None
         return status, answer.decode()
 
 

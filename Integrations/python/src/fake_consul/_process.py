@@ -36,15 +36,29 @@ class Process:
         self._log = tempfile.TemporaryFile()
         with tempfile.TemporaryDirectory() as folder:
             ready = Path(folder) / "ready.json"
-            command = [find_binary(), "run", "-sim-ready-file", str(ready), *options, "--", *_COMMAND]
+            command = [
+                find_binary(),
+                "run",
+                "-sim-ready-file",
+                str(ready),
+                *options,
+                "--",
+                *_COMMAND,
+            ]
             # In a session of its own, so that Ctrl-C ends the tests first and lets their fixtures clean up.
             self._process = subprocess.Popen(
-                command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=self._log, start_new_session=True
+                command,
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+                stderr=self._log,
+                start_new_session=True,
             )
             assert self._process.stdout is not None
             if not select.select([self._process.stdout], [], [], START_TIMEOUT)[0]:
                 self.stop()
-                raise FakeConsulError(f"The simulation has no leader after {START_TIMEOUT} s. {self.log_tail()}")
+                raise FakeConsulError(
+                    f"The simulation has no leader after {START_TIMEOUT} s. {self.log_tail()}"
+                )
             self.environment = {}
             for line in self._process.stdout:
                 if line == b"\n":

@@ -34,4 +34,6 @@ def parse_time(text: str) -> datetime:
     """Reads RFC 3339 in UTC. Nanoseconds are cut to microseconds, the finest that `datetime` has."""
     whole, _, fraction = text.rstrip("Z").partition(".")
     microseconds = int(fraction[:6].ljust(6, "0"))
-    return datetime.strptime(whole, "%Y-%m-%dT%H:%M:%S").replace(microsecond=microseconds, tzinfo=timezone.utc)
+    return datetime.strptime(whole, "%Y-%m-%dT%H:%M:%S").replace(
+        microsecond=microseconds, tzinfo=timezone.utc
+    )

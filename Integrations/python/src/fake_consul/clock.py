@@ -37,7 +37,9 @@ class Clock:
         """Lets the clock run, `rate` times as fast as real time."""
         self._set(mode="running", rate=rate)
 
-    def advance(self, by: Duration, heartbeats: Heartbeats = "lapse", dead: Sequence[str] = ()) -> datetime:
+    def advance(
+        self, by: Duration, heartbeats: Heartbeats = "lapse", dead: Sequence[str] = ()
+    ) -> datetime:
         """Moves the clock forward. Everything that is due in between happens, in order. Returns the new time.
 
         Clients live in real time, so their sessions and TTL checks expire during the jump. `heartbeats="keep"` renews

@@ -33,7 +33,13 @@ class ExamReport:
         return self.text
 
 
-def exam(command: Sequence[str], *, only: Sequence[str] = (), state: str = "", options: Sequence[str] = ()) -> ExamReport:
+def exam(
+    command: Sequence[str],
+    *,
+    only: Sequence[str] = (),
+    state: str = "",
+    options: Sequence[str] = (),
+) -> ExamReport:
     """Starts a program in about twenty situations, each with a simulated Consul of its own. Takes one to three minutes.
 
     The program finds Consul through `CONSUL_HTTP_ADDR`. `only` names situations or scenario files. `state` is a shell
@@ -46,7 +52,9 @@ def exam(command: Sequence[str], *, only: Sequence[str] = (), state: str = "", o
             flags += ["-only", ",".join(only)]
         if state:
             flags += ["-state", state]
-        run = subprocess.run([find_binary(), "exam", *flags, "--", *command], capture_output=True, text=True)
+        run = subprocess.run(
+            [find_binary(), "exam", *flags, "--", *command], capture_output=True, text=True
+        )
         if not os.path.exists(report):
             raise FakeConsulError(run.stderr.strip())
         with open(report, encoding="utf-8") as file:

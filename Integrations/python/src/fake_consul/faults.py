@@ -91,11 +91,15 @@ class Faults:
 
         Agents in none of the groups form a group of their own.
         """
-        return self._inject("partition", groups=[_group(group) for group in groups], lifetime=lifetime)
+        return self._inject(
+            "partition", groups=[_group(group) for group in groups], lifetime=lifetime
+        )
 
     def cut(self, *, sender: Group, receiver: Group, lifetime: Duration | None = None) -> Fault:
         """Loses all messages in one direction."""
-        return self._inject("partition", **{"from": _group(sender)}, to=_group(receiver), lifetime=lifetime)
+        return self._inject(
+            "partition", **{"from": _group(sender)}, to=_group(receiver), lifetime=lifetime
+        )
 
     def slow(
         self,
@@ -116,7 +120,14 @@ class Faults:
             lifetime=lifetime,
         )
 
-    def lose(self, selector: str, ratio: float, *, to: str | None = None, lifetime: Duration | None = None) -> Fault:
+    def lose(
+        self,
+        selector: str,
+        ratio: float,
+        *,
+        to: str | None = None,
+        lifetime: Duration | None = None,
+    ) -> Fault:
         """Loses some of the messages on the agents' links: a `ratio` of 0.1 loses one in ten."""
         return self._inject("lose", selector=selector, ratio=ratio, to=to, lifetime=lifetime)
 
@@ -129,7 +140,9 @@ class Faults:
         lifetime: Duration | None = None,
     ) -> Fault:
         """Keeps servers behind the leader, by a time or by a number of log entries."""
-        return self._inject("lag", selector=selector, time=duration_text(time), entries=entries, lifetime=lifetime)
+        return self._inject(
+            "lag", selector=selector, time=duration_text(time), entries=entries, lifetime=lifetime
+        )
 
     def transfer_leadership(self, to: str | None = None) -> Fault:
         """Hands leadership to another server."""
@@ -148,15 +161,25 @@ class Faults:
         lifetime: Duration | None = None,
     ) -> Fault:
         """Sets machines' clocks wrong: ahead by `offset`, or running `rate` times as fast."""
-        return self._inject("skew_clock", selector=selector, offset=duration_text(offset), rate=rate, lifetime=lifetime)
+        return self._inject(
+            "skew_clock",
+            selector=selector,
+            offset=duration_text(offset),
+            rate=rate,
+            lifetime=lifetime,
+        )
 
     def fill_disk(self, selector: str, *, lifetime: Duration | None = None) -> Fault:
         """Fills the disks of servers, so that they can write no log entry."""
         return self._inject("fill_disk", selector=selector, lifetime=lifetime)
 
-    def slow_disk(self, selector: str, *, latency: Duration, lifetime: Duration | None = None) -> Fault:
+    def slow_disk(
+        self, selector: str, *, latency: Duration, lifetime: Duration | None = None
+    ) -> Fault:
         """Makes each write to the disks of servers take this long."""
-        return self._inject("slow_disk", selector=selector, latency=duration_text(latency), lifetime=lifetime)
+        return self._inject(
+            "slow_disk", selector=selector, latency=duration_text(latency), lifetime=lifetime
+        )
 
     def gray(
         self,
@@ -170,7 +193,9 @@ class Faults:
 
         A stall of `"forever"` never answers.
         """
-        return self._inject("gray", selector=selector, error=error, stall=duration_text(stall), lifetime=lifetime)
+        return self._inject(
+            "gray", selector=selector, error=error, stall=duration_text(stall), lifetime=lifetime
+        )
 
     def dns(self, selector: str, answers: str, *, lifetime: Duration | None = None) -> Fault:
         """Breaks the DNS interface. `answers` is `servfail`, `nxdomain`, `empty`, `truncated` or `silence`."""
@@ -195,7 +220,14 @@ class Faults:
         `waits=False`, the next agent stops although the one before has no vote yet. Each agent is away for the time
         `down`: by default 20 s if several servers are upgraded, otherwise 1 s.
         """
-        return self._inject("upgrade", selector=selector, to=to, waits=waits, down=duration_text(down), lifetime=lifetime)
+        return self._inject(
+            "upgrade",
+            selector=selector,
+            to=to,
+            waits=waits,
+            down=duration_text(down),
+            lifetime=lifetime,
+        )
 
     def deploy(
         self,

@@ -112,7 +112,11 @@ class Journal:
         """
         match = {"method": method, "path": path, "query": query, "agent": agent, "status": status}
         check = {
-            "match": {name: value for name, value in {**match, "since": time_text(since)}.items() if value is not None},
+            "match": {
+                name: value
+                for name, value in {**match, "since": time_text(since)}.items()
+                if value is not None
+            },
             "exactly": exactly,
             "at_least": at_least,
             "at_most": at_most,
@@ -121,7 +125,9 @@ class Journal:
         }
         verdict = self._control.call("POST", "/journal/verify", check)
         if not verdict["holds"]:
-            raise AssertionError("\n  ".join([verdict["reason"], *(str(_request(e)) for e in verdict["breaking"])]))
+            raise AssertionError(
+                "\n  ".join([verdict["reason"], *(str(_request(e)) for e in verdict["breaking"])])
+            )
 
     def clear(self) -> None:
         """Forgets all requests so far."""

@@ -20,7 +20,9 @@ class KV(MutableMapping[str, bytes]):
     assert consul.kv["config/color"] == b"blue"
     """
 
-    def __init__(self, ask_leader: Callable[[str, str, str | bytes | None], tuple[int, bytes]]) -> None:
+    def __init__(
+        self, ask_leader: Callable[[str, str, str | bytes | None], tuple[int, bytes]]
+    ) -> None:
         self._ask_leader = ask_leader
 
     def __getitem__(self, key: str) -> bytes:
@@ -47,8 +49,12 @@ class KV(MutableMapping[str, bytes]):
     def __repr__(self) -> str:
         return repr(dict(self))
 
-    def _call(self, method: str, target: str, value: str | bytes | None = None) -> tuple[int, bytes]:
+    def _call(
+        self, method: str, target: str, value: str | bytes | None = None
+    ) -> tuple[int, bytes]:
         status, answer = self._ask_leader(method, "/v1/kv/" + target, value)
         if status not in (200, 404):
-            raise FakeConsulError(f"{method} /v1/kv/{target}: {status} {answer.decode(errors='replace')}")
+            raise FakeConsulError(
+                f"{method} /v1/kv/{target}: {status} {answer.decode(errors='replace')}"
+            )
         return status, answer

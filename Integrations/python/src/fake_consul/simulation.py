@@ -151,7 +151,9 @@ class FakeConsul:
     def instances(self) -> dict[str, Instance]:
         """The service instances by name, as they are now."""
         found: list[dict[str, Any]] = self._control.call("GET", "/instances")
-        return {one["name"]: Instance(**{**one, "since": parse_time(one["since"])}) for one in found}
+        return {
+            one["name"]: Instance(**{**one, "since": parse_time(one["since"])}) for one in found
+        }
 
     def cluster(self) -> dict[str, Any]:
         """The state of the agents, as `/sim/v1/cluster` returns it. More than 60 are partly in `groups`."""
@@ -163,7 +165,11 @@ class FakeConsul:
         end = time.monotonic() + timeout
         while not condition():
             if time.monotonic() > end:
-                hint = " The clock is paused." if self._control.call("GET", "/clock")["mode"] == "paused" else ""
+                hint = (
+                    " The clock is paused."
+                    if self._control.call("GET", "/clock")["mode"] == "paused"
+                    else ""
+                )
                 raise TimeoutError(f"The condition did not hold within {timeout} s.{hint}")
             time.sleep(0.02)
 
@@ -181,17 +187,36 @@ class FakeConsul:
 
     def failures(self) -> dict[str, str]:
         """The names that `fail` takes, with what a client sees."""
-        return {failure["name"]: failure["summary"] for failure in self._control.call("GET", "/failures")}
+        return {
+            failure["name"]: failure["summary"]
+            for failure in self._control.call("GET", "/failures")
+        }
 
     def register(
-        self, name: str, *, port: int = 0, address: str = "", tags: Sequence[str] = (), status: str = "passing"
+        self,
+        name: str,
+        *,
+        port: int = 0,
+        address: str = "",
+        tags: Sequence[str] = (),
+        status: str = "passing",
     ) -> None:
         """Registers a service whose check is `passing`, `warning` or `critical`. Call it again to change that."""
         check = {"TTL": "87600h", "Status": status}
-        service = {"Name": name, "Port": port, "Address": address, "Tags": list(tags), "Check": check}
-        code, answer = self._ask(self.address, "PUT", "/v1/agent/service/register", json.dumps(service))
+        service = {
+            "Name": name,
+            "Port": port,
+            "Address": address,
+            "Tags": list(tags),
+            "Check": check,
+        }
+        code, answer = self._ask(
+            self.address, "PUT", "/v1/agent/service/register", json.dumps(service)
+        )
         if code != 200:
-            raise FakeConsulError(f"{name} was not registered: {code} {answer.decode(errors='replace')}")
+            raise FakeConsulError(
+                f"{name} was not registered: {code} {answer.decode(errors='replace')}"
+            )
 
     def reset(self) -> None:
         """Begins again with the same seed: no data, no faults, no rules, and a running clock."""
@@ -211,7 +236,11 @@ class FakeConsul:
     def _leader(self) -> dict[str, Any] | None:
         agents: list[dict[str, Any]] = self.cluster()["agents"]
         datacenter = agents[0]["datacenter"]
-        leaders = (a for a in agents if a["leader"] and a["process"] == "running" and a["datacenter"] == datacenter)
+        leaders = (
+            a
+            for a in agents
+            if a["leader"] and a["process"] == "running" and a["datacenter"] == datacenter
+        )
         return next(leaders, None)
 
     def _ask_leader(self, method: str, target: str, body: str | bytes | None) -> tuple[int, bytes]:
@@ -220,8 +249,12 @@ class FakeConsul:
             raise FakeConsulError("There is no leader to ask. Wait for one with wait_for_leader().")
         return self._ask(leader["http"], method, target, body)
 
-    def _ask(self, address: str, method: str, target: str, body: str | bytes | None) -> tuple[int, bytes]:
-        return request(address, method, target, body, token=self.environment.get("CONSUL_HTTP_TOKEN", ""))
+    def _ask(
+        self, address: str, method: str, target: str, body: str | bytes | None
+    ) -> tuple[int, bytes]:
+        return request(
+            address, method, target, body, token=self.environment.get("CONSUL_HTTP_TOKEN", "")
+        )
 
 
 def start(
@@ -251,12 +284,18 @@ def start(
     - `options`: of `fake-consul agent`, for instance `["-hcl", "acl { enabled = true }"]`.
     """
     if datacenters is not None:
-        shape = ["-sim-datacenters", ",".join(f"{name}={size}" for name, size in datacenters.items())]
+        shape = [
+            "-sim-datacenters",
+            ",".join(f"{name}={size}" for name, size in datacenters.items()),
+        ]
     else:
         clients = int(servers > 1) if clients is None else clients
         shape = ["-sim-servers", str(servers), "-sim-clients", str(clients)]
     if instances:
-        shape += ["-sim-instances", ",".join(f"{service}={count}" for service, count in instances.items())]
+        shape += [
+            "-sim-instances",
+            ",".join(f"{service}={count}" for service, count in instances.items()),
+        ]
     if consul_version is not None:
         shape += ["-sim-consul-version", consul_version]
     if paused:

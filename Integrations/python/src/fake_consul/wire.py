@@ -60,7 +60,14 @@ class Wire:
         after its `lifetime`. If it replaces Consul's answer, the request has no effect unless `carried_out` is true.
         It applies to new requests, and with `also_waiting` also to those that already wait, such as blocking queries.
         """
-        match = {"method": method, "path": path, "query": query, "agent": agent, "client": client, "token": token}
+        match = {
+            "method": method,
+            "path": path,
+            "query": query,
+            "agent": agent,
+            "client": client,
+            "token": token,
+        }
         rule = {
             "match": {name: value for name, value in match.items() if value is not None},
             "actions": [{action.name: action.settings} for action in what],

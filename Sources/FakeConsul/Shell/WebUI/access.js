@@ -4,7 +4,7 @@ import { addForm, ask, button, field, put, putLines } from "./parts.js";
 const links = (view, kind, namesOf) => (item, cell) => {
   for (const name of namesOf(item)) view.link(add(cell, "div"), name, kind, name);
 };
-const namesIn = field => item => (item[field] ?? []).map(one => one.Name);
+const namesIn = (field) => (item) => (item[field] ?? []).map((one) => one.Name);
 
 function putNameAndID(cell, name, id) {
   if (name) put(cell, "div", name);
@@ -12,66 +12,97 @@ function putNameAndID(cell, name, id) {
 }
 
 export function showSessions(view) {
-  let sessions = [], locks = new Map();
-  const update = () => show(sessions.map(session => ({ ...session, keys: locks.get(session.ID) ?? [] })));
-  const show = view.addTable("sessions", session => session.ID, {
+  let sessions = [],
+    locks = new Map();
+  const update = () =>
+    show(sessions.map((session) => ({ ...session, keys: locks.get(session.ID) ?? [] })));
+  const show = view.addTable("sessions", (session) => session.ID, {
     Session: ({ Name, ID }, cell) => putNameAndID(cell, Name, ID),
-    Node: links(view, "nodes", session => [session.Node]),
-    Holds: links(view, "keys", session => session.keys.map(entry => entry.Key)),
-    TTL: session => session.TTL || "none",
-    "At its end": ({ Behavior, LockDelay }) => `${Behavior} the keys, lock delay ${LockDelay / 1e9}s`,
+    Node: links(view, "nodes", (session) => [session.Node]),
+    Holds: links(view, "keys", (session) => session.keys.map((entry) => entry.Key)),
+    TTL: (session) => session.TTL || "none",
+    "At its end": ({ Behavior, LockDelay }) =>
+      `${Behavior} the keys, lock delay ${LockDelay / 1e9}s`,
     Checks: ({ NodeChecks, ServiceChecks }) =>
-      [...NodeChecks ?? [], ...(ServiceChecks ?? []).map(check => check.ID)].join(", "),
-    Actions: ({ Name, ID }, cell) => button(cell, "Invalidate", () =>
-      ask(view.content, `Invalidate session ${Name || ID}?`, "Invalidate", () =>
-        view.consul.request("PUT", `/v1/session/destroy/${ID}`))),
+      [...(NodeChecks ?? []), ...(ServiceChecks ?? []).map((check) => check.ID)].join(", "),
+    Actions: ({ Name, ID }, cell) =>
+      button(cell, "Invalidate", () =>
+        ask(view.content, `Invalidate session ${Name || ID}?`, "Invalidate", () =>
+          view.consul.request("PUT", `/v1/session/destroy/${ID}`),
+        ),
+      ),
   });
-  view.watch("/v1/session/list", answer => {
+  view.watch("/v1/session/list", (answer) => {
     sessions = answer;
     update();
   });
-  view.watch("/v1/kv/", entries => {
-    locks = Map.groupBy(entries ?? [], entry => entry.Session);
-    if (sessions.length) update();
-  }, { query: { recurse: "" } });
+  view.watch(
+    "/v1/kv/",
+    (entries) => {
+      locks = Map.groupBy(entries ?? [], (entry) => entry.Session);
+      if (sessions.length) update();
+    },
+    { query: { recurse: "" } },
+  );
 }
 
 export const describeAction = ({ Action, Permissions }) =>
-  ({ allow: "✓ allow", deny: "✗ deny" })[Action] ?? `${Permissions.length} rules for HTTP requests from`;
+  ({ allow: "✓ allow", deny: "✗ deny" })[Action] ??
+  `${Permissions.length} rules for HTTP requests from`;
 
 export function showIntentions(view) {
   const path = "/v1/connect/intentions/exact";
   const form = addForm(view.content, async () => {
     const query = { source: source.value, destination: destination.value };
-    await view.consul.request("PUT", path, { query, body: JSON.stringify({ Action: action.value }) });
+    await view.consul.request("PUT", path, {
+      query,
+      body: JSON.stringify({ Action: action.value }),
+    });
     form.reset();
   });
-  const source = field(form, "Source", { required: "" }), action = field(form, "may", {}, "select");
+  const source = field(form, "Source", { required: "" }),
+    action = field(form, "may", {}, "select");
   add(action, "option", { value: "allow" }, "connect");
   add(action, "option", { value: "deny" }, "not connect");
   const destination = field(form, "to destination", { required: "" });
   add(form, "button", {}, "Create");
-  const show = view.addTable("intentions", intention => `${intention.SourceName}/${intention.DestinationName}`, {
-    Source: intention => intention.SourceName,
-    Destination: links(view, "services", intention => [intention.DestinationName]),
-    Rule: (intention, cell) =>
-      put(cell, "span", describeAction(intention), { class: intention.Action === "deny" ? "critical" : "passing" }),
-    Description: intention => intention.Description,
-    Actions: ({ SourceName, DestinationName }, cell) => button(cell, "Delete", () =>
-      ask(view.content, `Delete the intention ${SourceName} → ${DestinationName}?`, "Delete", () =>
-        view.consul.request("DELETE", path, { query: { source: SourceName, destination: DestinationName } }))),
-  });
+  const show = view.addTable(
+    "intentions",
+    (intention) => `${intention.SourceName}/${intention.DestinationName}`,
+    {
+      Source: (intention) => intention.SourceName,
+      Destination: links(view, "services", (intention) => [intention.DestinationName]),
+      Rule: (intention, cell) =>
+        put(cell, "span", describeAction(intention), {
+          class: intention.Action === "deny" ? "critical" : "passing",
+        }),
+      Description: (intention) => intention.Description,
+      Actions: ({ SourceName, DestinationName }, cell) =>
+        button(cell, "Delete", () =>
+          ask(
+            view.content,
+            `Delete the intention ${SourceName} → ${DestinationName}?`,
+            "Delete",
+            () =>
+              view.consul.request("DELETE", path, {
+                query: { source: SourceName, destination: DestinationName },
+              }),
+          ),
+        ),
+    },
+  );
   view.command("consul intention list");
   view.watch("/v1/connect/intentions", show);
 }
 
 export function showTokens(view) {
-  const show = view.addTable("tokens", token => token.AccessorID, {
+  const show = view.addTable("tokens", (token) => token.AccessorID, {
     Token: ({ Description, AccessorID }, cell) => putNameAndID(cell, Description, AccessorID),
     Policies: links(view, "policies", namesIn("Policies")),
-    Roles: token => namesIn("Roles")(token).join(", "),
+    Roles: (token) => namesIn("Roles")(token).join(", "),
     Identities: ({ ServiceIdentities, NodeIdentities }, cell) => {
-      for (const { ServiceName } of ServiceIdentities ?? []) put(cell, "div", `service ${ServiceName}`);
+      for (const { ServiceName } of ServiceIdentities ?? [])
+        put(cell, "div", `service ${ServiceName}`);
       for (const { NodeName } of NodeIdentities ?? []) put(cell, "div", `node ${NodeName}`);
     },
   });
@@ -80,9 +111,9 @@ export function showTokens(view) {
 }
 
 export function showPolicies(view) {
-  const show = view.addTable("policies", policy => policy.ID, {
-    Policy: links(view, "policies", policy => [policy.Name]),
-    Description: policy => policy.Description,
+  const show = view.addTable("policies", (policy) => policy.ID, {
+    Policy: links(view, "policies", (policy) => [policy.Name]),
+    Description: (policy) => policy.Description,
   });
   view.command("consul acl policy list");
   view.watch("/v1/acl/policies", show);
@@ -91,7 +122,7 @@ export function showPolicies(view) {
 export function showPolicy(view) {
   const details = add(view.content, "div");
   view.command("consul acl policy read", `-name=${view.name}`);
-  view.watch(`/v1/acl/policy/name/${encodeURIComponent(view.name)}`, policy => {
+  view.watch(`/v1/acl/policy/name/${encodeURIComponent(view.name)}`, (policy) => {
     details.replaceChildren();
     put(details, "p", policy.Description);
     putLines(details, policy.Rules);
@@ -99,9 +130,9 @@ export function showPolicy(view) {
 }
 
 export function showRoles(view) {
-  const show = view.addTable("roles", role => role.ID, {
-    Role: role => role.Name,
-    Description: role => role.Description,
+  const show = view.addTable("roles", (role) => role.ID, {
+    Role: (role) => role.Name,
+    Description: (role) => role.Description,
     Policies: links(view, "policies", namesIn("Policies")),
   });
   view.command("consul acl role list");

@@ -12,7 +12,12 @@ export function showAgents(section, agents) {
   for (const { name } of agents) put(select, "option", name, { value: name });
   const show = () => {
     const { name, http: address } = agents[select.selectedIndex];
-    return showCatalog(catalog, { base: `/sim/v1/agents/${name}`, address, headers, prefix: "#catalog/" });
+    return showCatalog(catalog, {
+      base: `/sim/v1/agents/${name}`,
+      address,
+      headers,
+      prefix: "#catalog/",
+    });
   };
   select.onchange = show;
   return show();

@@ -1,4 +1,11 @@
-import { showIntentions, showPolicies, showPolicy, showRoles, showSessions, showTokens } from "./access.js";
+import {
+  showIntentions,
+  showPolicies,
+  showPolicy,
+  showRoles,
+  showSessions,
+  showTokens,
+} from "./access.js";
 import { Consul } from "./consul.js";
 import { add } from "./dom.js";
 import { showFolder, showKey } from "./keys.js";
@@ -7,11 +14,17 @@ import { showNode, showNodes, showService, showServices } from "./services.js";
 import { View, hrefOf } from "./view.js";
 
 const lists = {
-  services: showServices, nodes: showNodes, keys: showFolder, sessions: showSessions,
-  intentions: showIntentions, tokens: showTokens, policies: showPolicies, roles: showRoles,
+  services: showServices,
+  nodes: showNodes,
+  keys: showFolder,
+  sessions: showSessions,
+  intentions: showIntentions,
+  tokens: showTokens,
+  policies: showPolicies,
+  roles: showRoles,
 };
 const items = { services: showService, nodes: showNode, keys: showKey, policies: showPolicy };
-const titleOf = kind => kind[0].toUpperCase() + kind.slice(1);
+const titleOf = (kind) => kind[0].toUpperCase() + kind.slice(1);
 
 function decode(text) {
   try {
@@ -23,8 +36,10 @@ function decode(text) {
 
 function readPlace(prefix) {
   const hash = location.hash.startsWith(prefix) ? location.hash.slice(prefix.length) : "";
-  const [path, query] = hash.split("?"), [kind, ...names] = path.split("/");
-  const parameters = new URLSearchParams(query), isKnown = Object.hasOwn(lists, kind);
+  const [path, query] = hash.split("?"),
+    [kind, ...names] = path.split("/");
+  const parameters = new URLSearchParams(query),
+    isKnown = Object.hasOwn(lists, kind);
   return {
     prefix,
     kind: isKnown ? kind : "services",
@@ -51,22 +66,33 @@ let running = new AbortController();
 
 // Shows what the agent at `base` knows. Commands reach it at `address`. The place in the catalog is the part of
 // location.hash after `prefix`. Returns a function that ends all requests. Another call ends them, too.
-export function showCatalog(element, { base = "", address = location.host, headers = () => ({}), prefix = "#" } = {}) {
+export function showCatalog(
+  element,
+  { base = "", address = location.host, headers = () => ({}), prefix = "#" } = {},
+) {
   running.abort();
-  const controller = running = new AbortController(), { signal } = controller, title = document.title;
-  let page = new AbortController(), answers = new Map();
+  const controller = (running = new AbortController()),
+    { signal } = controller,
+    title = document.title;
+  let page = new AbortController(),
+    answers = new Map();
 
   element.replaceChildren();
-  const root = add(element, "div", { class: "catalog" }), header = add(root, "header");
+  const root = add(element, "div", { class: "catalog" }),
+    header = add(root, "header");
   const navigation = add(header, "nav", { "aria-label": "Catalog" });
   const choice = field(header, "Datacenter", {}, "select");
   const login = addForm(header, useToken);
-  const token = field(login, "ACL token", { type: "password", autocomplete: "off", pattern: "[!-~]*" });
+  const token = field(login, "ACL token", {
+    type: "password",
+    autocomplete: "off",
+    pattern: "[!-~]*",
+  });
   add(login, "button", {}, "Use");
   const main = add(root, "div");
 
   const secret = () => sessionStorage.getItem("consul-token");
-  const allHeaders = () => secret() ? { ...headers(), "X-Consul-Token": secret() } : headers();
+  const allHeaders = () => (secret() ? { ...headers(), "X-Consul-Token": secret() } : headers());
   token.defaultValue = secret() ?? "";
 
   function useToken() {
@@ -77,7 +103,8 @@ export function showCatalog(element, { base = "", address = location.host, heade
   }
 
   function open() {
-    const place = readPlace(prefix), { kind, name, datacenter } = place;
+    const place = readPlace(prefix),
+      { kind, name, datacenter } = place;
     page.abort();
     page = new AbortController();
     main.replaceChildren();
@@ -91,14 +118,16 @@ export function showCatalog(element, { base = "", address = location.host, heade
     }
     offerDatacenters(consul);
     document.title = `${view.heading.textContent} - ${title}`;
-    const isList = !name || kind === "keys" && name.endsWith("/");
-    const show = !isList && items[kind] || lists[kind];
+    const isList = !name || (kind === "keys" && name.endsWith("/"));
+    const show = (!isList && items[kind]) || lists[kind];
     show(view);
     return view;
   }
 
   async function offerDatacenters(consul) {
-    const { data } = await consul.request("GET", "/v1/catalog/datacenters").catch(() => ({ data: [] }));
+    const { data } = await consul
+      .request("GET", "/v1/catalog/datacenters")
+      .catch(() => ({ data: [] }));
     choice.replaceChildren();
     for (const name of data) put(choice, "option", name, { value: name });
     choice.value = consul.datacenter || data[0];
@@ -108,9 +137,13 @@ export function showCatalog(element, { base = "", address = location.host, heade
   choice.onchange = () => {
     location.hash = hrefOf({ prefix, kind: readPlace(prefix).kind, datacenter: choice.value });
   };
-  addEventListener("hashchange", () => {
-    if ((location.hash || "#").startsWith(prefix)) open().heading.focus();
-  }, { signal });
+  addEventListener(
+    "hashchange",
+    () => {
+      if ((location.hash || "#").startsWith(prefix)) open().heading.focus();
+    },
+    { signal },
+  );
   signal.addEventListener("abort", () => {
     page.abort();
     document.title = title;

@@ -10,7 +10,12 @@ export class Clock {
   constructor(parent) {
     this.time = add(parent, "time", { title: "Virtual time, and time since the start" });
     this.pause = button(parent, "Pause", () =>
-      ask("PUT", "clock", this.isPaused ? { mode: "running", rate: Number(this.rate.value) } : { mode: "paused" }));
+      ask(
+        "PUT",
+        "clock",
+        this.isPaused ? { mode: "running", rate: Number(this.rate.value) } : { mode: "paused" },
+      ),
+    );
     button(parent, "Next event", async () => {
       if (!this.isPaused) await ask("PUT", "clock", { mode: "paused" });
       await ask("POST", "clock/advance", { to_next_event: true, heartbeats: "keep" });
@@ -21,7 +26,8 @@ export class Clock {
     this.rate = add(parent, "select", { "aria-label": "Speed of the clock" });
     for (const rate of rates) add(this.rate, "option", { value: rate }, `${rate}× speed`);
     this.rate.value = 1;
-    this.rate.onchange = () => ask("PUT", "clock", { mode: "running", rate: Number(this.rate.value) });
+    this.rate.onchange = () =>
+      ask("PUT", "clock", { mode: "running", rate: Number(this.rate.value) });
   }
 
   show({ mode, rate, now }, seconds) {

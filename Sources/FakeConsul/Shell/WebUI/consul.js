@@ -1,11 +1,11 @@
 // Requests to the HTTP API of a Consul agent.
 
-const pause = seconds => new Promise(done => setTimeout(done, seconds * 1000));
+const pause = (seconds) => new Promise((done) => setTimeout(done, seconds * 1000));
 const becomeVisible = () =>
-  new Promise(done => document.addEventListener("visibilitychange", done, { once: true }));
+  new Promise((done) => document.addEventListener("visibilitychange", done, { once: true }));
 
 // JavaScript would round 64-bit numbers such as flags, so they become strings.
-const parse = text => JSON.parse(text.replace(/("\w+": ?)(\d{16,})/g, '$1"$2"'));
+const parse = (text) => JSON.parse(text.replace(/("\w+": ?)(\d{16,})/g, '$1"$2"'));
 
 export class Consul {
   constructor({ base, headers, datacenter }) {
@@ -13,7 +13,9 @@ export class Consul {
   }
 
   url(path, query = {}) {
-    const parameters = new URLSearchParams(this.datacenter ? { ...query, dc: this.datacenter } : query);
+    const parameters = new URLSearchParams(
+      this.datacenter ? { ...query, dc: this.datacenter } : query,
+    );
     return this.base + path + (parameters.size ? `?${parameters}` : "");
   }
 
@@ -34,10 +36,14 @@ export class Consul {
     } catch {
       throw new Error(limit.aborted ? "The agent does not answer." : "The agent can't be reached.");
     }
-    if (response.type === "opaqueredirect") throw new Error("Consul's HTTP API can't address this name.");
-    const { ok, status } = response, isMissing = status === 404 && !text;
+    if (response.type === "opaqueredirect")
+      throw new Error("Consul's HTTP API can't address this name.");
+    const { ok, status } = response,
+      isMissing = status === 404 && !text;
     if (!ok && !isMissing) {
-      throw Object.assign(new Error(text || `HTTP status ${status}`), { isRefusal: status === 401 || status === 403 });
+      throw Object.assign(new Error(text || `HTTP status ${status}`), {
+        isRefusal: status === 401 || status === 403,
+      });
     }
     return {
       data: text ? parse(text) : null,
@@ -51,7 +57,8 @@ export class Consul {
 
   // Passes every answer to `show` until `signal` aborts. Blocking queries report changes at once.
   async watch(path, { query, signal, show, fail }) {
-    let index = 0, failures = 0;
+    let index = 0,
+      failures = 0;
     while (!signal.aborted) {
       if (document.hidden) await becomeVisible();
       try {

@@ -1,8 +1,10 @@
 // Texts can contain anything. Control characters could reorder what stands beside them, and long texts would hide it.
 export const clean = (text, most = 500) =>
-  String(text).replace(/[\p{Cc}\p{Bidi_Control}]/gu, " ").slice(0, most);
+  String(text)
+    .replace(/[\p{Cc}\p{Bidi_Control}]/gu, " ")
+    .slice(0, most);
 
-export const $ = id => document.getElementById(id);
+export const $ = (id) => document.getElementById(id);
 
 // Texts only become text nodes and harmless attributes, never HTML.
 export function add(parent, tag, attributes = {}, text = "") {
@@ -19,5 +21,7 @@ export function addSVG(parent, attributes) {
 }
 
 // Reads the data of a report. `longest` returns the greatest length of a text with this name.
-export const readData = longest => JSON.parse($("data").textContent, (name, value) =>
-  typeof value === "string" ? clean(value, longest(name)) : value);
+export const readData = (longest) =>
+  JSON.parse($("data").textContent, (name, value) =>
+    typeof value === "string" ? clean(value, longest(name)) : value,
+  );

@@ -1,21 +1,34 @@
 // Formats a duration as scenario files write it, such as 1m2.5s.
 export function time(seconds, digits = seconds < 1 ? 3 : 2) {
-  const all = +seconds.toFixed(digits), hours = Math.floor(all / 3600), minutes = Math.floor(all / 60) % 60;
+  const all = +seconds.toFixed(digits),
+    hours = Math.floor(all / 3600),
+    minutes = Math.floor(all / 60) % 60;
   const rest = +(all % 60).toFixed(digits);
-  return (hours ? hours + "h" : "") + (minutes ? minutes + "m" : "") + (rest || all < 60 ? rest + "s" : "");
+  return (
+    (hours ? hours + "h" : "") +
+    (minutes ? minutes + "m" : "") +
+    (rest || all < 60 ? rest + "s" : "")
+  );
 }
 
 const english = new Intl.NumberFormat("en");
-export const number = value => english.format(value);
+export const number = (value) => english.format(value);
 export const count = (value, noun) => `${number(value)} ${noun}${value === 1 ? "" : "s"}`;
 
 // Returns the flag with an address; nothing for the address at which a command looks anyway.
 export const addressFlag = (flag, address, port) =>
-  ["127.0.0.1", "localhost", "0.0.0.0"].includes(address.replace(`:${port}`, "")) ? [] : [`-${flag}=${address}`];
+  ["127.0.0.1", "localhost", "0.0.0.0"].includes(address.replace(`:${port}`, ""))
+    ? []
+    : [`-${flag}=${address}`];
 
 // Turns `that = "leader elected"  within = "10s"` into words.
-export const plain = text =>
-  text.replace(/(\w+) = ("[^"]*"|)/g, "$1 $2").replace(/["[\]]/g, "").replace(/  +/g, " ").replace(/^that /, "");
+export const plain = (text) =>
+  text
+    .replace(/(\w+) = ("[^"]*"|)/g, "$1 $2")
+    .replace(/["[\]]/g, "")
+    .replace(/  +/g, " ")
+    .replace(/^that /, "");
 
 // Quotes a word for a shell.
-export const quote = text => /^[\w./:=@,-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+export const quote = (text) =>
+  /^[\w./:=@,-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;

@@ -9,36 +9,67 @@ import { callsAt, faultsAt, instancesAt } from "./story.js";
 
 // The most instances that have tiles of their own even if nothing is broken.
 const few = 24;
-const mostAgents = 10, mostTiles = 60;
+const mostAgents = 10,
+  mostTiles = 60;
 // The words for faults that an instance's state doesn't show.
 const words = { partition: "cut off", slow: "slow", lose: "loses data", gray: "fails calls" };
 
-const share = all => [...Map.groupBy(all, one => one.service)].map(([name, members]) => members.length === 1
-  ? members[0] : { name, kind: "running", size: members.length, calls: sum(members, one => one.calls) });
+const share = (all) =>
+  [...Map.groupBy(all, (one) => one.service)].map(([name, members]) =>
+    members.length === 1
+      ? members[0]
+      : { name, kind: "running", size: members.length, calls: sum(members, (one) => one.calls) },
+  );
 
 // Returns lists of tiles, each with a text before it.
 function arrange(all) {
-  const isCrowd = all.length > few, special = all.filter(one => isCrowd && one.isSpecial);
-  const agents = [...Map.groupBy(all.filter(one => !special.includes(one)), one => one.agent)];
-  const lists = agents.slice(0, mostAgents).map(([text, own]) => ({ text, tiles: isCrowd ? share(own) : own }));
-  if (agents.length > mostAgents) lists.push({ text: `and instances of ${agents.length - mostAgents} more agents` });
+  const isCrowd = all.length > few,
+    special = all.filter((one) => isCrowd && one.isSpecial);
+  const agents = [
+    ...Map.groupBy(
+      all.filter((one) => !special.includes(one)),
+      (one) => one.agent,
+    ),
+  ];
+  const lists = agents
+    .slice(0, mostAgents)
+    .map(([text, own]) => ({ text, tiles: isCrowd ? share(own) : own }));
+  if (agents.length > mostAgents)
+    lists.push({ text: `and instances of ${agents.length - mostAgents} more agents` });
   const rank = ({ kind, failed }) => failed + (kind !== "running");
-  return special.length ? [{ text: "", tiles: special.sort((a, b) => rank(b) - rank(a)) }, ...lists] : lists;
+  return special.length
+    ? [{ text: "", tiles: special.sort((a, b) => rank(b) - rank(a)) }, ...lists]
+    : lists;
 }
 
 function describe({ kind, fault, calls, failed }) {
   if (failed) return `✗ ${count(failed, "call")}`;
   const rate = calls / 10;
-  return fault ?? (kind !== "running" ? kind : calls ? `${number(+rate.toFixed(rate < 10 ? 1 : 0))}/s` : "no calls");
+  return (
+    fault ??
+    (kind !== "running"
+      ? kind
+      : calls
+        ? `${number(+rate.toFixed(rate < 10 ? 1 : 0))}/s`
+        : "no calls")
+  );
 }
 
 function instancesOf(run, at, picked) {
   const faults = new Map();
-  for (const { what, agents } of faultsAt(run, at)) for (const name of agents) faults.set(name, words[what]);
-  return instancesAt(run, at).map(found => {
-    const { instance: { name, service, at: agent, http }, kind } = found, counted = callsAt(found, at);
-    const fault = faults.get(name), failed = kind === "running" ? counted.failed : counted.calls;
-    const isSpecial = Boolean(failed || fault || kind !== "running" || picked === name || picked === service);
+  for (const { what, agents } of faultsAt(run, at))
+    for (const name of agents) faults.set(name, words[what]);
+  return instancesAt(run, at).map((found) => {
+    const {
+        instance: { name, service, at: agent, http },
+        kind,
+      } = found,
+      counted = callsAt(found, at);
+    const fault = faults.get(name),
+      failed = kind === "running" ? counted.failed : counted.calls;
+    const isSpecial = Boolean(
+      failed || fault || kind !== "running" || picked === name || picked === service,
+    );
     return { name, service, agent, http, kind, fault, calls: counted.calls, failed, isSpecial };
   });
 }
@@ -51,7 +82,7 @@ export function showInstances(parent, run, at, picked, onpick) {
       add(element, "h3", {}, clean(text));
       add(element, "ul");
     }
-    const shown = tiles.slice(0, mostTiles).map(tile => ({ ...tile, text: tile.name }));
+    const shown = tiles.slice(0, mostTiles).map((tile) => ({ ...tile, text: tile.name }));
     writeList(element.lastChild, shown, (item, tile) => fill(item, tile, picked, onpick));
   });
 }
@@ -63,7 +94,8 @@ function fill(item, { text, kind, agent, http, size, ...tile }, picked, onpick) 
     add(button, "small");
     button.onclick = () => onpick([text]);
   }
-  const [button] = item.children, look = `${kind}${tile.failed ? " called" : tile.fault ? " hit" : ""}`;
+  const [button] = item.children,
+    look = `${kind}${tile.failed ? " called" : tile.fault ? " hit" : ""}`;
   if (button.className !== look) button.className = look;
   button.ariaPressed = picked === text;
   button.title = http ? clean(`http://${http}, registered at ${agent}`) : "";

@@ -3,32 +3,41 @@ import { count } from "./format.js";
 import { addForm, ask, button, field, flash, putLines } from "./parts.js";
 import { decodeValue, describeBytes, indentJSON } from "./values.js";
 
-const pathOf = key => `/v1/kv/${encodeURIComponent(key)}`;
-const parentOf = key => key.replace(/[^/]*\/?$/, "");
+const pathOf = (key) => `/v1/kv/${encodeURIComponent(key)}`;
+const parentOf = (key) => key.replace(/[^/]*\/?$/, "");
 
 export function showFolder(view) {
-  const folder = view.name, tools = add(view.content, "div", { class: "tools" });
+  const folder = view.name,
+    tools = add(view.content, "div", { class: "tools" });
   const form = addForm(tools, () => view.open("keys", folder + name.value));
   const name = field(form, "New key", { required: "" });
   add(form, "button", {}, "Create");
   if (folder) button(tools, "Delete folder", () => askToDeleteFolder(view));
-  const show = view.addTable("keys", key => key, {
+  const show = view.addTable("keys", (key) => key, {
     Key: (key, cell) =>
-      key === folder ? "(the folder's own key)" : view.link(cell, key.slice(folder.length), "keys", key),
+      key === folder
+        ? "(the folder's own key)"
+        : view.link(cell, key.slice(folder.length), "keys", key),
   });
   view.command("consul kv get", "-keys", folder);
-  view.watch(pathOf(folder), keys => show(keys ?? []), { query: { keys: "", separator: "/" } });
+  view.watch(pathOf(folder), (keys) => show(keys ?? []), { query: { keys: "", separator: "/" } });
 }
 
 async function askToDeleteFolder(view) {
-  const path = pathOf(view.name), { data: keys } = await view.consul.request("GET", path, { query: { keys: "" } });
-  ask(view.content, `Delete ${view.name} with ${count(keys?.length ?? 0, "key")}?`, "Delete", async () => {
-    await view.consul.request("DELETE", path, { query: { recurse: "" } });
-    view.open("keys", parentOf(view.name));
-  });
+  const path = pathOf(view.name),
+    { data: keys } = await view.consul.request("GET", path, { query: { keys: "" } });
+  ask(
+    view.content,
+    `Delete ${view.name} with ${count(keys?.length ?? 0, "key")}?`,
+    "Delete",
+    async () => {
+      await view.consul.request("DELETE", path, { query: { recurse: "" } });
+      view.open("keys", parentOf(view.name));
+    },
+  );
 }
 
-export const showKey = view => new KeyEditor(view);
+export const showKey = (view) => new KeyEditor(view);
 
 function findJSONError(text) {
   try {
@@ -67,10 +76,10 @@ class KeyEditor {
     this.remove = button(view.content, "Delete key", () => this.askToDelete());
     this.remove.hidden = true;
     this.editor.oninput = () => this.describeText();
-    this.editor.onkeydown = event => this.press(event);
+    this.editor.onkeydown = (event) => this.press(event);
     this.restoreDraft(view.consul.url(this.path));
     view.command("consul kv get", view.name);
-    view.watch(this.path, entries => this.update(entries?.[0] ?? null));
+    view.watch(this.path, (entries) => this.update(entries?.[0] ?? null));
   }
 
   get isChanged() {
@@ -87,7 +96,8 @@ class KeyEditor {
   }
 
   load() {
-    const { bytes, text } = decodeValue(this.latest?.Value), { editor } = this;
+    const { bytes, text } = decodeValue(this.latest?.Value),
+      { editor } = this;
     if (!this.form.hidden && text !== editor.value) flash(editor);
     this.entry = this.latest;
     this.form.hidden = text === null;
@@ -101,7 +111,8 @@ class KeyEditor {
   // Saves only if the key is still as it was when the user began. After a refusal the user has seen the latest
   // version, so the next attempt replaces that one.
   async save() {
-    const { editor, entry, path, view } = this, text = editor.value;
+    const { editor, entry, path, view } = this,
+      text = editor.value;
     const body = text.replaceAll("\n", decodeValue(entry?.Value).newline);
     const query = { cas: entry?.ModifyIndex ?? 0, flags: entry?.Flags ?? 0 };
     const { data: isSaved } = await view.consul.request("PUT", path, { query, body });
@@ -137,7 +148,9 @@ class KeyEditor {
   askToDelete() {
     const { latest, path, view } = this;
     ask(view.content, `Delete ${view.name}?`, "Delete", async () => {
-      const { data: isDeleted } = await view.consul.request("DELETE", path, { query: { cas: latest.ModifyIndex } });
+      const { data: isDeleted } = await view.consul.request("DELETE", path, {
+        query: { cas: latest.ModifyIndex },
+      });
       if (!isDeleted) throw new Error("Not deleted: another client has just changed this key.");
       this.form.reset();
       view.open("keys", parentOf(view.name));
@@ -152,19 +165,24 @@ class KeyEditor {
   }
 
   describeText() {
-    const text = this.editor.value, isJSON = /^\s*[[{]/.test(text), error = isJSON && findJSONError(text);
+    const text = this.editor.value,
+      isJSON = /^\s*[[{]/.test(text),
+      error = isJSON && findJSONError(text);
     const isOutdated = this.latest?.ModifyIndex !== this.entry?.ModifyIndex;
     this.hint.textContent = [
       this.isChanged ? "Unsaved changes." : text === this.saved && "Saved.",
       isOutdated && "Meanwhile, another client has changed this key.",
       isJSON && (error ? `Invalid JSON: ${error}` : "Valid JSON."),
-    ].filter(Boolean).join(" ");
+    ]
+      .filter(Boolean)
+      .join(" ");
     this.format.hidden = !isJSON || Boolean(error);
     this.discard.hidden = !this.isChanged;
   }
 
   restoreDraft(url) {
-    const { editor } = this, draft = drafts.get(url);
+    const { editor } = this,
+      draft = drafts.get(url);
     if (draft) {
       this.entry = draft.entry;
       editor.defaultValue = draft.original;
@@ -173,7 +191,8 @@ class KeyEditor {
     }
     this.view.signal.addEventListener("abort", () => {
       drafts.delete(url);
-      if (this.isChanged) drafts.set(url, { entry: this.entry, original: editor.defaultValue, text: editor.value });
+      if (this.isChanged)
+        drafts.set(url, { entry: this.entry, original: editor.defaultValue, text: editor.value });
     });
   }
 }

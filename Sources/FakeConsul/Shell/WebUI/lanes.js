@@ -7,28 +7,36 @@ import { number, plain, time } from "./format.js";
 export const sum = (list, value) => list.reduce((total, item) => total + value(item), 0);
 export const most = (list, value) => list.reduce((top, item) => Math.max(top, value(item)), 0);
 export const byTime = (a, b) => a.from - b.from;
-export const length = span => span.to - span.from;
+export const length = (span) => span.to - span.from;
 
-export const hasContent = lane => lane.loads || lane.spans.length;
+export const hasContent = (lane) => lane.loads || lane.spans.length;
 
 // Older runs have no instances.
 export const machinesOf = ({ agents, instances = [] }) => [...agents, ...instances];
 
 export function lanesOf(run) {
-  return [...storyLanes(run), ...agentLanes(run), ...callLanes(run), ...requestLanes(run), ...lockLanes(run)];
+  return [
+    ...storyLanes(run),
+    ...agentLanes(run),
+    ...callLanes(run),
+    ...requestLanes(run),
+    ...lockLanes(run),
+  ];
 }
 
 const title = (name, spans = []) => ({ key: name, name, title: true, height: 24, spans });
-const withTitle = (name, lanes) => lanes.length ? [title(name), ...lanes] : [];
+const withTitle = (name, lanes) => (lanes.length ? [title(name), ...lanes] : []);
 
 // A fault, lock or state without an end goes on.
 const during = (from, to, now) => ({ from, to: to ?? now, goesOn: to == null });
 
 // Returns the most important lanes in their old order.
 function choose(lanes, limit, importance) {
-  const rated = lanes.map(lane => ({ lane, value: importance(lane) })).sort((a, b) => b.value - a.value);
-  const chosen = new Set(rated.slice(0, limit).map(one => one.lane));
-  return lanes.filter(lane => chosen.has(lane));
+  const rated = lanes
+    .map((lane) => ({ lane, value: importance(lane) }))
+    .sort((a, b) => b.value - a.value);
+  const chosen = new Set(rated.slice(0, limit).map((one) => one.lane));
+  return lanes.filter((lane) => chosen.has(lane));
 }
 
 // What happened
@@ -36,37 +44,75 @@ function choose(lanes, limit, importance) {
 const moment = (at, kind, mark, label, more) => ({ from: at, to: at, kind, mark, label, more });
 
 export const stepsOf = ({ steps = [] }) =>
-  steps.map(({ at, what, line }, i) => moment(at, "step", i + 1, plain(what), line && `line ${line}`));
+  steps.map(({ at, what, line }, i) =>
+    moment(at, "step", i + 1, plain(what), line && `line ${line}`),
+  );
 
-export const expectationsOf = ({ expectations = [], seconds }) => expectations.map(({ holds, what, found, at }) =>
-  moment(at ?? seconds, holds ? "held" : "broken", holds ? "✓" : "✗", plain(what) + (found && `, found ${found}`)));
+export const expectationsOf = ({ expectations = [], seconds }) =>
+  expectations.map(({ holds, what, found, at }) =>
+    moment(
+      at ?? seconds,
+      holds ? "held" : "broken",
+      holds ? "✓" : "✗",
+      plain(what) + (found && `, found ${found}`),
+    ),
+  );
 
-export const brokenOf = run => expectationsOf(run).filter(one => one.kind === "broken").sort(byTime);
+export const brokenOf = (run) =>
+  expectationsOf(run)
+    .filter((one) => one.kind === "broken")
+    .sort(byTime);
 
 export const healingOf = ({ faults, healed_at: at }) =>
   faults.length && at != null ? [moment(at, "healed", "✓", "all faults healed")] : [];
 
 // The faults that ended before everything was healed.
-export const endingsOf = ({ faults, healed_at: healed }) => faults
-  .filter(({ from, to }) => to > from && to < (healed ?? Infinity))
-  .map(({ what, detail, agents, to }) =>
-    moment(to, "healed", "✓", `${what} ${agents.length ? `on ${agents.join(", ")}` : detail} is over`));
+export const endingsOf = ({ faults, healed_at: healed }) =>
+  faults
+    .filter(({ from, to }) => to > from && to < (healed ?? Infinity))
+    .map(({ what, detail, agents, to }) =>
+      moment(
+        to,
+        "healed",
+        "✓",
+        `${what} ${agents.length ? `on ${agents.join(", ")}` : detail} is over`,
+      ),
+    );
 
-export const faultsOf = ({ faults, seconds }) => faults.map(({ what, detail, agents, from, to }) =>
-  ({ ...during(from, to, seconds), kind: "fault", label: agents.join(", ") || detail || what, more: what, agents }));
+export const faultsOf = ({ faults, seconds }) =>
+  faults.map(({ what, detail, agents, from, to }) => ({
+    ...during(from, to, seconds),
+    kind: "fault",
+    label: agents.join(", ") || detail || what,
+    more: what,
+    agents,
+  }));
 
 function storyLanes(run) {
-  const steps = stepsOf(run), broken = brokenOf(run), faults = faultsOf(run);
+  const steps = stepsOf(run),
+    broken = brokenOf(run),
+    faults = faultsOf(run);
   return [
-    ...steps.length ? [title("Steps", steps)] : [],
-    ...broken.length ? [title("Broken", broken)] : [],
-    ...faults.length ? [title("Faults", healingOf(run))] : [],
+    ...(steps.length ? [title("Steps", steps)] : []),
+    ...(broken.length ? [title("Broken", broken)] : []),
+    ...(faults.length ? [title("Faults", healingOf(run))] : []),
     ...rowsOf("fault", faults),
   ];
 }
 
-const lockLanes = ({ locks, seconds }) => withTitle("Locks and holders", rowsOf("lock", locks.map(
-  ({ key, holder, from, to }) => ({ ...during(from, to, seconds), kind: "lock", label: holder, more: key }))));
+const lockLanes = ({ locks, seconds }) =>
+  withTitle(
+    "Locks and holders",
+    rowsOf(
+      "lock",
+      locks.map(({ key, holder, from, to }) => ({
+        ...during(from, to, seconds),
+        kind: "lock",
+        label: holder,
+        more: key,
+      })),
+    ),
+  );
 
 // Makes a lane for each kind of fault or key, and more where its spans overlap. After 15 lanes, the rest share a few.
 function rowsOf(section, spans) {
@@ -74,11 +120,19 @@ function rowsOf(section, spans) {
   for (const span of spans.sort(byTime)) {
     const name = groups.size < 15 || groups.has(span.more) ? span.more : "others";
     if (!groups.has(name)) groups.set(name, []);
-    const rows = groups.get(name), free = rows.find(row => row.at(-1).to <= span.from) || rows[3];
-    if (free) free.push(span); else rows.push([span]);
+    const rows = groups.get(name),
+      free = rows.find((row) => row.at(-1).to <= span.from) || rows[3];
+    if (free) free.push(span);
+    else rows.push([span]);
   }
   return [...groups].flatMap(([name, rows]) =>
-    rows.map((spans, i) => ({ key: `${section} ${i} ${name}`, name: i ? "" : name, height: 22, spans })));
+    rows.map((spans, i) => ({
+      key: `${section} ${i} ${name}`,
+      name: i ? "" : name,
+      height: 22,
+      spans,
+    })),
+  );
 }
 
 // Agents
@@ -87,17 +141,23 @@ function rowsOf(section, spans) {
 function statesOf({ name, states, role }, now) {
   const spans = [];
   states.forEach(([from, kind, term], i) => {
-    const last = spans.at(-1), span = during(from, states[i + 1]?.[0], now);
+    const last = spans.at(-1),
+      span = during(from, states[i + 1]?.[0], now);
     if (kind === "gone" || states[i + 1]?.[0] === from) return;
-    const isUnlisted = role === "instance" && term > 0, label = isUnlisted ? `${kind}, unlisted` : kind;
-    if (last?.label === label && last.to === span.from) Object.assign(last, span, { from: last.from });
+    const isUnlisted = role === "instance" && term > 0,
+      label = isUnlisted ? `${kind}, unlisted` : kind;
+    if (last?.label === label && last.to === span.from)
+      Object.assign(last, span, { from: last.from });
     else spans.push({ ...span, kind, label, more: term && !isUnlisted && `term ${term}`, name });
   });
   return spans;
 }
 
 export const leadersOf = (agents, now) =>
-  agents.flatMap(agent => statesOf(agent, now)).filter(span => span.kind === "leader").sort(byTime);
+  agents
+    .flatMap((agent) => statesOf(agent, now))
+    .filter((span) => span.kind === "leader")
+    .sort(byTime);
 
 // Finds the times without a leader, and with two.
 function leadership(servers, now) {
@@ -115,67 +175,122 @@ function leadership(servers, now) {
 }
 
 function agentLanes(run) {
-  const centers = [...new Set(run.agents.map(agent => agent.datacenter))];
-  const machines = machinesOf(run), bands = new Map(machines.map(({ name }) => [name, []]));
+  const centers = [...new Set(run.agents.map((agent) => agent.datacenter))];
+  const machines = machinesOf(run),
+    bands = new Map(machines.map(({ name }) => [name, []]));
   for (const fault of faultsOf(run)) for (const name of fault.agents) bands.get(name)?.push(fault);
-  const roles = [["Servers", "server"], ["Client agents", "client"], ["Service instances", "instance"]];
+  const roles = [
+    ["Servers", "server"],
+    ["Client agents", "client"],
+    ["Service instances", "instance"],
+  ];
   const sections = roles.flatMap(([name, role]) =>
-    centers.map(center => ({ name: centers.length > 1 ? `${name} in ${center}` : name, role, center })));
+    centers.map((center) => ({
+      name: centers.length > 1 ? `${name} in ${center}` : name,
+      role,
+      center,
+    })),
+  );
   return sections.flatMap(({ name, role, center }) => {
-    const agents = machines.filter(agent => agent.role === role && agent.datacenter === center);
+    const agents = machines.filter((agent) => agent.role === role && agent.datacenter === center);
     if (!agents.length) return [];
-    const isClient = role !== "server", lanes = agents.map(agent => ({
-      key: `agent ${center} ${agent.name}`, name: agent.name, agent, height: isClient ? 20 : 32,
-      spans: statesOf(agent, run.seconds), bands: bands.get(agent.name),
-    }));
+    const isClient = role !== "server",
+      lanes = agents.map((agent) => ({
+        key: `agent ${center} ${agent.name}`,
+        name: agent.name,
+        agent,
+        height: isClient ? 20 : 32,
+        spans: statesOf(agent, run.seconds),
+        bands: bands.get(agent.name),
+      }));
     // After 5 clients or instances, only those to which something happened have a lane of their own, and at most 20.
-    const importance = ({ spans, bands }) => spans.length > 1 ? 2 : bands.length ? 1 : 0;
-    const shown = isClient ? choose(lanes.filter((lane, i) => i < 5 || importance(lane)), 20, importance) : lanes;
+    const importance = ({ spans, bands }) => (spans.length > 1 ? 2 : bands.length ? 1 : 0);
+    const shown = isClient
+      ? choose(
+          lanes.filter((lane, i) => i < 5 || importance(lane)),
+          20,
+          importance,
+        )
+      : lanes;
     const hidden = lanes.length - shown.length;
     return [
-      title(name, isClient ? [] : leadership(agents, run.seconds)), ...shown,
-      ...hidden ? [title(`and ${hidden} more`)] : [],
+      title(name, isClient ? [] : leadership(agents, run.seconds)),
+      ...shown,
+      ...(hidden ? [title(`and ${hidden} more`)] : []),
     ];
   });
 }
 
 // Requests
 
-const laneOf = (key, name, loads, what = "") =>
-  ({ key, name, what: plain(what).replace(/^(\w+) (\d+)/, "$2 $1"), height: 64, spans: [], loads });
+const laneOf = (key, name, loads, what = "") => ({
+  key,
+  name,
+  what: plain(what).replace(/^(\w+) (\d+)/, "$2 $1"),
+  height: 64,
+  spans: [],
+  loads,
+});
 
 // If there are more than 12 lanes, those with errors or outdated data come first, and the rest share one.
 function loadLanes(name, lanes) {
   if (lanes.length <= 12) return withTitle(name, lanes);
-  const isBad = load => load.errors || load.slots.some(slot => slot[4]);
-  const shown = choose(lanes, 11, ({ loads }) => loads.some(isBad) ? 1 : 0);
-  const others = lanes.filter(lane => !shown.includes(lane));
-  const rest = laneOf(`other ${name}`, `${others.length} others`, others.flatMap(lane => lane.loads));
+  const isBad = (load) => load.errors || load.slots.some((slot) => slot[4]);
+  const shown = choose(lanes, 11, ({ loads }) => (loads.some(isBad) ? 1 : 0));
+  const others = lanes.filter((lane) => !shown.includes(lane));
+  const rest = laneOf(
+    `other ${name}`,
+    `${others.length} others`,
+    others.flatMap((lane) => lane.loads),
+  );
   return [title(name), ...shown, rest];
 }
 
 const requestLanes = ({ loads }) =>
-  loadLanes("Requests", loads.map(load => laneOf(`load ${load.name}`, load.name, [load], load.what)));
+  loadLanes(
+    "Requests",
+    loads.map((load) => laneOf(`load ${load.name}`, load.name, [load], load.what)),
+  );
 
 // The calls to each service.
 function callLanes({ instances = [] }) {
-  const called = Map.groupBy(instances.filter(({ calls }) => calls.slots.length), ({ service }) => service);
-  const lanes = [...called].map(([service, all]) => laneOf(`calls ${service}`, service, all.map(({ calls }) => calls)));
+  const called = Map.groupBy(
+    instances.filter(({ calls }) => calls.slots.length),
+    ({ service }) => service,
+  );
+  const lanes = [...called].map(([service, all]) =>
+    laneOf(
+      `calls ${service}`,
+      service,
+      all.map(({ calls }) => calls),
+    ),
+  );
   return loadLanes("Calls", lanes);
 }
 
 // Sums the requests in view. A column stands for one or more slots, and is at least 3 pixels wide.
 export function columnsOf(loads, { from, to, secondsPerPixel }) {
-  const { slot } = loads[0], size = slot * Math.max(1, Math.ceil(3 * secondsPerPixel / slot)), columns = [];
-  const indexOf = at => Math.floor(at / size + 1e-6), first = indexOf(from), last = indexOf(to);
+  const { slot } = loads[0],
+    size = slot * Math.max(1, Math.ceil((3 * secondsPerPixel) / slot)),
+    columns = [];
+  const indexOf = (at) => Math.floor(at / size + 1e-6),
+    first = indexOf(from),
+    last = indexOf(to);
   for (const { slots } of loads) {
     // The view is mostly at the end of a long run.
     for (let i = slots.length - 1; i >= 0; i--) {
-      const [at, requests, errors, slowest, outdated = 0] = slots[i], index = indexOf(at);
+      const [at, requests, errors, slowest, outdated = 0] = slots[i],
+        index = indexOf(at);
       if (index < first) break;
       if (index > last) continue;
-      const column = columns[index - first] ??=
-        { from: index * size, to: (index + 1) * size, requests: 0, errors: 0, outdated: 0, slowest: 0 };
+      const column = (columns[index - first] ??= {
+        from: index * size,
+        to: (index + 1) * size,
+        requests: 0,
+        errors: 0,
+        outdated: 0,
+        slowest: 0,
+      });
       column.requests += requests;
       column.errors += errors;
       column.outdated += outdated;
@@ -186,10 +301,12 @@ export function columnsOf(loads, { from, to, secondsPerPixel }) {
 }
 
 export function tellResults(columns) {
-  const total = name => sum(columns, column => column[name]), outdated = total("outdated");
+  const total = (name) => sum(columns, (column) => column[name]),
+    outdated = total("outdated");
   return [
-    `${number(total("errors"))} of ${number(total("requests"))} failed`, outdated && `${number(outdated)} outdated`,
-    `slowest: ${time(most(columns, column => column.slowest))}`,
+    `${number(total("errors"))} of ${number(total("requests"))} failed`,
+    outdated && `${number(outdated)} outdated`,
+    `slowest: ${time(most(columns, (column) => column.slowest))}`,
   ].filter(Boolean);
 }
 
@@ -198,25 +315,37 @@ export function tellResults(columns) {
 const period = ({ from, to }) => `${time(from)} to ${time(to)}`;
 
 function tell(span) {
-  const lasted = `(${time(length(span))})`, { from, mark, label, more, goesOn } = span;
-  const when = goesOn ? `since ${time(from)} ${lasted}` : length(span) ? `${period(span)} ${lasted}` : time(from);
+  const lasted = `(${time(length(span))})`,
+    { from, mark, label, more, goesOn } = span;
+  const when = goesOn
+    ? `since ${time(from)} ${lasted}`
+    : length(span)
+      ? `${period(span)} ${lasted}`
+      : time(from);
   return [mark ? `${mark} ${label}` : label, more, when].filter(Boolean).join(", ");
 }
 
-const lines = texts => texts.map(text => clean(text)).join("\n");
+const lines = (texts) => texts.map((text) => clean(text)).join("\n");
 
-export const describe = ({ name, facts = [], spans }) => lines([name, ...facts, ...spans.slice(0, 20).map(tell)]);
+export const describe = ({ name, facts = [], spans }) =>
+  lines([name, ...facts, ...spans.slice(0, 20).map(tell)]);
 
 export function detailsAt({ name, loads, columns = [], spans, bands = [] }, at, secondsPerPixel) {
-  const distance = ({ from, to }) => Math.max(from - at, at - to, 0), areMoments = spans[0]?.mark;
-  const near = [...spans, ...bands].filter(span => areMoments || distance(span) <= 4 * secondsPerPixel)
-    .sort((a, b) => distance(a) - distance(b)).slice(0, areMoments ? 3 : 8);
-  const texts = [name, ...near.map(tell)], column = columns.find(({ from, to }) => from <= at && at < to);
+  const distance = ({ from, to }) => Math.max(from - at, at - to, 0),
+    areMoments = spans[0]?.mark;
+  const near = [...spans, ...bands]
+    .filter((span) => areMoments || distance(span) <= 4 * secondsPerPixel)
+    .sort((a, b) => distance(a) - distance(b))
+    .slice(0, areMoments ? 3 : 8);
+  const texts = [name, ...near.map(tell)],
+    column = columns.find(({ from, to }) => from <= at && at < to);
   if (column) {
     const isHere = ([at]) => column.from <= at && at < column.to;
-    const failures = loads.flatMap(load => load.failures.filter(isHere)).slice(0, 3);
+    const failures = loads.flatMap((load) => load.failures.filter(isHere)).slice(0, 3);
     texts.push(`${period(column)}: ${tellResults([column]).join(", ")}`);
-    texts.push(...failures.map(([, , request, status, text]) => `${request}: ${status || ""} ${text}`));
+    texts.push(
+      ...failures.map(([, , request, status, text]) => `${request}: ${status || ""} ${text}`),
+    );
   }
   return lines(texts);
 }

@@ -10,7 +10,8 @@ import { watch } from "./simulation.js";
 import { showSummary } from "./summary.js";
 import { Viewer } from "./viewer.js";
 
-const run = new Run(), clock = new Clock($("clock"));
+const run = new Run(),
+  clock = new Clock($("clock"));
 const viewer = new Viewer($("cluster"), {
   onpick: (at, lane) => {
     drawer.hidden = at === null;
@@ -19,12 +20,18 @@ const viewer = new Viewer($("cluster"), {
   ondraw: () => controls.show(run, viewer.picked),
 });
 const controls = new Controls(add(viewer.columns, "div", { class: "controls" }));
-const drawer = add($("cluster"), "section", { class: "drawer", hidden: "", tabindex: 0, "aria-label": "Requests" });
+const drawer = add($("cluster"), "section", {
+  class: "drawer",
+  hidden: "",
+  tabindex: 0,
+  "aria-label": "Requests",
+});
 button(drawer, "Back to now", () => viewer.picture.pick(null));
 const requests = add(drawer, "div");
 
 function show(news) {
-  const { start } = news.history, isOther = start && start !== run.start;
+  const { start } = news.history,
+    isOther = start && start !== run.start;
   $("trouble").hidden = true;
   run.add(news.history);
   if (isOther) {
@@ -41,7 +48,11 @@ function fail(error) {
   trouble.dataset.text = error.message;
   trouble.replaceChildren();
   trouble.hidden = false;
-  put(trouble, "span", error.needsToken ? "This simulation needs the token from its flag -sim-token." : error.message);
+  put(
+    trouble,
+    "span",
+    error.needsToken ? "This simulation needs the token from its flag -sim-token." : error.message,
+  );
   if (!error.needsToken) return;
   const form = addForm(trouble, () => sessionStorage.setItem("sim-token", token.value));
   const token = field(form, "Token of the simulation", { type: "password", autocomplete: "off" });
@@ -50,15 +61,20 @@ function fail(error) {
 
 // The pages beside the cluster are made when somebody opens them.
 const pages = {
-  runs: showRuns, requests: showSummary,
-  catalog: section => { endCatalog = showAgents(section, run.agents); },
+  runs: showRuns,
+  requests: showSummary,
+  catalog: (section) => {
+    endCatalog = showAgents(section, run.agents);
+  },
 };
 let endCatalog = null;
 
 function open() {
-  const place = location.hash.slice(1).split("/")[0], name = Object.hasOwn(pages, place) ? place : "cluster";
+  const place = location.hash.slice(1).split("/")[0],
+    name = Object.hasOwn(pages, place) ? place : "cluster";
   for (const link of $("places").children) {
-    if (link.hash === `#${name}`) link.setAttribute("aria-current", "page"); else link.removeAttribute("aria-current");
+    if (link.hash === `#${name}`) link.setAttribute("aria-current", "page");
+    else link.removeAttribute("aria-current");
     $(link.hash.slice(1)).hidden = link.hash !== `#${name}`;
   }
   // The catalog asks its agent all the time, which would disturb those who watch the cluster.

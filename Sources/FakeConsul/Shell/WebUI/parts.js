@@ -1,7 +1,8 @@
 import { add, clean } from "./dom.js";
 
 // Adds an element with a text from Consul.
-export const put = (parent, tag, text, attributes = {}) => add(parent, tag, attributes, clean(text));
+export const put = (parent, tag, text, attributes = {}) =>
+  add(parent, tag, attributes, clean(text));
 
 // Leaves an element alone that has this text, so that selections in it stay.
 export function setText(element, text) {
@@ -10,14 +11,25 @@ export function setText(element, text) {
 
 // Adds words of a command. A long command breaks only between them, not after a hyphen.
 export function putCommand(parent, text) {
-  clean(text, 5000).split(" ").forEach((word, i) => {
-    if (i) parent.append(" ");
-    add(parent, "span", {}, word);
-  });
+  clean(text, 5000)
+    .split(" ")
+    .forEach((word, i) => {
+      if (i) parent.append(" ");
+      add(parent, "span", {}, word);
+    });
 }
 
 export const putLines = (parent, text) =>
-  add(parent, "pre", {}, text.split("\n", 200).map(line => clean(line, 2000)).join("\n").trim());
+  add(
+    parent,
+    "pre",
+    {},
+    text
+      .split("\n", 200)
+      .map((line) => clean(line, 2000))
+      .join("\n")
+      .trim(),
+  );
 
 export const field = (parent, label, attributes = {}, tag = "input") =>
   add(add(parent, "label", {}, `${label} `), tag, attributes);
@@ -25,9 +37,11 @@ export const field = (parent, label, attributes = {}, tag = "input") =>
 // Writes a list of {from, text}. Items that stay in it keep their elements, so that screen readers read only what is
 // new, and the focus and selections stay.
 export function writeList(list, items, fill) {
-  const keys = items.map(({ from = "", text }) => `${from} ${text}`), old = new Map();
+  const keys = items.map(({ from = "", text }) => `${from} ${text}`),
+    old = new Map();
   for (const element of [...list.children]) {
-    if (keys.includes(element.dataset.key)) old.set(element.dataset.key, element); else element.remove();
+    if (keys.includes(element.dataset.key)) old.set(element.dataset.key, element);
+    else element.remove();
   }
   items.forEach((item, i) => {
     const element = old.get(keys[i]) ?? add(list, "li", { "data-key": keys[i] });
@@ -58,14 +72,14 @@ export function button(parent, text, act) {
 export function addForm(parent, act) {
   const form = add(parent, "form");
   let isBusy = false;
-  form.onsubmit = async event => {
+  form.onsubmit = async (event) => {
     event.preventDefault();
     if (isBusy) return;
     isBusy = true;
     await attempt(form, act);
     isBusy = false;
   };
-  form.addEventListener("keydown", event => event.key === "Escape" && form.reset());
+  form.addEventListener("keydown", (event) => event.key === "Escape" && form.reset());
   return form;
 }
 
@@ -83,7 +97,11 @@ export function ask(parent, question, verb, act) {
   dialog.showModal();
 }
 
-export const flash = element => element.animate({
-  backgroundColor: ["var(--band)", "transparent"],
-  boxShadow: ["inset 3px 0 var(--fault)", "inset 3px 0 transparent"],
-}, 4000);
+export const flash = (element) =>
+  element.animate(
+    {
+      backgroundColor: ["var(--band)", "transparent"],
+      boxShadow: ["inset 3px 0 var(--fault)", "inset 3px 0 transparent"],
+    },
+    4000,
+  );

@@ -57,7 +57,8 @@ export class Picture {
   }
 
   look(from, to) {
-    const end = Math.max(this.run.seconds, .01), length = clamp(to - from, .01, end);
+    const end = Math.max(this.run.seconds, 0.01),
+      length = clamp(to - from, 0.01, end);
     this.#view = { from: clamp(from, 0, end - length), length };
     this.#followed = null;
     this.#draw();
@@ -89,19 +90,25 @@ export class Picture {
       const { from: start, length } = this.#view;
       this.look(start + length * from, start + length * to);
     };
-    this.liveButton = addButton("Live", () => this.#isLive ? change(0, 1) : this.follow(this.#live));
-    addButton("Zoom in", () => change(.25, .75));
-    addButton("Zoom out", () => change(-.5, 1.5));
-    addButton("Earlier", () => change(-.25, .75));
-    addButton("Later", () => change(.25, 1.25));
+    this.liveButton = addButton("Live", () =>
+      this.#isLive ? change(0, 1) : this.follow(this.#live),
+    );
+    addButton("Zoom in", () => change(0.25, 0.75));
+    addButton("Zoom out", () => change(-0.5, 1.5));
+    addButton("Earlier", () => change(-0.25, 0.75));
+    addButton("Later", () => change(0.25, 1.25));
     addButton("Whole run", () => this.#showAll());
-    const hint = this.onpick ? "Drag to zoom. Click to see the cluster at that time." : "Drag to zoom.";
+    const hint = this.onpick
+      ? "Drag to zoom. Click to see the cluster at that time."
+      : "Drag to zoom.";
     add(tools, "span", { class: "soft" }, hint);
     // The tools are as wide as the picture, but don't grow with it.
     new ResizeObserver(() => this.#draw()).observe(tools);
   }
 
-  get #isLive() { return this.#followed === this.#live && this.cursor === null; }
+  get #isLive() {
+    return this.#followed === this.#live && this.cursor === null;
+  }
 
   #showAll() {
     this.look(0, this.run.seconds);
@@ -112,15 +119,17 @@ export class Picture {
 
   #draw(paper) {
     if (!this.run) return;
-    const width = paper ?? Math.max(300, this.figure.clientWidth), left = width < 640 ? 0 : width < 900 ? 150 : 192;
+    const width = paper ?? Math.max(300, this.figure.clientWidth),
+      left = width < 640 ? 0 : width < 900 ? 150 : 192;
     // The view stands still during a drag, and while a time is picked.
-    if (this.#followed && this.cursor === null && this.#pressed === null) this.#view = this.#lastSeconds(width - left);
-    const scale = this.scale = new Scale(this.#view, left, width);
+    if (this.#followed && this.cursor === null && this.#pressed === null)
+      this.#view = this.#lastSeconds(width - left);
+    const scale = (this.scale = new Scale(this.#view, left, width));
     useFontOf(this.svg);
     // A run that goes on for long has many faults, locks and clients of the past.
     const isLive = this.#live && this.#followed === this.#live;
-    this.#lanes = isLive ? this.#allLanes.filter(lane => isInView(lane, scale)) : this.#allLanes;
-    const foot = this.foot = placeLanes(this.#lanes, 22, scale) + 4;
+    this.#lanes = isLive ? this.#allLanes.filter((lane) => isInView(lane, scale)) : this.#allLanes;
+    const foot = (this.foot = placeLanes(this.#lanes, 22, scale) + 4);
     drawAxis(this.axis, scale, foot);
     this.#drawLanes();
     const height = drawLegend(this.legend, this.run.loads.length, scale, foot + 25);
@@ -131,7 +140,7 @@ export class Picture {
   }
 
   #lastSeconds(pixels) {
-    const now = Math.max(this.run.seconds, .01);
+    const now = Math.max(this.run.seconds, 0.01);
     if (this.#followed === Infinity) return { from: 0, length: now };
     // A young run fills at least half of the picture.
     let length = this.#followed;
@@ -142,7 +151,8 @@ export class Picture {
   }
 
   #drawLanes() {
-    const rows = this.rows.children, pointed = this.#pointer?.key;
+    const rows = this.rows.children,
+      pointed = this.#pointer?.key;
     this.#lanes.forEach((lane, i) => {
       // Rows stay the same elements, for screen readers.
       const row = rows[i] ?? add(this.rows, "g", { id: `${this.id}-${i}` });
@@ -159,20 +169,25 @@ export class Picture {
 
   get #pointedLane() {
     const { y, key } = this.#pointer;
-    return this.#lanes.findLast(lane => key ? lane.key === key : lane.y <= y);
+    return this.#lanes.findLast((lane) => (key ? lane.key === key : lane.y <= y));
   }
 
   // Draws the crosshair and the tooltip again, for example because the picture has moved below the mouse.
   #point() {
-    const { scale, foot, tip } = this, lane = this.#pointer && this.#pointedLane;
+    const { scale, foot, tip } = this,
+      lane = this.#pointer && this.#pointedLane;
     this.front.replaceChildren();
     if (this.cursor !== null) drawCursor(this.front, this.cursor, scale, foot);
     tip.hidden = !lane;
     if (!lane) return;
-    const { x, y = lane.y + lane.height, key } = this.#pointer, at = scale.time(x);
+    const { x, y = lane.y + lane.height, key } = this.#pointer,
+      at = scale.time(x);
     const row = key ? `M0 ${lane.y}H${scale.width}V${y}H0Z` : "";
     if (key) set(this.svg, "aria-activedescendant", `${this.id}-${this.#lanes.indexOf(lane)}`);
-    add(this.front, "path", { class: "crosshair", d: `M${x} 16V${foot}H${this.#pressed ?? x}V16Z${row}` });
+    add(this.front, "path", {
+      class: "crosshair",
+      d: `M${x} 16V${foot}H${this.#pressed ?? x}V16Z${row}`,
+    });
     tip.textContent = `${time(at)}\n${detailsAt(lane, at, scale.secondsPerPixel)}`;
     tip.style.left = `${Math.min(x + 14, scale.width - tip.offsetWidth)}px`;
     tip.style.top = `${y + 14}px`;
@@ -180,40 +195,51 @@ export class Picture {
 
   #listen() {
     const { svg } = this;
-    const point = event => {
-      const box = svg.getBoundingClientRect(), x = event.clientX - box.x, { left } = this.scale;
+    const point = (event) => {
+      const box = svg.getBoundingClientRect(),
+        x = event.clientX - box.x,
+        { left } = this.scale;
       this.#pointer = { x: clamp(x, left, box.width), y: event.clientY - box.y, isName: x < left };
       this.tip.ariaLive = "off";
       this.#point();
     };
     svg.onpointermove = point;
-    svg.onpointerdown = event => {
+    svg.onpointerdown = (event) => {
       point(event);
       if (event.button) return;
       this.#pressed = this.#pointer.x;
       svg.setPointerCapture(event.pointerId);
     };
-    svg.onpointerup = event => {
+    svg.onpointerup = (event) => {
       if (this.#pressed === null) return;
       point(event);
-      const { x } = this.#pointer, [from, to] = [this.#pressed, x].sort((a, b) => a - b).map(x => this.scale.time(x));
+      const { x } = this.#pointer,
+        [from, to] = [this.#pressed, x].sort((a, b) => a - b).map((x) => this.scale.time(x));
       const isDrag = Math.abs(x - this.#pressed) > 5;
       this.#pressed = null;
       if (isDrag) this.look(from, to);
       else if (this.onpick) this.#pickPointed();
       else this.#draw();
     };
-    svg.onpointercancel = () => { this.#pressed = null; };
-    svg.onpointerleave = event => { if (event.pointerType === "mouse") this.#leave(); };
-    svg.onfocus = () => { if (svg.matches(":focus-visible")) this.#move(0, 0); };
+    svg.onpointercancel = () => {
+      this.#pressed = null;
+    };
+    svg.onpointerleave = (event) => {
+      if (event.pointerType === "mouse") this.#leave();
+    };
+    svg.onfocus = () => {
+      if (svg.matches(":focus-visible")) this.#move(0, 0);
+    };
     svg.onblur = () => this.#leave();
-    svg.onkeydown = event => this.#press(event);
+    svg.onkeydown = (event) => this.#press(event);
     if (!this.onpick) svg.ondblclick = () => this.#showAll();
     addEventListener("beforeprint", () => this.#draw(704));
     addEventListener("afterprint", () => this.#draw());
   }
 
-  #rowOf(lane) { return this.rows.children[this.#lanes.indexOf(lane)]; }
+  #rowOf(lane) {
+    return this.rows.children[this.#lanes.indexOf(lane)];
+  }
 
   #leave() {
     this.#pointer = null;
@@ -221,7 +247,8 @@ export class Picture {
   }
 
   #pickPointed() {
-    const { x, isName } = this.#pointer, at = isName ? this.cursor : this.scale.time(x);
+    const { x, isName } = this.#pointer,
+      at = isName ? this.cursor : this.scale.time(x);
     const lane = this.#pointedLane;
     this.pick(at < this.run.seconds ? at : null, lane);
     this.#rowOf(lane)?.scrollIntoView({ block: "nearest" });
@@ -240,11 +267,15 @@ export class Picture {
 
   // Moves the crosshair by hundredths of the picture and by lanes.
   #move(steps, rows) {
-    const { left, width } = this.scale, lanes = this.#lanes.filter(hasContent);
+    const { left, width } = this.scale,
+      lanes = this.#lanes.filter(hasContent);
     const start = this.#pointer?.x ?? this.scale.xInView(this.cursor ?? this.run.seconds);
     const index = this.#pointer ? lanes.indexOf(this.#pointedLane) : 0;
     const lane = lanes[clamp(index + rows, 0, lanes.length - 1)];
-    this.#pointer = { x: clamp(start + steps * (width - left) / 100, left, width), key: lane.key };
+    this.#pointer = {
+      x: clamp(start + (steps * (width - left)) / 100, left, width),
+      key: lane.key,
+    };
     this.tip.ariaLive = "polite";
     this.#point();
     this.#rowOf(lane).scrollIntoView({ block: "nearest" });

@@ -10,12 +10,20 @@ const filmSeconds = 30;
 
 // Scenarios and recordings, which are played in a cluster of their own and shown as a film.
 export async function showRuns(section) {
-  add(section, "p", { class: "soft" }, "These runs have a cluster of their own. The live one notices nothing.");
-  const tools = add(section, "div", { class: "tools" }), select = field(tools, "Scenario", {}, "select");
+  add(
+    section,
+    "p",
+    { class: "soft" },
+    "These runs have a cluster of their own. The live one notices nothing.",
+  );
+  const tools = add(section, "div", { class: "tools" }),
+    select = field(tools, "Scenario", {}, "select");
   const seed = field(tools, "Seed", { type: "number", min: 0, value: 1 });
-  const about = add(section, "p"), film = add(section, "div");
+  const about = add(section, "p"),
+    film = add(section, "div");
   button(tools, "Play", async () => {
-    const { value: name } = select, run = await ask("POST", `scenarios/${name}`, { seed: Number(seed.value) });
+    const { value: name } = select,
+      run = await ask("POST", `scenarios/${name}`, { seed: Number(seed.value) });
     play(film, run, `fake-consul scenario run ${name} -seed ${seed.value}`);
   });
   const file = field(tools, "or open a recording", { type: "file", accept: ".simrec" });
@@ -32,7 +40,9 @@ export async function showRuns(section) {
   };
   const scenarios = await ask("GET", "scenarios");
   for (const { name } of scenarios) put(select, "option", name, { value: name });
-  const describe = () => { about.textContent = scenarios.find(({ name }) => name === select.value)?.about ?? ""; };
+  const describe = () => {
+    about.textContent = scenarios.find(({ name }) => name === select.value)?.about ?? "";
+  };
   select.onchange = describe;
   describe();
 }
@@ -40,10 +50,12 @@ export async function showRuns(section) {
 function play(film, run, command) {
   film.replaceChildren();
   const line = add(film, "p", { class: "film" });
-  const viewer = new Viewer(film), { picture } = viewer;
+  const viewer = new Viewer(film),
+    { picture } = viewer;
   let started = null;
-  const toggle = button(line, "Pause", () => started === null ? start() : stop());
-  for (const { kind, label } of expectationsOf(run)) put(line, "span", `${kind === "held" ? "✓" : "✗"} ${label}`);
+  const toggle = button(line, "Pause", () => (started === null ? start() : stop()));
+  for (const { kind, label } of expectationsOf(run))
+    put(line, "span", `${kind === "held" ? "✓" : "✗"} ${label}`);
   putCommand(add(line, "code"), command);
 
   function stop() {
@@ -53,14 +65,14 @@ function play(film, run, command) {
 
   function start() {
     const from = picture.cursor ?? 0;
-    started = performance.now() - from / run.seconds * filmSeconds * 1000;
+    started = performance.now() - (from / run.seconds) * filmSeconds * 1000;
     toggle.textContent = "Pause";
     requestAnimationFrame(step);
   }
 
   function step(now) {
     if (started === null || !film.contains(line)) return;
-    const at = (now - started) / 1000 / filmSeconds * run.seconds;
+    const at = ((now - started) / 1000 / filmSeconds) * run.seconds;
     // A click in the timeline goes on from there.
     if (picture.cursor !== null && Math.abs(picture.cursor - at) > run.seconds / 20) return start();
     if (at >= run.seconds) {

@@ -5,15 +5,21 @@ import { add, clean } from "./dom.js";
 
 let schemas = {};
 const hints = {
-  for: "30s", Duration: "200ms", Ratio: "0.1", Selector: "leader, s1, clients …", Time: "2026-01-31T12:00:00Z",
+  for: "30s",
+  Duration: "200ms",
+  Ratio: "0.1",
+  Selector: "leader, s1, clients …",
+  Time: "2026-01-31T12:00:00Z",
 };
 
-export const useSchemas = all => { schemas = all; };
-export const schemaNamed = name => schemas[name];
+export const useSchemas = (all) => {
+  schemas = all;
+};
+export const schemaNamed = (name) => schemas[name];
 
-const nameOf = schema => schema.$ref?.split("/").pop();
-const resolve = schema => schema.$ref ? { ...schemas[nameOf(schema)], ...schema } : schema;
-const words = name => name[0].toUpperCase() + name.slice(1).replaceAll("_", " ");
+const nameOf = (schema) => schema.$ref?.split("/").pop();
+const resolve = (schema) => (schema.$ref ? { ...schemas[nameOf(schema)], ...schema } : schema);
+const words = (name) => name[0].toUpperCase() + name.slice(1).replaceAll("_", " ");
 
 function labelled(parent, name, tag, attributes, description) {
   const label = add(parent, "label", description ? { title: description } : {}, words(name));
@@ -30,12 +36,22 @@ function readAny(text) {
 }
 
 function addText(parent, name, schema, given, read) {
-  const placeholder = hints[name] ?? hints[nameOf(schema.items?.items ?? schema.items ?? schema)] ?? "";
-  const input = labelled(parent, name, "input", {
-    placeholder, autocomplete: "off", spellcheck: false, ...placeholder === hints.Selector ? { list: "selectors" } : {},
-  }, schema.description);
+  const placeholder =
+    hints[name] ?? hints[nameOf(schema.items?.items ?? schema.items ?? schema)] ?? "";
+  const input = labelled(
+    parent,
+    name,
+    "input",
+    {
+      placeholder,
+      autocomplete: "off",
+      spellcheck: false,
+      ...(placeholder === hints.Selector ? { list: "selectors" } : {}),
+    },
+    schema.description,
+  );
   if (given !== undefined) input.value = given;
-  return () => input.value.trim() ? read(input.value.trim()) : undefined;
+  return () => (input.value.trim() ? read(input.value.trim()) : undefined);
 }
 
 function addChoice(parent, name, choices, given, description) {
@@ -48,14 +64,20 @@ function addChoice(parent, name, choices, given, description) {
 function addField(parent, name, schema, given, isRequired) {
   const { type, enum: choices, items, anyOf, properties, description } = resolve(schema);
   // Other values of several types, such as ratios, are written into one field.
-  if (anyOf?.some(variant => variant.properties)) return addVariants(parent, name, anyOf);
+  if (anyOf?.some((variant) => variant.properties)) return addVariants(parent, name, anyOf);
   if (properties) {
     const fields = add(parent, "fieldset");
     add(fields, "legend", {}, words(name));
     return addObject(fields, { ...resolve(schema), description }, {});
   }
   if (choices) {
-    const select = addChoice(parent, name, isRequired ? choices : ["", ...choices], given, description);
+    const select = addChoice(
+      parent,
+      name,
+      isRequired ? choices : ["", ...choices],
+      given,
+      description,
+    );
     return () => select.value || undefined;
   }
   if (type === "boolean") {
@@ -63,11 +85,18 @@ function addField(parent, name, schema, given, isRequired) {
     return () => box.checked || undefined;
   }
   if (type === "array") {
-    const split = text => text.split(/\s*,\s*/);
-    return addText(parent, name, schema, given, items.type === "array" ? text => text.split(/\s+/).map(split) : split);
+    const split = (text) => text.split(/\s*,\s*/);
+    return addText(
+      parent,
+      name,
+      schema,
+      given,
+      items.type === "array" ? (text) => text.split(/\s+/).map(split) : split,
+    );
   }
-  const isText = type === "string" || !type && hints[nameOf(schema)] && nameOf(schema) !== "Ratio";
-  return addText(parent, name, schema, given, isText ? text => text : readAny);
+  const isText =
+    type === "string" || (!type && hints[nameOf(schema)] && nameOf(schema) !== "Ratio");
+  return addText(parent, name, schema, given, isText ? (text) => text : readAny);
 }
 
 // Adds the fields of an object. Those with a single possible value need no field.
@@ -77,23 +106,27 @@ export function addObject(parent, { properties = {}, required = [] }, given = {}
     return [name, addField(parent, name, schema, given[name], required.includes(name))];
   });
   return () => {
-    const members = readers.map(([name, read]) => [name, read()]).filter(([, value]) => value !== undefined);
+    const members = readers
+      .map(([name, read]) => [name, read()])
+      .filter(([, value]) => value !== undefined);
     return members.length || required.length ? Object.fromEntries(members) : undefined;
   };
 }
 
 // The variants of an action are its plain name, or an object with its name and options.
 function addVariants(parent, name, variants) {
-  const plain = variants.flatMap(variant => variant.enum ?? []);
-  const objects = variants.filter(variant => variant.properties);
+  const plain = variants.flatMap((variant) => variant.enum ?? []);
+  const objects = variants.filter((variant) => variant.properties);
   const options = [
-    ...objects.map(variant => {
+    ...objects.map((variant) => {
       const [key, schema] = Object.entries(variant.properties)[0];
       const fields = Object.keys(schema.properties ?? {}).join(", ");
       return { text: `${words(key)}: ${fields}`, description: schema.description, key, schema };
     }),
-    ...plain.filter(key => !objects.some(variant => variant.properties[key])).map(key => ({ text: words(key), key })),
-  ].sort((a, b) => a.text < b.text ? -1 : 1);
+    ...plain
+      .filter((key) => !objects.some((variant) => variant.properties[key]))
+      .map((key) => ({ text: words(key), key })),
+  ].sort((a, b) => (a.text < b.text ? -1 : 1));
   const select = labelled(parent, name, "select", {});
   options.forEach(({ text }, i) => add(select, "option", { value: i }, clean(text)));
   const fields = add(parent, "div", { class: "fields" });

@@ -3,14 +3,19 @@ import { add, clean } from "./dom.js";
 import { put, putLines } from "./parts.js";
 
 const marks = { passing: "✓", warning: "!", critical: "✗" };
-const worstOf = checks =>
-  ["critical", "warning"].find(status => checks.some(check => check.Status === status)) ?? "passing";
+const worstOf = (checks) =>
+  ["critical", "warning"].find((status) => checks.some((check) => check.Status === status)) ??
+  "passing";
 
 // Adds a summary such as "2 of 3 passing, 1 critical".
 function putHealth(parent, states) {
-  const count = state => states.filter(one => one === state).length;
-  const bad = ["critical", "warning"].filter(count), worst = bad[0] ?? "passing";
-  const parts = [`${count("passing")} of ${states.length} passing`, ...bad.map(state => `${count(state)} ${state}`)];
+  const count = (state) => states.filter((one) => one === state).length;
+  const bad = ["critical", "warning"].filter(count),
+    worst = bad[0] ?? "passing";
+  const parts = [
+    `${count("passing")} of ${states.length} passing`,
+    ...bad.map((state) => `${count(state)} ${state}`),
+  ];
   if (states.length) add(parent, "span", { class: worst }, `${marks[worst]} ${parts.join(", ")}`);
 }
 
@@ -32,26 +37,32 @@ function putMeta(parent, meta) {
 }
 
 // Turns a node into instances like those of /v1/health/service/.
-const instancesOf = node => node.Services.map(service => ({
-  Node: node,
-  Service: service,
-  Checks: node.Checks.filter(check => !check.ServiceID || check.ServiceID === service.ID),
-}));
+const instancesOf = (node) =>
+  node.Services.map((service) => ({
+    Node: node,
+    Service: service,
+    Checks: node.Checks.filter((check) => !check.ServiceID || check.ServiceID === service.ID),
+  }));
 
-const isLocal = node => !node.PeerName;
+const isLocal = (node) => !node.PeerName;
 
 function summarize(nodes) {
-  const services = Map.groupBy(nodes.filter(isLocal).flatMap(instancesOf), instance => instance.Service.Service);
-  return [...services].sort(([a], [b]) => a.localeCompare(b)).map(([name, all]) => ({
-    name,
-    kind: all[0].Service.Kind ?? "",
-    tags: [...new Set(all.flatMap(instance => instance.Service.Tags ?? []))],
-    states: all.map(instance => worstOf(instance.Checks)),
-  }));
+  const services = Map.groupBy(
+    nodes.filter(isLocal).flatMap(instancesOf),
+    (instance) => instance.Service.Service,
+  );
+  return [...services]
+    .sort(([a], [b]) => a.localeCompare(b))
+    .map(([name, all]) => ({
+      name,
+      kind: all[0].Service.Kind ?? "",
+      tags: [...new Set(all.flatMap((instance) => instance.Service.Tags ?? []))],
+      states: all.map((instance) => worstOf(instance.Checks)),
+    }));
 }
 
 export function showServices(view) {
-  const show = view.addTable("services", service => service.name, {
+  const show = view.addTable("services", (service) => service.name, {
     Service({ name, kind }, cell) {
       view.link(cell, name, "services", name);
       put(cell, "span", kind, { class: "soft" });
@@ -60,29 +71,34 @@ export function showServices(view) {
     Tags: (service, cell) => putTags(cell, service.tags),
   });
   view.command("consul catalog services", "-tags");
-  view.watch("/v1/internal/ui/nodes", nodes => show(summarize(nodes)));
+  view.watch("/v1/internal/ui/nodes", (nodes) => show(summarize(nodes)));
 }
 
 export function showNodes(view) {
-  let nodes = [], leader = "";
-  const roleOf = node => leader.startsWith(`${node.Address}:`) ? "leader" : "";
-  const update = () => show(nodes.map(node => ({ ...node, role: roleOf(node) })));
-  const show = view.addTable("nodes", node => node.Node, {
+  let nodes = [],
+    leader = "";
+  const roleOf = (node) => (leader.startsWith(`${node.Address}:`) ? "leader" : "");
+  const update = () => show(nodes.map((node) => ({ ...node, role: roleOf(node) })));
+  const show = view.addTable("nodes", (node) => node.Node, {
     Node({ Node, role }, cell) {
       view.link(cell, Node, "nodes", Node);
       cell.append(" ");
       if (role) add(cell, "strong", { class: "tag" }, role);
     },
-    Address: node => node.Address,
-    Checks: (node, cell) => putHealth(cell, node.Checks.map(check => check.Status)),
-    Services: node => node.Services.length,
+    Address: (node) => node.Address,
+    Checks: (node, cell) =>
+      putHealth(
+        cell,
+        node.Checks.map((check) => check.Status),
+      ),
+    Services: (node) => node.Services.length,
   });
   view.command("consul catalog nodes");
-  view.watch("/v1/internal/ui/nodes", answer => {
+  view.watch("/v1/internal/ui/nodes", (answer) => {
     nodes = answer.filter(isLocal);
     update();
   });
-  view.watch("/v1/status/leader", answer => {
+  view.watch("/v1/status/leader", (answer) => {
     leader = answer;
     if (nodes.length) update();
   });
@@ -97,7 +113,8 @@ function addInstances(view, kind) {
   };
   return view.addTable("instances", ({ Node, Service }) => `${Node.Node}/${Service.ID}`, {
     [kind === "nodes" ? "Node" : "Service"]: first,
-    Address: ({ Node, Service }) => (Service.Address || Node.Address) + (Service.Port ? `:${Service.Port}` : ""),
+    Address: ({ Node, Service }) =>
+      (Service.Address || Node.Address) + (Service.Port ? `:${Service.Port}` : ""),
     "Tags and metadata": ({ Service }, cell) => {
       putTags(cell, Service.Tags);
       putMeta(cell, Service.Meta);
@@ -107,34 +124,44 @@ function addInstances(view, kind) {
 }
 
 export function showService(view) {
-  const summary = add(view.content, "p"), show = addInstances(view, "nodes");
+  const summary = add(view.content, "p"),
+    show = addInstances(view, "nodes");
   const section = add(view.content, "section");
   add(section, "h3", {}, "Who may connect");
   const rules = add(section, "ul");
   view.command("consul catalog nodes", `-service=${view.name}`);
-  view.watch(`/v1/health/service/${encodeURIComponent(view.name)}`, instances => {
+  view.watch(`/v1/health/service/${encodeURIComponent(view.name)}`, (instances) => {
     summary.replaceChildren();
-    putHealth(summary, instances.map(instance => worstOf(instance.Checks)));
+    putHealth(
+      summary,
+      instances.map((instance) => worstOf(instance.Checks)),
+    );
     show(instances);
   });
-  view.watch("/v1/connect/intentions/match", (matches, { defaultPolicy }) => {
-    const intentions = matches[view.name] ?? [];
-    rules.replaceChildren();
-    for (const intention of intentions) put(rules, "li", `${describeAction(intention)} ${intention.SourceName}`);
-    if (intentions.some(({ SourceName }) => SourceName === "*")) return;
-    add(rules, "li", {}, `${describeAction({ Action: defaultPolicy })} all others, by default`);
-  }, { section, query: { by: "destination", name: view.name } });
+  view.watch(
+    "/v1/connect/intentions/match",
+    (matches, { defaultPolicy }) => {
+      const intentions = matches[view.name] ?? [];
+      rules.replaceChildren();
+      for (const intention of intentions)
+        put(rules, "li", `${describeAction(intention)} ${intention.SourceName}`);
+      if (intentions.some(({ SourceName }) => SourceName === "*")) return;
+      add(rules, "li", {}, `${describeAction({ Action: defaultPolicy })} all others, by default`);
+    },
+    { section, query: { by: "destination", name: view.name } },
+  );
 }
 
 export function showNode(view) {
-  const facts = add(view.content, "div"), show = addInstances(view, "services");
+  const facts = add(view.content, "div"),
+    show = addInstances(view, "services");
   view.command("consul catalog services", `-node=${view.name}`);
-  view.watch(`/v1/internal/ui/node/${encodeURIComponent(view.name)}`, node => {
+  view.watch(`/v1/internal/ui/node/${encodeURIComponent(view.name)}`, (node) => {
     facts.replaceChildren();
     if (!node) return add(facts, "p", {}, "There is no such node.");
     putMeta(facts, { Address: node.Address, ID: node.ID, ...node.Meta });
-    const isOfNode = check => !check.ServiceID;
+    const isOfNode = (check) => !check.ServiceID;
     putChecks(facts, node.Checks.filter(isOfNode));
-    show(instancesOf({ ...node, Checks: node.Checks.filter(check => !isOfNode(check)) }));
+    show(instancesOf({ ...node, Checks: node.Checks.filter((check) => !isOfNode(check)) }));
   });
 }

@@ -1,6 +1,6 @@
 // Requests to the simulation's own API, /sim/v1/.
 
-const pause = seconds => new Promise(done => setTimeout(done, seconds * 1000));
+const pause = (seconds) => new Promise((done) => setTimeout(done, seconds * 1000));
 
 // A simulation that other machines can reach needs a token.
 export const headers = () => {
@@ -11,7 +11,12 @@ export const headers = () => {
 async function request(method, path, body) {
   let response;
   try {
-    response = await fetch(`/sim/v1/${path}`, { method, body, headers: headers(), cache: "no-store" });
+    response = await fetch(`/sim/v1/${path}`, {
+      method,
+      body,
+      headers: headers(),
+      cache: "no-store",
+    });
   } catch {
     throw new Error("The simulation can't be reached. The page tries again every second.");
   }
@@ -28,7 +33,7 @@ export async function ask(method, path, value) {
 
 async function readEvents(response, show) {
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
-  for (let rest = ""; ;) {
+  for (let rest = ""; ; ) {
     const { done, value } = await reader.read();
     if (done) return;
     const events = (rest + value).split("\n\n");
@@ -44,7 +49,9 @@ export async function watch(show, fail) {
       await readEvents(await request("GET", "live"), show);
       fail(new Error("The simulation has ended."));
     } catch (error) {
-      fail(error instanceof TypeError ? new Error("The connection to the simulation broke.") : error);
+      fail(
+        error instanceof TypeError ? new Error("The connection to the simulation broke.") : error,
+      );
     }
     await pause(1);
   }

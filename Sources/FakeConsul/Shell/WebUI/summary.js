@@ -2,7 +2,7 @@ import { ask } from "./simulation.js";
 import { addTable } from "./table.js";
 
 const pauses = ({ shortest_pause: from, median_pause: mostly, longest_pause: to }) =>
-  from === to ? from ?? "" : `${from} to ${to}, mostly ${mostly}`;
+  from === to ? (from ?? "") : `${from} to ${to}, mostly ${mostly}`;
 
 // Lists what each program asks, how often, and how long it waits afterwards.
 export async function showSummary(section) {
@@ -22,6 +22,6 @@ export async function showSummary(section) {
   });
   for (;;) {
     if (!section.hidden) show(await ask("GET", "journal/summary").catch(() => []));
-    await new Promise(done => setTimeout(done, 2000));
+    await new Promise((done) => setTimeout(done, 2000));
   }
 }

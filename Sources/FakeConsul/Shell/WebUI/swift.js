@@ -1,15 +1,27 @@
 // Writes faults as they stand in Swift, such as .slow(.leader, latency: .milliseconds(200)).
 
-export const roles = ["leader", "followers", "follower", "servers", "clients", "client", "all", "minority", "majority"];
+export const roles = [
+  "leader",
+  "followers",
+  "follower",
+  "servers",
+  "clients",
+  "client",
+  "all",
+  "minority",
+  "majority",
+];
 const nanoseconds = { h: 3600e9, m: 60e9, s: 1e9, ms: 1e6, us: 1e3, µs: 1e3, ns: 1 };
 
-const text = value => JSON.stringify(value);
-const list = values => `[${values.join(", ")}]`;
+const text = (value) => JSON.stringify(value);
+const list = (values) => `[${values.join(", ")}]`;
 
 function selector(names) {
-  const parts = names.split(",").map(part => {
-    const [name, datacenter] = part.split("@"), known = roles.includes(name);
-    const [, machine] = name.split("machine:"), agent = machine ? `.machine(${text(machine)})` : text(name);
+  const parts = names.split(",").map((part) => {
+    const [name, datacenter] = part.split("@"),
+      known = roles.includes(name);
+    const [, machine] = name.split("machine:"),
+      agent = machine ? `.machine(${text(machine)})` : text(name);
     const agents = known ? `.${name}` : agent;
     return datacenter ? `${known ? "Selector" : ""}${agents}.in(${text(datacenter)})` : agents;
   });
@@ -19,47 +31,73 @@ function selector(names) {
 export function duration(given) {
   const parts = [...given.matchAll(/([\d.]+)(h|ms|m|s|us|µs|ns)/g)];
   const all = parts.reduce((sum, [, number, unit]) => sum + number * nanoseconds[unit], 0);
-  const units = [["seconds", 1e9], ["milliseconds", 1e6], ["nanoseconds", 1]];
+  const units = [
+    ["seconds", 1e9],
+    ["milliseconds", 1e6],
+    ["nanoseconds", 1],
+  ];
   const [unit, size] = units.find(([, size]) => all % size === 0);
   return `.${unit}(${given[0] === "-" ? "-" : ""}${all / size})`;
 }
 
 function ratio(given) {
-  const [part, all] = String(given).split("/"), digits = part.split(".")[1]?.length ?? 0;
-  return all ? `Ratio(${part}, in: ${all})` : `Ratio(${Math.round(part * 10 ** digits)}, in: ${10 ** digits})`;
+  const [part, all] = String(given).split("/"),
+    digits = part.split(".")[1]?.length ?? 0;
+  return all
+    ? `Ratio(${part}, in: ${all})`
+    : `Ratio(${Math.round(part * 10 ** digits)}, in: ${10 ** digits})`;
 }
 
-const camelCase = name => name.replace(/_(.)/g, (_, letter) => letter.toUpperCase());
-const literal = given => /^-?([\d.]+(h|ms|m|s|us|µs|ns))+$/.test(given) ? duration(given) : text(given);
+const camelCase = (name) => name.replace(/_(.)/g, (_, letter) => letter.toUpperCase());
+const literal = (given) =>
+  /^-?([\d.]+(h|ms|m|s|us|µs|ns))+$/.test(given) ? duration(given) : text(given);
 
-const simple = fields =>
-  Object.fromEntries(Object.entries(fields).map(([name, given]) => [camelCase(name), literal(given)]));
-const labels = values => Object.entries(values).filter(([, value]) => value !== undefined)
-  .map(([label, value]) => label ? `${label}: ${value}` : value).join(", ");
+const simple = (fields) =>
+  Object.fromEntries(
+    Object.entries(fields).map(([name, given]) => [camelCase(name), literal(given)]),
+  );
+const labels = (values) =>
+  Object.entries(values)
+    .filter(([, value]) => value !== undefined)
+    .map(([label, value]) => (label ? `${label}: ${value}` : value))
+    .join(", ");
 
 // The arguments of the cases whose labels or values differ from their JSON. Undefined ones are left out.
 const others = {
-  restart: ({ wipe_data, new_address, graceful, down }) =>
-    ({ wipingData: wipe_data, atNewAddress: new_address, graceful, down: down && duration(down) }),
-  slow: ({ to, latency = "0s", jitter }) =>
-    ({ to: to && selector(to), latency: duration(latency), jitter: jitter && duration(jitter) }),
-  lose: fault => ({ to: fault.to && selector(fault.to), "": ratio(fault.ratio) }),
+  restart: ({ wipe_data, new_address, graceful, down }) => ({
+    wipingData: wipe_data,
+    atNewAddress: new_address,
+    graceful,
+    down: down && duration(down),
+  }),
+  slow: ({ to, latency = "0s", jitter }) => ({
+    to: to && selector(to),
+    latency: duration(latency),
+    jitter: jitter && duration(jitter),
+  }),
+  lose: (fault) => ({ to: fault.to && selector(fault.to), "": ratio(fault.ratio) }),
   lag: ({ time, entries }) => ({ by: time ? `.time(${duration(time)})` : `.entries(${entries})` }),
   deploy: ({ kind, selector, deregister, ...plan }) => {
     const changes = labels({ deregisters: deregister, ...simple(plan) });
     return { "": changes ? `.init(${changes})` : undefined };
   },
-  upgrade: ({ to, waits, down }) =>
-    ({ to: `.v${to.split(".").slice(0, 2).join("_")}`, waits, down: down && duration(down) }),
+  upgrade: ({ to, waits, down }) => ({
+    to: `.v${to.split(".").slice(0, 2).join("_")}`,
+    waits,
+    down: down && duration(down),
+  }),
   scale: ({ service, count }) => ({ "": text(service), to: count }),
-  transfer_leadership: fault => ({ to: fault.to && selector(fault.to) }),
+  transfer_leadership: (fault) => ({ to: fault.to && selector(fault.to) }),
   gray: ({ error, stall }) => ({
-    "": error === undefined ? `.stall(${stall === "forever" ? "nil" : duration(stall)})` : `.error(${text(error)})`,
+    "":
+      error === undefined
+        ? `.stall(${stall === "forever" ? "nil" : duration(stall)})`
+        : `.error(${text(error)})`,
   }),
   dns: ({ answers }) => ({ "": `.${answers === "servfail" ? "serverFailure" : answers}` }),
 };
 
-const agents = names => list(names.map(selector));
+const agents = (names) => list(names.map(selector));
 
 export function swift(fault) {
   const { kind, selector: names, groups, from, to, ...fields } = fault;

@@ -3,12 +3,14 @@ import { number } from "./format.js";
 import { button, field, flash } from "./parts.js";
 
 // All values in an item, for the filter.
-const wordsOf = item => item === Object(item) ? Object.values(item).map(wordsOf).join(" ") : String(item).toLowerCase();
+const wordsOf = (item) =>
+  item === Object(item) ? Object.values(item).map(wordsOf).join(" ") : String(item).toLowerCase();
 
 function makeRow(item, columns) {
   const row = document.createElement("tr");
   Object.entries(columns).forEach(([title, fill], i) => {
-    const cell = add(row, i ? "td" : "th", i ? { "data-title": title } : { scope: "row" }), text = fill(item, cell);
+    const cell = add(row, i ? "td" : "th", i ? { "data-title": title } : { scope: "row" }),
+      text = fill(item, cell);
     if (!cell.firstChild) cell.textContent = clean(text ?? "");
   });
   return row;
@@ -26,13 +28,18 @@ function updateRow(row, fresh, isChange) {
 // Adds a table with a filter. For each title, `columns` has a function that returns an item's text or fills its cell.
 // Returns a function that shows new items and highlights what has changed.
 export function addTable(parent, { label, keyOf, columns, filter, keepFilter }) {
-  const section = add(parent, "section", { hidden: "" }), tools = add(section, "div", { class: "tools" });
+  const section = add(parent, "section", { hidden: "" }),
+    tools = add(section, "div", { class: "tools" });
   const search = field(tools, "Filter", { type: "search", value: filter });
   const count = add(tools, "span", { class: "soft", role: "status" });
   const table = add(section, "table", { class: label, "aria-label": label });
-  const head = add(add(table, "thead"), "tr"), body = add(table, "tbody");
+  const head = add(add(table, "thead"), "tr"),
+    body = add(table, "tbody");
   for (const title in columns) add(head, "th", { scope: "col" }, title);
-  let items = [], rows = new Map(), limit = 200, firstShown;
+  let items = [],
+    rows = new Map(),
+    limit = 200,
+    firstShown;
   const more = button(section, "Show more", () => {
     limit += 1000;
     draw();
@@ -40,9 +47,11 @@ export function addTable(parent, { label, keyOf, columns, filter, keepFilter }) 
 
   function draw(isChange) {
     const words = search.value.toLowerCase().split(/\s+/).filter(Boolean);
-    const found = words.length ? items.filter(item => words.every(word => wordsOf(item).includes(word))) : items;
+    const found = words.length
+      ? items.filter((item) => words.every((word) => wordsOf(item).includes(word)))
+      : items;
     const old = rows;
-    rows = new Map(found.slice(0, limit).map(item => [keyOf(item), makeRow(item, columns)]));
+    rows = new Map(found.slice(0, limit).map((item) => [keyOf(item), makeRow(item, columns)]));
     for (const [key, row] of old) {
       if (rows.has(key)) continue;
       if (row.contains(document.activeElement)) search.focus();
@@ -65,7 +74,7 @@ export function addTable(parent, { label, keyOf, columns, filter, keepFilter }) 
 
   search.oninput = () => draw();
   search.onchange = () => keepFilter(search.value);
-  return newItems => {
+  return (newItems) => {
     section.hidden = false;
     items = newItems;
     firstShown ??= performance.now();

@@ -2,9 +2,12 @@ import { showCatalog } from "./catalog.js";
 import { $, add } from "./dom.js";
 
 // Bookmarks of Consul's own UI, such as /ui/dc1/kv/orders/1/edit, open the same place here.
-const bookmark = /^(.*?)\/([^/]+)\/(services|nodes|kv|intentions|acls)(?:\/(.*))?$/.exec(location.pathname);
+const bookmark = /^(.*?)\/([^/]+)\/(services|nodes|kv|intentions|acls)(?:\/(.*))?$/.exec(
+  location.pathname,
+);
 if (bookmark && !location.hash) {
-  const [, root, datacenter, kind, rest = ""] = bookmark, [first] = rest.split("/");
+  const [, root, datacenter, kind, rest = ""] = bookmark,
+    [first] = rest.split("/");
   const places = {
     kv: `keys/${rest.replace(/\/?(edit|create)$/, "")}`,
     acls: first || "tokens",

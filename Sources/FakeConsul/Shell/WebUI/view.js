@@ -3,7 +3,7 @@ import { addressFlag, quote } from "./format.js";
 import { put, putCommand } from "./parts.js";
 import { addTable } from "./table.js";
 
-const encodePath = name => name.split("/").map(encodeURIComponent).join("/");
+const encodePath = (name) => name.split("/").map(encodeURIComponent).join("/");
 
 // The address of a place in the catalog, such as #keys/orders/1.
 export function hrefOf({ prefix, kind, name = "", filter = "", datacenter }) {
@@ -35,7 +35,7 @@ export class View {
   }
 
   addTable(label, keyOf, columns) {
-    const keepFilter = filter => {
+    const keepFilter = (filter) => {
       if (!this.signal.aborted) history.replaceState(null, "", hrefOf({ ...this.place, filter }));
     };
     return addTable(this.content, { label, keyOf, columns, keepFilter, filter: this.place.filter });
@@ -43,23 +43,27 @@ export class View {
 
   // Tells which command shows the same.
   command(text, ...words) {
-    const { datacenter } = this.place, options = addressFlag("http-addr", this.address, 8500);
+    const { datacenter } = this.place,
+      options = addressFlag("http-addr", this.address, 8500);
     if (datacenter) options.push(`-datacenter=${datacenter}`);
     putCommand(add(this.footer, "code"), [text, ...[...options, ...words].map(quote)].join(" "));
   }
 
   // Passes the data at `path` to `show`, first as it was last seen, then whenever it changes.
   watch(path, show, { query, section = this.content } = {}) {
-    const url = this.consul.url(path, query), note = document.createElement("p");
+    const url = this.consul.url(path, query),
+      note = document.createElement("p");
     note.className = "note";
     section.prepend(note);
-    put(this.footer, "a", `GET ${url.replaceAll("%2F", "/").replace(/=(?=&|$)/g, "")}`, { href: url });
+    put(this.footer, "a", `GET ${url.replaceAll("%2F", "/").replace(/=(?=&|$)/g, "")}`, {
+      href: url,
+    });
     const known = this.answers.get(url);
     if (known) show(known.data, known);
     this.consul.watch(path, {
       query,
       signal: this.signal,
-      show: answer => {
+      show: (answer) => {
         const isNews = answer.text !== this.answers.get(url)?.text;
         this.answers.set(url, answer);
         this.failures.delete(url);
@@ -67,7 +71,7 @@ export class View {
         note.textContent = this.explain(answer);
         if (isNews) show(answer.data, answer);
       },
-      fail: error => {
+      fail: (error) => {
         if (error.isRefusal) note.textContent = `Consul refuses this: ${clean(error.message)}`;
         else this.failures.set(url, error.message);
         this.report();
@@ -76,7 +80,8 @@ export class View {
   }
 
   report() {
-    const [failure] = this.failures, text = failure ? this.describe(...failure) : "Live";
+    const [failure] = this.failures,
+      text = failure ? this.describe(...failure) : "Live";
     this.state.classList.toggle("trouble", Boolean(failure));
     if (this.state.textContent !== text) this.state.textContent = text;
   }

@@ -21,14 +21,15 @@ export class Viewer {
   constructor(parent, { onpick, ondraw = () => {} } = {}) {
     Object.assign(this, { isLive: Boolean(onpick), ondraw });
     this.columns = add(parent, "div", { class: "columns", hidden: "" });
-    const story = add(this.columns, "section", { class: "story" }), moment = add(story, "div", { class: "moment" });
+    const story = add(this.columns, "section", { class: "story" }),
+      moment = add(story, "div", { class: "moment" });
     this.moment = add(moment, "h2");
     this.backButton = button(moment, "Back to now", () => this.picture.pick(null));
     const news = { "aria-label": "Findings", "aria-live": this.isLive ? "polite" : "off" };
     this.findings = add(story, "ul", { class: "findings", ...news });
     add(story, "h2", {}, "Just happened");
     this.events = add(story, "ul", { class: "events" });
-    this.map = new ClusterMap(add(this.columns, "div", { class: "map" }), ends => {
+    this.map = new ClusterMap(add(this.columns, "div", { class: "map" }), (ends) => {
       this.picked = this.picked.join() === ends.join() ? [] : ends;
       this.draw();
     });
@@ -49,11 +50,19 @@ export class Viewer {
   }
 
   draw() {
-    const { run, isLive, picture: { cursor } } = this, at = cursor ?? run.seconds, isPast = isLive && cursor !== null;
+    const {
+        run,
+        isLive,
+        picture: { cursor },
+      } = this,
+      at = cursor ?? run.seconds,
+      isPast = isLive && cursor !== null;
     setText(this.moment, isLive && !isPast ? "Now" : `At ${time(at, 1)}`);
     this.moment.parentNode.classList.toggle("past", isPast);
     this.backButton.hidden = !isPast;
-    writeList(this.findings, findings(run, at), (element, finding) => this.#fillFinding(element, finding));
+    writeList(this.findings, findings(run, at), (element, finding) =>
+      this.#fillFinding(element, finding),
+    );
     writeList(this.events, eventsBefore(run, at, 10), fillEvent);
     this.map.show(run, at, this.picked);
     this.ondraw();
