@@ -77,7 +77,7 @@ struct Subcommand: Sendable {
             let set = FlagSet(all())
             let end = takesCommand ? arguments.firstIndex(of: "--") : nil
             var call = CommandCall(command: end.map { Array(arguments[($0 + 1)...]) }, usage: usage)
-            do throws(FlagSet.Refusal) {
+            do throws(FlagSet.ParseError) {
                 try call.read(
                     Array(arguments[..<(end ?? arguments.count)]),
                     set,

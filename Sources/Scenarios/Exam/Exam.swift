@@ -259,7 +259,7 @@ extension ExamReport {
             results.append(result)
         }
 
-        self.init(program: load.name, situations: results, lasted: clock.now - start)
+        self.init(program: load.name, testCases: results, duration: clock.now - start)
     }
 }
 

@@ -89,7 +89,7 @@ enum AgentCommand {
 
     fileprivate static func run(_ arguments: [String]) -> Int32 {
         let flags: AgentFlags
-        do throws(FlagSet.Refusal) {
+        do throws(FlagSet.ParseError) {
             flags = try AgentFlags(parsing: arguments)
         } catch {
             Terminal.printError(explanation(of: error))
@@ -134,7 +134,7 @@ enum RunCommand {
     fileprivate static func run(_ arguments: [String]) -> Int32 {
         var command: [String] = []
         let flags: AgentFlags
-        do throws(FlagSet.Refusal) {
+        do throws(FlagSet.ParseError) {
             flags = try AgentFlags(parsing: defaultFlags + arguments, rest: &command)
         } catch {
             Terminal.printError(error == .help ? usage : explain(error))

@@ -70,7 +70,7 @@ extension Subcommand {
     ) -> Subcommand {
         Subcommand(name, summary(), flags: flags(), usage: usage()) { [self] arguments in
             let set = FlagSet(flags())
-            do throws(FlagSet.Refusal) {
+            do throws(FlagSet.ParseError) {
                 _ = try set.parse(arguments) { name, value in try set.check(value, of: name) }
                 return run(arguments)
             } catch {

@@ -25,8 +25,8 @@ struct CanaryTests {
     }
 
     static let cases = [
-        Case(.forgedVotes) { OneLeaderPerTerm() },
-        Case(.doubleVotes) { OneLeaderPerTerm() },
+        Case(.forgedVotes) { ElectionSafety() },
+        Case(.doubleVotes) { ElectionSafety() },
         Case(.forgetfulDisks) { CommittedEntriesStay() },
         Case(.skippedApplies) { ServerStatesAgree() },
         Case(.doubleApplies) { AppliesInOrder() },

@@ -8,7 +8,7 @@ import Testing
 /// A shared world resumes from a checkpoint without its clients noticing.
 struct CheckpointTests {
     private static let root = "8d1c2ed6-8a70-4d34-9c2c-1b6c2c1a7f01"
-    private let recorded = RecordedWorld(WorldPlan(agents: [], seed: 3, meetsProcesses: true))
+    private let recorded = RecordedWorld(WorldPlan(agents: [], seed: 3, isMultiProcess: true))
     private var world: TestWorld { recorded.world }
 
     /// Starts three servers and two client agents, as if each had a process.
@@ -211,7 +211,7 @@ struct CheckpointTests {
         _ = world.submit("GET", "/v1/kv/lock?index=1000&wait=20s&token=\(Self.root)", at: "c2")
         world.advance(by: .seconds(1))
         let saved = try Checkpoint(binaryEncoding: checkpoint().binaryEncoding)
-        let other = RecordedWorld(WorldPlan(agents: [], seed: 9, meetsProcesses: true))
+        let other = RecordedWorld(WorldPlan(agents: [], seed: 9, isMultiProcess: true))
         other.world.advance(by: saved.time - other.world.now)
         other.world.setTarget(address: "127.0.0.9", status: 200)
         try other.world.change { try $0.apply(.checkpoint(saved)) }

@@ -17,7 +17,7 @@ final class ReplicatedHost {
     private var clients: [UInt64: (Response?) -> Void] = [:]
 
     init(_ plan: AgentPlan, now: Instant) {
-        world = World(WorldPlan(agents: [plan], seed: 1, meetsProcesses: true), now: now)
+        world = World(WorldPlan(agents: [plan], seed: 1, isMultiProcess: true), now: now)
         agent = world.cluster.agents[0]
     }
 
@@ -25,7 +25,7 @@ final class ReplicatedHost {
     var record: AgentRecord { AgentRecord(agent) }
 
     func enterWorld(seed: UInt64, at time: Instant) {
-        world = World(WorldPlan(agents: [], seed: seed, meetsProcesses: true), now: time)
+        world = World(WorldPlan(agents: [], seed: seed, isMultiProcess: true), now: time)
     }
 
     func serve(_ process: String) {

@@ -27,7 +27,7 @@ struct CallRuleTests {
             return try require(result)
         }
 
-        let report = ExamReport(program: "caller", situations: results, lasted: .zero)
+        let report = ExamReport(program: "caller", testCases: results, duration: .zero)
         expectEqual(results.filter { !$0.wasEvaluated }.map(\.message), [])
 
         return report.findings.map { "\($0.rule.name) (\($0.testCases.joined(separator: ", ")))" }

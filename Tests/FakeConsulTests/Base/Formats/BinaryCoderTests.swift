@@ -69,7 +69,7 @@ struct BinaryCoderTests {
     /// The first error in a record is reported, regardless of the bytes after it.
     @Test func records_throwTheFirstError() {
         #expect(throws: FormatError("neither true nor false at byte 3")) {
-            try [Pair](binaryForm: [1, 0, 2, 0, 0])
+            try [Pair](binaryEncoding: [1, 0, 2, 0, 0])
         }
     }
 
@@ -77,7 +77,7 @@ struct BinaryCoderTests {
         let bytes = [Pair(name: "abc", number: -5), Pair()].binaryEncoding
         var mutator = Mutator(seed: 5, alphabet: Array(0...255))
         for _ in 0..<5_000 {
-            _ = try? [Pair](binaryForm: mutator.mutate(bytes))
+            _ = try? [Pair](binaryEncoding: mutator.mutate(bytes))
         }
     }
 }

@@ -60,7 +60,7 @@ func load(
     let inputs = AgentConfiguration.Inputs(
         flags: try AgentFlags(parsing: flags),
         files: files,
-        facts: environment
+        environment: environment
     )
 
     return try AgentConfiguration.load(inputs)

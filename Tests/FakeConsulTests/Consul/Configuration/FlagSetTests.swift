@@ -24,7 +24,7 @@ struct FlagSetTests {
     @Test func unknownFlag_hasAHint() {
         let flags = FlagSet(["sim-servers", "server", "sim-clients", "client"].map { FlagSet.Flag($0, "") })
         let hints = ["--servers", "-clients", "-clint", "-blob"].map { argument in
-            do throws(FlagSet.Refusal) {
+            do throws(FlagSet.ParseError) {
                 return try flags.parse([argument, "3"]) { _, _ in }.first
             } catch {
                 return flags.hint(for: error)

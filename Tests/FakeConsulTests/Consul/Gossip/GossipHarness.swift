@@ -27,11 +27,11 @@ struct GossipHarness {
     init(_ count: Int, seed: UInt64 = 1, timings: GossipTimings = .lan) {
         pool = GossipPool(timings: timings, random: SeededRandom(seed: seed))
         pool.participants = Array(
-            repeating: GossipPool.Participant(condition: .running, circle: 0),
+            repeating: GossipPool.Participant(condition: .running, group: 0),
             count: count
         )
 
-        pool.groups[0] = GossipPool.MemberGroup(members: Array(0..<count), followed: Array(0..<count))
+        pool.groups[0] = GossipPool.MemberGroup(members: Array(0..<count), tracked: Array(0..<count))
         pool.computeComponents()
     }
 

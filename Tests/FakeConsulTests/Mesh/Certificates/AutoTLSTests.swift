@@ -12,7 +12,7 @@ struct AutoTLSTests {
     private static let client = #""auto_encrypt":{"tls":true,"ip_san":["127.0.0.2"],"dns_san":["c1.example"]}"#
 
     private func start(server: String = allowing, client: String = client) throws -> TestWorld {
-        let world = TestWorld(WorldPlan(agents: [], seed: 3, meetsProcesses: true))
+        let world = TestWorld(WorldPlan(agents: [], seed: 3, isMultiProcess: true))
         try world.joinProcesses([("s1", server), ("c1", client)])
         return world
     }

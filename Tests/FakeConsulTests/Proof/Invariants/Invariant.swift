@@ -49,7 +49,7 @@ final class InvariantChecker {
     /// A checker with all invariants.
     static var all: InvariantChecker {
         InvariantChecker([
-            OneLeaderPerTerm(),
+            ElectionSafety(),
             CommittedEntriesStay(),
             ServerStatesAgree(),
             AppliesInOrder(),

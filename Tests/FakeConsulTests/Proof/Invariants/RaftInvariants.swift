@@ -3,7 +3,7 @@
 @testable import FakeConsul
 
 /// Raft §5.2: at most one leader can be elected in a given term.
-struct OneLeaderPerTerm: Invariant {
+struct ElectionSafety: Invariant {
     static let name = "one leader a term"
 
     private struct Election: Hashable {

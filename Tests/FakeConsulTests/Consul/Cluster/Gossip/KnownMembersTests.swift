@@ -18,7 +18,7 @@ struct KnownMembersTests {
             var plan = try AgentPlan.forTests(flags: [], json: server + json + "}")
             plan.registrations[.serf]["local.snapshot"] = Array(file.utf8)
             world = EmbeddedWorld(
-                WorldPlan(agents: [plan], seed: 1, meetsProcesses: true),
+                WorldPlan(agents: [plan], seed: 1, isMultiProcess: true),
                 now: TestWorld.startTime
             )
 

@@ -248,7 +248,7 @@ struct RemoteKeysTests {
     }
 
     @Test func checkpoint_keepsTheCachedKeys() throws {
-        let test = try Self(RecordedWorld(WorldPlan(agents: [], seed: 3, meetsProcesses: true)))
+        let test = try Self(RecordedWorld(WorldPlan(agents: [], seed: 3, isMultiProcess: true)))
         try test.world.joinProcesses([
             ("s1", #""server":true,"bootstrap":true,"# + Self.acl),
             ("c1", Self.acl),

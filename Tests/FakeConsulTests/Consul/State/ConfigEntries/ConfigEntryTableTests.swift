@@ -51,7 +51,7 @@ struct ConfigEntryTableTests {
         expectEqual(table.index, 7)
     }
 
-    @Test func binaryForm_readsBackAsWritten() throws {
+    @Test func binaryEncoding_readsBackAsWritten() throws {
         var table = try table()
         table.remove(ConfigEntryTable.key(.serviceResolver, "a"), index: 9)
         let read = try ConfigEntryTable(binaryEncoding: table.binaryEncoding)
