@@ -21,10 +21,10 @@ extension ServiceMesh {
                 (
                     first: [
                         GatewayReconciler(of: leader),
-                        CertificateAuthority(of: leader, under: leader),
+                        CertificateAuthority(of: leader),
                         PeeringStreams(of: leader),
                     ],
-                    last: [FederationExchange(of: leader, with: leader)]
+                    last: [FederationExchange(of: leader)]
                 )
             },
             startAgent: AutoTLS.start,

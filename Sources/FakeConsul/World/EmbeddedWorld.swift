@@ -118,11 +118,6 @@ final class EmbeddedWorld: WorldDriver {
     }
 
     private func perform(_ pending: PendingControlCommand) {
-        let respond = { [unowned self] (outcome: Result<Void, FaultError>) in
-            let clock = ClockState(isPaused: rate == nil, rate: rate ?? 0, now: now, nextEvent: nextEvent)
-            perform(.respond(pending.id, pending.completion(outcome.map { clock })))
-        }
-
         do throws(FaultError) {
             switch pending.command {
             case .readClock:
@@ -137,27 +132,32 @@ final class EmbeddedWorld: WorldDriver {
                 guard let next = nextEvent else { throw .noNextEvent }
                 try advanceClock(to: next, heartbeats)
             case .sleep(let duration):
-                after(duration) { respond(.success(())) }
+                after(duration) { [weak self] in self?.complete(pending, with: .success(())) }
                 return
             case .reset:
                 reset()
             case .export(let target):
-                return ExporterScrape.run(target, on: self) { [unowned self] in
-                    perform(.respond(pending.id, $0))
+                return ExporterScrape.run(target, on: self) { [weak self] in
+                    self?.perform(.respond(pending.id, $0))
                 }
             case .watch, .play, .listen:
                 throw FaultError("only a running process can do that")
             case .forward(let request, let agent):
-                send(request, to: agent) { [unowned self] in
-                    perform(.respond(pending.id, $1 ?? .badGateway))
+                send(request, to: agent) { [weak self] in
+                    self?.perform(.respond(pending.id, $1 ?? .badGateway))
                 }
                 return
             }
 
-            respond(.success(()))
+            complete(pending, with: .success(()))
         } catch {
-            respond(.failure(error))
+            complete(pending, with: .failure(error))
         }
+    }
+
+    private func complete(_ pending: PendingControlCommand, with outcome: Result<Void, FaultError>) {
+        let clock = ClockState(isPaused: rate == nil, rate: rate ?? 0, now: now, nextEvent: nextEvent)
+        perform(.respond(pending.id, pending.completion(outcome.map { clock })))
     }
 
     private func advanceClock(to target: Instant, _ heartbeats: Heartbeats) throws(FaultError) {

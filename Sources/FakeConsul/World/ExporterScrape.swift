@@ -4,7 +4,7 @@
 /// timeout. So its metrics show what that agent knows, and fail when it fails.
 final class ExporterScrape {
     private let target: ExporterTarget
-    private unowned let driver: any WorldDriver
+    private weak var driver: (any WorldDriver)?
     private let finish: (String) -> Void
     private var metrics = MetricsPrometheus()
     private var isUp = true
@@ -45,7 +45,7 @@ final class ExporterScrape {
         then: @escaping () -> Void
     ) {
         let headers = target.token.isEmpty ? [] : [(name: HTTPHeader.consulToken.name, value: target.token)]
-        guard let request = Request(method: "GET", target: requestTarget, headers: headers, body: []) else {
+        guard let driver, let request = Request(method: "GET", target: requestTarget, headers: headers, body: []) else {
             isUp = false
             return then()
         }

@@ -67,8 +67,8 @@ package final class Testbed {
         let clients = agents.enumerated().filter { !$0.element.isServer }.map(\.offset)
         defaultAgents = clients.isEmpty ? Array(agents.indices) : clients
         let previous = cluster.observer
-        cluster.observer = { [weak self] observation in
-            previous?(observation)
+        cluster.observer = { [weak self] observation, cluster in
+            previous?(observation, cluster)
             switch observation {
             case .process(let agent, _):
                 self?.changedProcesses.insert(agent)

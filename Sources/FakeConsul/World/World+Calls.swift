@@ -38,19 +38,17 @@ extension World {
         let links = cluster.links
         if !links.passesBothWays(between: .outside, and: machine) {
             // Like TCP, the caller retries until it times out.
-            return scheduleCall(.seconds(1), id, at: instance) { [unowned self] in
-                proceed(with: request, id: id, to: instance)
-            }
+            return scheduleCall(.seconds(1), id, at: instance) { $0.proceed(with: request, id: id, to: instance) }
         }
 
         switch links[machine] {
         case .dead:
             return cluster.drop(id)
         case .frozen:
-            return cluster.machines.hold(on: machine) { [unowned self] in
-                proceed(with: request, id: id, to: instance)
-            } dropped: { [unowned self] in
-                cluster.drop(id)
+            return cluster.hold(on: machine, owner: self) { world in
+                world.proceed(with: request, id: id, to: instance)
+            } dropped: { world in
+                world.cluster.drop(id)
             }
         case .running:
             break
@@ -60,7 +58,7 @@ extension World {
         var delay = instance.settings.delay
         switch instance.faults.gray {
         case .error(let text)?: response = Response(status: .internalServerError, body: Array(text.utf8))
-        case .stall(nil)?: return scheduleCall(nil, id, at: instance) {}
+        case .stall(nil)?: return scheduleCall(nil, id, at: instance) { _ in }
         case .stall(let time?)?: delay += time
         case nil: break
         }
@@ -70,23 +68,23 @@ extension World {
             delay += cluster.machines.travelTime(from: machine, to: .outside)
         }
 
-        let send = { [unowned self] in
-            cluster.record(.responded(agent: instance.number, status: response.status.code))
-            if id.slot == RequestID.tunnelSlot, response.status.code < 500 {
-                // The connection is open until its end is reported, or the instance crashes.
-                cluster.requests.await(id, at: instance.number)
-                return cluster.effects.append(.begin(id, response))
-            }
-
-            cluster.requests.close(id)
-            cluster.effects.append(.respond(id, response))
-        }
-
         if delay > .zero {
-            scheduleCall(delay, id, at: instance, send)
+            scheduleCall(delay, id, at: instance) { [response] in $0.respond(to: id, with: response, from: instance) }
         } else {
-            send()
+            respond(to: id, with: response, from: instance)
         }
+    }
+
+    private func respond(to id: RequestID, with response: Response, from instance: Instance) {
+        cluster.record(.responded(agent: instance.number, status: response.status.code))
+        if id.slot == RequestID.tunnelSlot, response.status.code < 500 {
+            // The connection is open until its end is reported, or the instance crashes.
+            cluster.requests.await(id, at: instance.number)
+            return cluster.effects.append(.begin(id, response))
+        }
+
+        cluster.requests.close(id)
+        cluster.effects.append(.respond(id, response))
     }
 
     /// Handles the end of a tunneled connection to an instance.
@@ -101,14 +99,14 @@ extension World {
         _ time: Duration?,
         _ id: RequestID,
         at instance: Instance,
-        _ work: @escaping () -> Void
+        _ work: @escaping (World) -> Void
     ) {
         cluster.requests.await(id, at: instance.number)
         guard let time else { return }
 
-        cluster.machines.schedule(at: cluster.now + time, on: instance.machine) { [unowned self] in
-            if cluster.requests.arrived(id) {
-                work()
+        cluster.schedule(after: time, on: instance.machine, owner: self) { world in
+            if world.cluster.requests.arrived(id) {
+                work(world)
             }
         }
     }

@@ -169,9 +169,7 @@ extension World {
     /// Stops or restores an agent's gossip, and schedules the opposite.
     private func flapGossip(_ flap: GossipFlap, isOn: Bool) {
         setGossip(of: flap.agent, isOn: isOn)
-        flap.next = cluster.machines.schedule(at: cluster.now + GossipFlap.interval) { [unowned self] in
-            flapGossip(flap, isOn: !isOn)
-        }
+        flap.next = cluster.schedule(after: GossipFlap.interval, owner: self) { $0.flapGossip(flap, isOn: !isOn) }
     }
 
     private func setGossip(of number: Int, isOn: Bool) {

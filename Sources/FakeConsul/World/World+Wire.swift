@@ -60,9 +60,9 @@ extension World {
         try rule.match.check(among: cluster.agents.map(\.name), cluster.instances.all.map(\.name))
         let entry = try wire.ruleTable.add(rule, at: cluster.now)
         if let lifetime = entry.rule.lifetime {
-            schedule(after: lifetime) { [unowned self] in
-                if let entry = wire.ruleTable.remove(serial: entry.serial) {
-                    ruleEnded(entry)
+            cluster.schedule(after: lifetime, owner: self) { world in
+                if let entry = world.wire.ruleTable.remove(serial: entry.serial) {
+                    world.ruleEnded(entry)
                 }
             }
         }
@@ -222,7 +222,7 @@ extension World {
             return respond(with: substitute, to: interception, id)
         }
         if let (after, _) = plan.interrupt, interception.blocks {
-            interception.timer = schedule(after: after) { [unowned self] in interrupt(id) }
+            interception.timer = cluster.schedule(after: after, owner: self) { $0.interrupt(id) }
         }
 
         wire.interceptions[id] = interception

@@ -61,8 +61,8 @@ extension World {
         guard delay > .zero else { return deliver(response, of: interception, id) }
 
         interception.phase = .responding
-        interception.timer = schedule(after: delay) { [unowned self, interception] in
-            deliver(response, of: interception, id)
+        interception.timer = cluster.schedule(after: delay, owner: self) { [interception] world in
+            world.deliver(response, of: interception, id)
         }
         wire.interceptions[id] = interception
     }
@@ -115,8 +115,8 @@ extension World {
 
         var interception = interception
         interception.phase = .responding
-        interception.timer = schedule(after: every) { [unowned self, interception] in
-            continueDrip(response, of: interception, id, from: end, bytes: bytes, every: every)
+        interception.timer = cluster.schedule(after: every, owner: self) { [interception] world in
+            world.continueDrip(response, of: interception, id, from: end, bytes: bytes, every: every)
         }
         wire.interceptions[id] = interception
     }
@@ -142,11 +142,6 @@ extension World {
         }
 
         return response
-    }
-
-    @discardableResult
-    func schedule(after delay: Duration, _ event: @escaping () -> Void) -> EventID {
-        cluster.machines.schedule(at: cluster.now + delay, event)
     }
 
     func interrupt(_ id: RequestID) {

@@ -39,7 +39,7 @@ final class World {
         cluster = Cluster(seed: plan.seed, startingAt: now - warmUp, raftCallbacks: .all, mesh: .complete)
         cluster.requests.isMultiProcess = plan.isMultiProcess
         readyAt = now
-        cluster.observer = { [history, unowned cluster] in history.record($0, in: cluster) }
+        cluster.observer = history.record(_:in:)
         api = API(cluster: cluster, routes: Self.routes)
         dns = DNSResponder(cluster: cluster)
         wireRandom = cluster.random.fork("wire")
@@ -84,7 +84,7 @@ final class World {
         cluster = new
         api = API(cluster: new, routes: Self.routes)
         dns = DNSResponder(cluster: new)
-        new.observer = { [history, unowned new] in history.record($0, in: new) }
+        new.observer = history.record(_:in:)
         wireRandom = new.random.fork("wire")
         wire = Wire(ruleTable: WireRuleTable(random: wireRandom))
         history.begin(new)
@@ -264,10 +264,10 @@ final class World {
         case .running:
             handle(request, id: id, at: agent)
         case .frozen:
-            cluster.machines.hold(on: agent.machine) { [unowned self] in
-                handle(request, id: id, at: agent)
-            } dropped: { [unowned self] in
-                cluster.drop(id)
+            cluster.hold(on: agent.machine, owner: self) { world in
+                world.handle(request, id: id, at: agent)
+            } dropped: { world in
+                world.cluster.drop(id)
             }
         case .dead:
             cluster.drop(id)
@@ -276,8 +276,8 @@ final class World {
 
     private func handle(_ request: Request, id: RequestID, at agent: Agent) {
         guard let gray = agent.faults.gray else { return api.received(request, id: id, at: agent) }
-        cluster.received(id, at: agent, gray) { [unowned self] in
-            api.received(request, id: id, at: agent)
+        cluster.received(id, at: agent, gray) { [weak self] in
+            self?.api.received(request, id: id, at: agent)
         }
     }
 

@@ -77,10 +77,10 @@ extension WorldDriver {
     ) {
         var isDone = false
         var timeout: EventID?
-        let id = send(request, to: agent, onChunk: nil) { [unowned self] _, response in
+        let id = send(request, to: agent, onChunk: nil) { [weak self] _, response in
             isDone = true
             if let timeout {
-                cancel(timeout)
+                self?.cancel(timeout)
             }
             completion(ConsulResponse(response))
         }
@@ -89,8 +89,8 @@ extension WorldDriver {
             return
         }
 
-        timeout = after(limit) { [unowned self] in
-            hangUp(id)
+        timeout = after(limit) { [weak self] in
+            self?.hangUp(id)
             completion(ConsulResponse(nil))
         }
     }

@@ -43,7 +43,7 @@ final class ActionRunner {
         self.run = run
     }
 
-    typealias Completion = (_ refusal: String?) -> Void
+    typealias Completion = (_ errorMessage: String?) -> Void
 
     /// Performs an action.
     ///
@@ -140,7 +140,7 @@ final class ActionRunner {
 
         let end = { [self] in run.timeline.recordEnd(band, at: run.now) }
         if let time {
-            testbed.after(time, end)
+            run.after(time, end)
         }
 
         return end
@@ -197,7 +197,7 @@ final class ActionRunner {
     private func awaitEnd(of kind: String, _ id: String, until limit: Instant, _ done: @escaping Completion) {
         guard testbed.isActive(fault: id) else { return done(nil) }
         guard testbed.now < limit else { return done("the \(kind) is not over after an hour") }
-        testbed.after(.milliseconds(100)) { [self] in awaitEnd(of: kind, id, until: limit, done) }
+        run.after(.milliseconds(100)) { [self] in awaitEnd(of: kind, id, until: limit, done) }
     }
 
     /// Starts a fault, failure or wire rule, which ends when its path is deleted.
@@ -322,7 +322,7 @@ final class ActionRunner {
 
         undoActions[step ?? -1, default: []].append(once)
         if let time {
-            testbed.after(time, once)
+            run.after(time, once)
         }
     }
 
@@ -378,21 +378,24 @@ final class ActionRunner {
         let agent = request.isForSimulation ? nil : request.agent ?? testbed.runningAgent
         let token = request.isForSimulation ? "" : request.token ?? run.scenario.token
         let limit = Duration.seconds(15)
+        let completion = run.ifAlive { [self] (response: ConsulResponse) in
+            let isTransient = response.status == 0 || response.status == 429 || response.status >= 500
+            let shouldRetry = isTransient || request.isForSimulation && response.status >= 400
+            if attemptsLeft == 0 || !shouldRetry {
+                return then(response)
+            }
+            run.after(.seconds(1)) { [self] in send(request, attemptsLeft: attemptsLeft - 1, then: then) }
+        }
+
         testbed.send(
             request.method,
             request.target,
             request.body,
             token: token,
             to: agent,
-            within: limit
-        ) { [self] response in
-            let isTransient = response.status == 0 || response.status == 429 || response.status >= 500
-            let shouldRetry = isTransient || request.isForSimulation && response.status >= 400
-            if attemptsLeft == 0 || !shouldRetry {
-                return then(response)
-            }
-            testbed.after(.seconds(1)) { [self] in send(request, attemptsLeft: attemptsLeft - 1, then: then) }
-        }
+            within: limit,
+            completion: completion
+        )
     }
 }
 

@@ -61,7 +61,7 @@ extension Client {
     private func call(_ target: String?, of service: String, _ sent: Duration, _ limit: Duration) {
         guard let target else { return end(sent, 0, "finds no instance") }
 
-        run.testbed.call(target, of: service, by: name, within: limit) { [self] response in
+        let completion = run.ifAlive { [self] (response: ConsulResponse) in
             let isSuccess = (1..<500).contains(response.status)
             end(
                 sent,
@@ -69,6 +69,8 @@ extension Client {
                 isSuccess ? "" : "GET \(target): \(response.status == 0 ? "no answer" : response.text)"
             )
         }
+
+        run.testbed.call(target, of: service, by: name, within: limit, completion: completion)
     }
 
     private func end(_ sent: Duration, _ status: Int, _ errorMessage: String) {

@@ -162,7 +162,7 @@ final class Client {
     }
 
     func wait(_ time: Duration, then work: @escaping () -> Void) {
-        run.testbed.after(time) { [self] in runUnlessStopped(work) }
+        run.after(time) { [self] in runUnlessStopped(work) }
     }
 
     /// Waits before the next request, with exponential back-off after errors.
@@ -197,15 +197,7 @@ final class Client {
     ) {
         let sent = record(nil)
         let target = isRemote ? target + (target.contains("?") ? "&" : "?") + "dc=" + datacenter : target
-        run.testbed.send(
-            method,
-            target,
-            Array(body.utf8),
-            token: token,
-            by: name,
-            to: agent,
-            within: limit
-        ) { [self] response in
+        let completion = run.ifAlive { [self] (response: ConsulResponse) in
             runUnlessStopped { [self] in
                 let isSuccess = expectedStatuses.contains(response.status)
                 let message =
@@ -214,6 +206,17 @@ final class Client {
                 then(response, isSuccess)
             }
         }
+
+        run.testbed.send(
+            method,
+            target,
+            Array(body.utf8),
+            token: token,
+            by: name,
+            to: agent,
+            within: limit,
+            completion: completion
+        )
     }
 
     private func end(_ sent: Duration, status: Int, isSuccess: Bool, _ message: String) {
@@ -334,13 +337,15 @@ final class Client {
         then: @escaping ([String]?, _ code: String) -> Void
     ) {
         let sent = record(nil)
-        run.testbed.lookUp(name, type: type, at: agent, within: limit) { [self] found, code in
+        let completion = run.ifAlive { [self] (found: [String]?, code: String) in
             runUnlessStopped { [self] in
                 let message = found == nil ? "DNS \(name): \(code)" : ""
                 end(sent, status: found == nil ? 0 : 200, isSuccess: found != nil, message)
                 then(found, code)
             }
         }
+
+        run.testbed.lookUp(name, type: type, at: agent, within: limit) { completion(($0, $1)) }
     }
 
     // MARK: Locks

@@ -84,6 +84,21 @@ package final class RunningScenario {
     /// The time since the run started.
     var now: Duration { testbed.now - startedAt }
 
+    /// Returns a callback that does nothing once the run has been deallocated. The testbed can outlive the run, so
+    /// clients and actions must pass it only such callbacks.
+    func ifAlive<Value>(_ body: @escaping (Value) -> Void) -> (Value) -> Void {
+        { [weak self] value in
+            guard let self else { return }
+            withExtendedLifetime(self) { body(value) }
+        }
+    }
+
+    /// Schedules work for a client or an action. It is dropped if the run has been deallocated by then.
+    func after(_ delay: Duration, _ work: @escaping () -> Void) {
+        let work = ifAlive(work)
+        testbed.after(delay) { work(()) }
+    }
+
     // MARK: Clients
 
     /// Records that a client sent a request or received a response.
@@ -175,7 +190,7 @@ package final class RunningScenario {
 
         testbed.watchedData = resolved.watchedData
         testbed.watchesRequests = resolved.watchesRequests
-        testbed.onChange = { [unowned self] in evaluate() }
+        testbed.onChange = { [weak self] in self?.evaluate() }
 
         for (step, trigger) in resolved.triggers.enumerated() {
             if case .at(let time) = trigger {

@@ -151,7 +151,9 @@ extension DNSResponder {
     ) {
         let agent = pending.agent
         let settings = pending.settings
-        let replyTarget = ReplyTarget(caller: caller(for: pending)) { [unowned self] outcome in
+        let replyTarget = ReplyTarget(caller: caller(for: pending)) { [weak self] outcome in
+            guard let self else { return }
+
             switch outcome {
             case .success(let success):
                 if read.options.consistency == .stale,

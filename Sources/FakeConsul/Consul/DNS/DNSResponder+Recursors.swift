@@ -4,8 +4,8 @@
 extension DNSResponder {
     /// Forwards the client's request unchanged, over the same transport (`consul agent/dns.go handleRecurse`).
     func recurse(_ pending: PendingDNSRequest) {
-        orderedRecursors(for: pending).forEachSequentially { [unowned self] recursor, next in
-            exchange(pending.packet, with: recursor, isTCP: pending.isTCP, for: pending) { [unowned self] bytes in
+        orderedRecursors(for: pending).forEachSequentially { [weak self] recursor, next in
+            self?.exchange(pending.packet, with: recursor, isTCP: pending.isTCP, for: pending) { [weak self] bytes in
                 guard let bytes,
                     let reply = Self.reply(bytes, to: pending.request.id),
                     reply.code == .noError || reply.code == .nameError
@@ -13,10 +13,10 @@ extension DNSResponder {
                     return next(false)
                 }
 
-                finish(pending, bytes)
+                self?.finish(pending, bytes)
             }
-        } then: { [unowned self] in
-            respond(to: pending, with: DNSAnswerer.recursionFailure(to: pending.request))
+        } then: { [weak self] in
+            self?.respond(to: pending, with: DNSAnswerer.recursionFailure(to: pending.request))
         }
     }
 
@@ -32,8 +32,8 @@ extension DNSResponder {
             return completed(.notFound)
         }
 
-        orderedRecursors(for: pending).forEachSequentially { [unowned self] recursor, next in
-            exchange(message, with: recursor, isTCP: false, for: pending) { bytes in
+        orderedRecursors(for: pending).forEachSequentially { [weak self] recursor, next in
+            self?.exchange(message, with: recursor, isTCP: false, for: pending) { bytes in
                 guard let bytes, let reply = Self.reply(bytes, to: id) else { return next(false) }
                 completed(.records(reply.answers))
             }

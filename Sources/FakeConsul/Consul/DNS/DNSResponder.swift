@@ -5,7 +5,7 @@ final class DNSResponder {
     private var settings: [Int: (version: Int, settings: DNSSettings)] = [:]
     private var random: SeededRandom
     var lookupCache = DNSLookupCache()
-    private var exchanges: [UInt64: ([UInt8]?) -> Void] = [:]
+    private var exchanges: [UInt64: (pending: PendingDNSRequest, completed: ([UInt8]?) -> Void)] = [:]
     private var lastExchange: UInt64 = 0
 
     init(cluster: Cluster) {
@@ -28,14 +28,16 @@ final class DNSResponder {
             )
         }
 
-        let proceed = { [unowned self] in
-            handle(verdict, packet, id: id, at: agent, isTCP: isTCP, client: client)
-        }
         switch cluster.links[agent.machine] {
-        case .running: proceed()
-        // The packet stays in the socket until the process resumes.
-        case .frozen: cluster.machines.hold(on: agent.machine, proceed)
-        case .dead: send(nil, to: id)
+        case .running:
+            handle(verdict, packet, id: id, at: agent, isTCP: isTCP, client: client)
+        case .frozen:
+            // The packet stays in the socket until the process resumes.
+            cluster.hold(on: agent.machine, owner: self) { responder in
+                responder.handle(verdict, packet, id: id, at: agent, isTCP: isTCP, client: client)
+            }
+        case .dead:
+            send(nil, to: id)
         }
     }
 
@@ -83,9 +85,9 @@ final class DNSResponder {
         guard let time else { return finish(pending, nil) }
 
         cluster.requests.stall(pending.id)
-        cluster.runAfter(time, at: pending.agent) { [unowned self] in
-            cluster.requests.resume(pending.id)
-            start(pending)
+        cluster.runAfter(time, at: pending.agent, owner: self) { responder in
+            responder.cluster.requests.resume(pending.id)
+            responder.start(pending)
         }
     }
 
@@ -148,11 +150,11 @@ final class DNSResponder {
         let lookup = pending.pendingLookups.removeFirst()
         pending.isWaiting = true
         var isSynchronous = true
-        performLookup(lookup, for: pending) { [unowned self] result in
+        performLookup(lookup, for: pending) { [weak self] result in
             pending.results[lookup] = result
             pending.isWaiting = false
             if !isSynchronous {
-                resolve(pending)
+                self?.resolve(pending)
             }
         }
 
@@ -231,16 +233,7 @@ final class DNSResponder {
         lastExchange += 1
         let number = lastExchange
         cluster.requests.close(pending.id)
-        exchanges[number] = { [unowned self] bytes in
-            guard pending.agent.incarnation == pending.incarnation,
-                cluster.links[pending.agent.machine] != .dead
-            else {
-                return send(nil, to: pending.id)
-            }
-
-            cluster.requests.accept(pending.id)
-            completed(bytes)
-        }
+        exchanges[number] = (pending, completed)
 
         let call = ResolverCall(
             number: number,
@@ -254,7 +247,15 @@ final class DNSResponder {
     }
 
     func exchangeCompleted(_ number: UInt64, _ bytes: [UInt8]?) {
-        exchanges.removeValue(forKey: number)?(bytes)
+        guard let (pending, completed) = exchanges.removeValue(forKey: number) else { return }
+        guard pending.agent.incarnation == pending.incarnation,
+            cluster.links[pending.agent.machine] != .dead
+        else {
+            return send(nil, to: pending.id)
+        }
+
+        cluster.requests.accept(pending.id)
+        completed(bytes)
     }
 }
 

@@ -38,7 +38,7 @@ enum AgentMetricsEndpoint: Endpoint {
         .stream(as: call.token) { (view) throws(ConsulError) in
             _ = try view.authorizer(with: .agent(.read, of: call))
             view.cluster.track(view.agent)
-            return .metrics { [unowned cluster = view.cluster, unowned agent = view.agent] in
+            return .metrics { cluster, agent in
                 let summary = cluster.metricsSummary(of: agent)
                 if summary.hasNaN {
                     return nil

@@ -43,12 +43,12 @@ final class AutopilotRoutine: LeaderRoutine {
         // A single server needs no scheduled checks. Its health is checked on demand.
         if nextHealthCheck == nil, leader.group.servers.count > 1 {
             let due = leader.health.nextTick(of: AutopilotMonitor.updateInterval, after: leader.now)
-            nextHealthCheck = leader.runAfter(due - leader.now) { [unowned self] in check() }
+            nextHealthCheck = leader.runAfter(due - leader.now, owner: self) { $0.check() }
         }
 
         if nextReconciliation == nil, mayNeedReconciliation {
             let due = leader.health.nextTick(of: AutopilotMonitor.reconcileInterval, after: leader.now)
-            nextReconciliation = leader.runAfter(due - leader.now) { [unowned self] in reconcile() }
+            nextReconciliation = leader.runAfter(due - leader.now, owner: self) { $0.reconcile() }
         }
     }
 
@@ -114,13 +114,7 @@ final class AutopilotRoutine: LeaderRoutine {
         }
 
         guard leader.canChangeGroup else {
-            leader.runAfter(Self.retryDelay) { [unowned self] in
-                let status = leader.members.first { $0.identity.nodeID == member.nodeID }?.status
-                if status == .alive {
-                    add(member)
-                }
-            }
-
+            leader.runAfter(Self.retryDelay, owner: self) { $0.addIfAlive(member) }
             return
         }
 
@@ -134,13 +128,20 @@ final class AutopilotRoutine: LeaderRoutine {
             remove(first.id)
             let message = "removed server with duplicate address"
             leader.log(.info, AgentLog.Line("agent.server.autopilot", message, ["address": address]))
-            leader.runAfter(Self.retryDelay) { [unowned self] in add(member) }
+            leader.runAfter(Self.retryDelay, owner: self) { $0.add(member) }
             return
         }
 
         leader.changeGroup(.addNonvoter(id, address: address)) { $0.server(id)?.address != address }
         removeDeadServers()
         schedule()
+    }
+
+    private func addIfAlive(_ member: AgentIdentity) {
+        let status = leader.members.first { $0.identity.nodeID == member.nodeID }?.status
+        if status == .alive {
+            add(member)
+        }
     }
 
     func remove(_ id: ServerID) {

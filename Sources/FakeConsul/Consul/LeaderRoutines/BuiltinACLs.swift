@@ -71,9 +71,9 @@ final class BuiltinACLs: LeaderRoutine {
     }
 
     private func propose(_ command: ACLCommand, logging message: String) {
-        leader.propose(.acl(command)) { [unowned self] outcome in
+        leader.propose(.acl(command), owner: self) { routine, outcome in
             if case .success(.done) = outcome {
-                leader.log(.info, AgentLog.Line("agent.server", message))
+                routine.leader.log(.info, AgentLog.Line("agent.server", message))
             }
         }
     }

@@ -51,7 +51,7 @@ final class SessionExpiry: LeaderRoutine {
 
     private func expire(_ id: String, after delay: Duration) {
         stop(id)
-        timers[id] = leader.runAfter(delay) { [unowned self] in expire(id) }
+        timers[id] = leader.runAfter(delay, owner: self) { $0.expire(id) }
         deadlines[id] = leader.now + delay
     }
 
@@ -137,9 +137,9 @@ final class TokenExpiry: LeaderRoutine {
         let due = max(expiry, leader.now)
         let elapsed = (due - leader.since).nanoseconds
         let pause = Self.interval - .nanoseconds(elapsed % Self.interval.nanoseconds)
-        let event = leader.runAfter(due - leader.now + pause) { [unowned self] in
-            next = nil
-            removeExpired()
+        let event = leader.runAfter(due - leader.now + pause, owner: self) { routine in
+            routine.next = nil
+            routine.removeExpired()
         }
 
         next = (event, expiry)
@@ -156,9 +156,9 @@ final class TokenExpiry: LeaderRoutine {
             return
         }
 
-        leader.propose(.acl(ACLCommand(deleted: batch.map(\.accessorID)))) { [unowned self] outcome in
+        leader.propose(.acl(ACLCommand(deleted: batch.map(\.accessorID))), owner: self) { routine, outcome in
             if case .success = outcome {
-                scheduleNext()
+                routine.scheduleNext()
             }
         }
     }
@@ -208,7 +208,7 @@ final class TombstoneRemoval: LeaderRoutine {
     private func remove(upTo index: LogIndex, at time: Instant) {
         let isScheduled = expiring.updateValue(index, forKey: time) != nil
         if !isScheduled {
-            leader.runAfter(time - leader.now) { [unowned self] in expire(at: time) }
+            leader.runAfter(time - leader.now, owner: self) { $0.expire(at: time) }
         }
     }
 

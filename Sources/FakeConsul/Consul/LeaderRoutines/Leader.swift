@@ -3,6 +3,9 @@
 /// A background task of the leader, such as expiring sessions (`consul agent/consul/leader.go`).
 ///
 /// Each routine keeps its own state and depends only on the `Leader` protocol, so it can be tested without a cluster.
+///
+/// The leader owns its routines, and they do not retain it. So nothing else may keep a routine alive: schedule work
+/// with `runAfter(_:owner:_:)` and `propose(_:owner:then:)`, and capture `self` weakly elsewhere.
 protocol LeaderRoutine: AnyObject {
     /// Starts the routine. At this point, the leader has applied all entries of earlier terms.
     func begin()
@@ -79,6 +82,24 @@ protocol Leader: AnyObject {
 }
 
 extension Leader {
+    /// Schedules work for a routine, which is held weakly and passed to the closure.
+    @discardableResult
+    func runAfter<Owner: LeaderRoutine>(_ delay: Duration, owner: Owner, _ work: @escaping (Owner) -> Void) -> EventID {
+        runAfter(delay) { [weak owner] in owner.map(work) }
+    }
+
+    /// Proposes a command for a routine, which is held weakly and passed to `completion`.
+    func propose<Owner: LeaderRoutine>(
+        _ command: Command,
+        owner: Owner,
+        then completion: @escaping (Owner, Result<CommandResult, ConsulError>) -> Void
+    ) {
+        propose(command) { [weak owner] outcome in
+            guard let owner else { return }
+            completion(owner, outcome)
+        }
+    }
+
     func propose(_ command: Command) {
         propose(command) { _ in }
     }

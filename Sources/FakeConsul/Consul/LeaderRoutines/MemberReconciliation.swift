@@ -42,9 +42,10 @@ final class MemberReconciliation: LeaderRoutine {
     private func reconcileLater() {
         guard next == nil else { return }
         let elapsed = (leader.now - leader.since).nanoseconds
-        next = leader.runAfter(Self.interval - .nanoseconds(elapsed % Self.interval.nanoseconds)) { [unowned self] in
-            next = nil
-            reconcileAll()
+        let delay = Self.interval - .nanoseconds(elapsed % Self.interval.nanoseconds)
+        next = leader.runAfter(delay, owner: self) { routine in
+            routine.next = nil
+            routine.reconcileAll()
         }
     }
 

@@ -42,9 +42,9 @@ final class ACLReplicator: LeaderRoutine {
             leader.cancel(next)
         }
 
-        next = leader.runAfter(delay) { [unowned self] in
-            next = nil
-            replicate()
+        next = leader.runAfter(delay, owner: self) { routine in
+            routine.next = nil
+            routine.replicate()
         }
     }
 
@@ -200,7 +200,9 @@ final class ConfigReplicator: LeaderRoutine {
     }
 
     private func replicate(beyond index: UInt64) {
-        leader.primary.readConfigEntries(beyond: index) { [unowned self] outcome in
+        leader.primary.readConfigEntries(beyond: index) { [weak self] outcome in
+            guard let self else { return }
+
             var next = index
             var delay = Self.retryDelay
             if case .success(let result) = outcome {
@@ -209,7 +211,7 @@ final class ConfigReplicator: LeaderRoutine {
                 delay = Self.pause
             }
 
-            leader.runAfter(delay) { [unowned self] in replicate(beyond: next) }
+            leader.runAfter(delay, owner: self) { $0.replicate(beyond: next) }
         }
     }
 

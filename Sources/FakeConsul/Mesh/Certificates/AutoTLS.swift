@@ -2,8 +2,6 @@
 
 /// Requests a client agent's own certificate from the Connect CA, and renews it (`consul agent/auto-config`).
 final class AutoTLS {
-    private unowned let agent: Agent
-    private unowned let cluster: Cluster
     /// Separate from the certificates of services, which clients can read.
     private let leaves: LeafCertificates
     private var failures = 0
@@ -17,21 +15,22 @@ final class AutoTLS {
     static func start(of agent: Agent, in cluster: Cluster) {
         guard agent.configuration.usesAutoTLS else { return }
 
-        let work = AutoTLS(of: agent, in: cluster)
-        agent.autoTLS = work
+        let autoTLS = AutoTLS(of: agent, in: cluster)
+        agent.autoTLS = autoTLS
 
         // An agent that resumes from a checkpoint gets its certificate back first.
-        cluster.runAfter(.zero, at: agent) { [unowned work] in
-            work.adoptCertificate()
-            work.awaitServer(delay: .milliseconds(10))
+        cluster.runAfter(.zero, at: agent, owner: autoTLS) { autoTLS in
+            autoTLS.adoptCertificate()
+            autoTLS.awaitServer(delay: .milliseconds(10))
         }
     }
 
     private init(of agent: Agent, in cluster: Cluster) {
-        self.agent = agent
-        self.cluster = cluster
         leaves = LeafCertificates(of: agent, in: cluster)
     }
+
+    private var agent: Agent { leaves.agent }
+    private var cluster: Cluster { leaves.cluster }
 
     private var request: LeafRequest {
         let configuration = agent.configuration
@@ -84,19 +83,18 @@ final class AutoTLS {
     /// addresses directly.
     private func awaitServer(delay: Duration) {
         guard agent.servers.isEmpty else { return refresh() }
-        cluster.runAfter(delay, at: agent) { [unowned self] in
-            awaitServer(delay: min(delay * 2, .milliseconds(500)))
-        }
+        cluster.runAfter(delay, at: agent, owner: self) { $0.awaitServer(delay: min(delay * 2, .milliseconds(500))) }
     }
 
     private func refresh() {
         let request = request
         _ = leaves.access(for: request.key, at: cluster.now)
-        leaves.whenRefreshed(request.key) { [unowned self] in refreshed(leaves[request.key]) }
+        leaves.whenRefreshed(request.key) { [weak self] in self?.refreshed(request.key) }
         leaves.refresh(request, revalidates: false)
     }
 
-    private func refreshed(_ entry: LeafCertificates.Entry?) {
+    private func refreshed(_ key: KVKey) {
+        let entry = leaves[key]
         if let error = entry?.lastError {
             return failed(error)
         }
@@ -120,7 +118,7 @@ final class AutoTLS {
         }
 
         // Without this delay, a certificate that is always due or a rate limit would keep virtual time from advancing.
-        cluster.runAfter(.seconds(1), at: agent) { [unowned self] in refresh() }
+        cluster.runAfter(.seconds(1), at: agent, owner: self) { $0.refresh() }
     }
 
     /// Retries immediately after the first failure, then with exponential backoff from one second and up to 25% jitter.
@@ -136,6 +134,6 @@ final class AutoTLS {
         failures += 1
         let delay = failures == 1 ? .zero : min(.seconds(1 << min(failures - 2, 10)), Self.maxRetryDelay)
         let jitter = delay > .zero ? cluster.random.leaves.duration(upTo: delay / 4) : .zero
-        cluster.runAfter(delay + jitter, at: agent) { [unowned self] in refresh() }
+        cluster.runAfter(delay + jitter, at: agent, owner: self) { $0.refresh() }
     }
 }

@@ -7,12 +7,12 @@ extension CertificateAuthority {
     private static let retryDelay = Duration.seconds(5)
 
     func followPrimary() {
-        primary.readRoots(after: 0) { [unowned self] outcome in
+        leader.primaryMesh.readRoots(after: 0) { [weak self] outcome in
             switch outcome {
             case .failure(let error):
-                initializationFailed("failed to get CA roots from primary DC: \(error.message)")
+                self?.initializationFailed("failed to get CA roots from primary DC: \(error.message)")
             case .success(let (roots, index)):
-                adopt(roots, index: index)
+                self?.adopt(roots, index: index)
             }
         }
     }
@@ -44,7 +44,9 @@ extension CertificateAuthority {
                 state ?? CAProviderState(id: provider.id),
                 &random
             )
-            primary.signIntermediate(request.pem) { [unowned self] outcome in
+            leader.primaryMesh.signIntermediate(request.pem) { [weak self] outcome in
+                guard let self else { return }
+
                 do throws(CryptoError) {
                     let more = try intermediateSteps(outcome, pendingState, root, provider)
                     finishAdoption(steps + more, index: index)
@@ -78,11 +80,13 @@ extension CertificateAuthority {
     /// Writes the steps to the log, and waits for the primary's next change.
     private func finishAdoption(_ steps: [ConnectCommand], index: UInt64) {
         finishInitialization(steps)
-        primary.readRoots(after: index) { [unowned self] outcome in
+        leader.primaryMesh.readRoots(after: index) { [weak self] outcome in
+            guard let self else { return }
+
             if case .success(let (roots, next)) = outcome, next > index {
                 return adopt(roots, index: next)
             }
-            leader.runAfter(Self.retryDelay) { [unowned self] in finishAdoption([], index: index) }
+            leader.runAfter(Self.retryDelay, owner: self) { $0.finishAdoption([], index: index) }
         }
     }
 

@@ -18,8 +18,7 @@ final class CertificateAuthority: LeaderRoutine {
     /// Consul's `csrLimitWait`.
     private static let maxSigningWait = Duration.milliseconds(500)
 
-    unowned let leader: any Leader
-    unowned let primary: any PrimaryMesh
+    unowned let leader: any MeshLeader
     private(set) var phase = Phase.uninitialized
     /// The last serial number that was assigned. The log entry that uses it may not be committed yet.
     private var lastSerial: UInt64 = 0
@@ -30,19 +29,11 @@ final class CertificateAuthority: LeaderRoutine {
     /// The timer that prunes old roots; nil if there are none to prune.
     private var pruning: EventID?
 
-    init(of leader: any Leader, under primary: any PrimaryMesh) {
+    init(of leader: any MeshLeader) {
         self.leader = leader
-        self.primary = primary
     }
 
     var connect: ConnectTable { leader.store.connect }
-
-    func propose(
-        _ steps: [ConnectCommand],
-        then proceed: @escaping Completion<CommandResult> = { _ in }
-    ) {
-        leader.propose(.connect(steps), then: proceed)
-    }
 
     // MARK: Initialization
 
@@ -78,7 +69,7 @@ final class CertificateAuthority: LeaderRoutine {
             steps += try rootSteps(configuration)
         } catch {
             if !steps.isEmpty {
-                propose(steps)
+                leader.propose(.connect(steps))
             }
             return initializationFailed(error.message)
         }
@@ -130,10 +121,10 @@ final class CertificateAuthority: LeaderRoutine {
     func finishInitialization(_ steps: [ConnectCommand]) {
         guard !steps.isEmpty else { return initialized() }
 
-        propose(steps) { [unowned self] outcome in
+        leader.propose(.connect(steps), owner: self) { authority, outcome in
             switch outcome {
-            case .success: initialized()
-            case .failure(let error): initializationFailed(error.message)
+            case .success: authority.initialized()
+            case .failure(let error): authority.initializationFailed(error.message)
             }
         }
     }
@@ -167,9 +158,9 @@ final class CertificateAuthority: LeaderRoutine {
         )
 
         leader.log(.error, line)
-        leader.runAfter(delay) { [unowned self] in
-            if phase == .uninitialized {
-                begin()
+        leader.runAfter(delay, owner: self) { authority in
+            if authority.phase == .uninitialized {
+                authority.begin()
             }
         }
     }
@@ -304,10 +295,10 @@ final class CertificateAuthority: LeaderRoutine {
 
         let tenure = (leader.now - leader.since).nanoseconds
         let interval = Self.pruneInterval.nanoseconds
-        pruning = leader.runAfter(.nanoseconds(interval - tenure % interval)) { [unowned self] in
-            pruning = nil
-            pruneRoots()
-            schedulePruning()
+        pruning = leader.runAfter(.nanoseconds(interval - tenure % interval), owner: self) { authority in
+            authority.pruning = nil
+            authority.pruneRoots()
+            authority.schedulePruning()
         }
     }
 
@@ -317,7 +308,7 @@ final class CertificateAuthority: LeaderRoutine {
         let limit = leader.clock - settings.leafCertTTL * 2
         let kept = connect.roots.filter { root in root.rotatedOutAt.map { $0 >= limit } ?? true }
         guard kept.count < connect.roots.count else { return }
-        propose([.setRoots(kept, expectedIndex: connect.rootsIndex)])
+        leader.propose(.connect([.setRoots(kept, expectedIndex: connect.rootsIndex)]))
     }
 }
 

@@ -229,7 +229,7 @@ extension LeaderView {
         // Consul first adds missing defaults to the stored configuration, even if the update then fails.
         let completed = authority.initialConfiguration
         if let completed {
-            authority.propose([.setConfiguration(completed)])
+            authority.leader.propose(.connect([.setConfiguration(completed)]))
         }
 
         let current = completed ?? stored

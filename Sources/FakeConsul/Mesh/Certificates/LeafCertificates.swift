@@ -39,8 +39,9 @@ final class LeafCertificates {
     /// After a root rotation, agents renew their leaves within this window, each after a random delay.
     private static let rotationWindow = Duration.seconds(30)
 
-    private unowned let agent: Agent
-    private unowned let cluster: Cluster
+    /// The cluster owns the agent, which owns this cache until its process exits.
+    unowned let cluster: Cluster
+    private let agentNumber: Int
     private var entries: [KVKey: Entry] = [:]
     private var lastRefresh: UInt64 = 0
     private var afterRefresh: [KVKey: [() -> Void]] = [:]
@@ -49,10 +50,11 @@ final class LeafCertificates {
     private(set) var roots: [CARoot] = []
 
     init(of agent: Agent, in cluster: Cluster) {
-        self.agent = agent
+        agentNumber = agent.number
         self.cluster = cluster
     }
 
+    var agent: Agent { cluster.agents[agentNumber] }
     private var now: Instant { cluster.now }
 
     var statuses: [LeafStatus] {
@@ -101,16 +103,15 @@ final class LeafCertificates {
         }
     }
 
-    @discardableResult
-    private func later(_ delay: Duration, _ work: @escaping () -> Void) -> EventID {
-        cluster.machines.runAfter(delay, at: agent, work)
-    }
-
+    /// Reads the roots, and passes this cache to `completed` unless the agent's process has exited by then.
     private func readRoots(
         after index: UInt64,
-        _ completed: @escaping Completion<(TrustedRoots, UInt64)>
+        _ completed: @escaping (LeafCertificates, Result<(TrustedRoots, UInt64), ConsulError>) -> Void
     ) {
-        cluster.readRoots(in: agent.identity.datacenter, from: agent, minIndex: index, completed)
+        cluster.readRoots(in: agent.identity.datacenter, from: agent, minIndex: index) { [weak self] outcome in
+            guard let self else { return }
+            completed(self, outcome)
+        }
     }
 
     // MARK: Refreshing
@@ -122,14 +123,14 @@ final class LeafCertificates {
         let key = request.key
         let number = lastRefresh
         entries[key]?.refresh = number
-        readRoots(after: 0) { [unowned self] outcome in
-            guard entries[key]?.refresh == number else { return }
+        readRoots(after: 0) { leaves, outcome in
+            guard leaves[key]?.refresh == number else { return }
 
             switch outcome {
             case .failure(let error):
-                finishRefresh(of: key, error: error)
+                leaves.finishRefresh(of: key, error: error)
             case .success(let (roots, index)):
-                renewIfNeeded(request, roots, index: index, revalidates: revalidates)
+                leaves.renewIfNeeded(request, roots, index: index, revalidates: revalidates)
             }
         }
     }
@@ -212,17 +213,20 @@ final class LeafCertificates {
     // MARK: Waiting
 
     private func scheduleRenewal(of key: KVKey, at time: Instant) -> EventID {
-        later(time - now) { [unowned self] in
-            guard let wait = entries[key]?.wait else { return }
+        cluster.runAfter(time - now, at: agent, owner: self) { $0.endWait(for: key) }
+    }
 
-            entries[key]?.wait = nil
-            guard wait.renewsAt <= now else { return finishRefresh(of: key) }
+    /// Renews a waiting leaf if it is due. Otherwise the wait has timed out, and the old certificate stays in use.
+    private func endWait(for key: KVKey) {
+        guard let wait = entries[key]?.wait else { return }
 
-            readRoots(after: 0) { [unowned self] outcome in
-                switch outcome {
-                case .failure(let error): finishRefresh(of: key, error: error)
-                case .success(let (roots, _)): issue(wait.request, roots)
-                }
+        entries[key]?.wait = nil
+        guard wait.renewsAt <= now else { return finishRefresh(of: key) }
+
+        readRoots(after: 0) { leaves, outcome in
+            switch outcome {
+            case .failure(let error): leaves.finishRefresh(of: key, error: error)
+            case .success(let (roots, _)): leaves.issue(wait.request, roots)
             }
         }
     }
@@ -250,30 +254,34 @@ final class LeafCertificates {
         guard !isWatchingRoots else { return }
 
         isWatchingRoots = true
-        readRoots(after: index) { [unowned self] outcome in
-            isWatchingRoots = false
-            guard case .success(let (roots, next)) = outcome else {
-                later(.seconds(1)) { [unowned self] in
-                    if !waiting.isEmpty {
-                        watchRoots(after: index)
-                    }
-                }
-                return
+        readRoots(after: index) { leaves, outcome in
+            leaves.isWatchingRoots = false
+            switch outcome {
+            case .failure: leaves.retryWatchingRoots(after: index)
+            case .success(let (roots, next)): leaves.received(roots, index: next)
             }
+        }
+    }
 
-            let keys = waiting
-            for key in keys {
-                let entry = entries[key]
-                if roots.active?.signingKeyID != entry?.certificate?.authorityKeyID,
-                    entry?.forcedExpiry == nil
-                {
-                    rootChanged(for: key)
-                }
+    private func retryWatchingRoots(after index: UInt64) {
+        cluster.runAfter(.seconds(1), at: agent, owner: self) { leaves in
+            if !leaves.waiting.isEmpty {
+                leaves.watchRoots(after: index)
             }
+        }
+    }
 
-            if !keys.isEmpty {
-                watchRoots(after: next)
+    private func received(_ roots: TrustedRoots, index: UInt64) {
+        let keys = waiting
+        for key in keys {
+            let entry = entries[key]
+            if roots.active?.signingKeyID != entry?.certificate?.authorityKeyID, entry?.forcedExpiry == nil {
+                rootChanged(for: key)
             }
+        }
+
+        if !keys.isEmpty {
+            watchRoots(after: index)
         }
     }
 
@@ -323,7 +331,9 @@ final class LeafCertificates {
         ) { (view) throws(ConsulError) in
             try request.checkServer?(view.agent.configuration)
             return try view.signLeaf(signed.pem) { issued = $0 }
-        } completed: { [unowned self] outcome in
+        } completed: { [weak self] outcome in
+            guard let self else { return }
+
             if case .failure(let error) = outcome {
                 return signingFailed(error, request.key)
             }

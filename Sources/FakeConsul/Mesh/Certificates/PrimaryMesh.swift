@@ -1,13 +1,23 @@
 // SPDX-License-Identifier: MIT
 
+/// The interface through which the leader routines of the mesh access their leader.
+protocol MeshLeader: Leader {
+    /// The mesh of the primary datacenter. Only routines in a secondary datacenter need it.
+    var primaryMesh: any PrimaryMesh { get }
+}
+
 /// The mesh operations that the leader of a secondary datacenter calls in the primary datacenter.
-protocol PrimaryMesh: AnyObject {
+protocol PrimaryMesh {
     /// Reads the roots. Blocks until their index is greater than `index`, unless that is 0.
     func readRoots(after index: UInt64, _ completed: @escaping Completion<(TrustedRoots, UInt64)>)
     /// Signs a request for an intermediate certificate. Both are PEM-encoded.
     func signIntermediate(_ request: String, _ completed: @escaping Completion<String>)
     func readFederationStates(_ completed: @escaping Completion<[FederationState]>)
     func write(_ state: FederationState, _ completed: @escaping Completion<Void>)
+}
+
+extension Leadership: MeshLeader {
+    var primaryMesh: any PrimaryMesh { self }
 }
 
 extension Leadership: PrimaryMesh {

@@ -89,15 +89,13 @@ extension CheckServiceNode: ACLFilterable {
 final class FederationExchange: LeaderRoutine {
     private static let retryDelay = Duration.seconds(60)
 
-    private unowned let leader: any Leader
-    private unowned let primary: any PrimaryMesh
+    private unowned let leader: any MeshLeader
     /// The index at which the datacenter's own state was last written. Nil if it must be written.
     private var writtenIndex: UInt64?
     private var isPaused = false
 
-    init(of leader: any Leader, with primary: any PrimaryMesh) {
+    init(of leader: any MeshLeader) {
         self.leader = leader
-        self.primary = primary
     }
 
     func begin() {
@@ -147,19 +145,19 @@ final class FederationExchange: LeaderRoutine {
             return leader.propose(.federation([.set(state)]))
         }
 
-        primary.write(state) { [unowned self] outcome in
-            guard case .failure = outcome else { return }
+        leader.primaryMesh.write(state) { [weak self] outcome in
+            guard let self, case .failure = outcome else { return }
             writtenIndex = nil
-            leader.runAfter(Self.retryDelay) { [unowned self] in writeOwnState() }
+            leader.runAfter(Self.retryDelay, owner: self) { $0.writeOwnState() }
         }
     }
 
     private func pause() {
         let interval = leader.configuration.connect.federationInterval
         isPaused = true
-        leader.runAfter(interval > .zero ? interval : .seconds(5)) { [unowned self] in
-            isPaused = false
-            writeOwnState()
+        leader.runAfter(interval > .zero ? interval : .seconds(5), owner: self) { routine in
+            routine.isPaused = false
+            routine.writeOwnState()
         }
     }
 
@@ -167,10 +165,12 @@ final class FederationExchange: LeaderRoutine {
     private func replicateStates() {
         guard !leader.isInPrimaryDatacenter else { return }
 
-        primary.readFederationStates { [unowned self] outcome in
+        leader.primaryMesh.readFederationStates { [weak self] outcome in
+            guard let self else { return }
+
             switch outcome {
             case .success(let states): replaceStates(by: states)
-            case .failure: leader.runAfter(Self.retryDelay) { [unowned self] in replicateStates() }
+            case .failure: leader.runAfter(Self.retryDelay, owner: self) { $0.replicateStates() }
             }
         }
     }

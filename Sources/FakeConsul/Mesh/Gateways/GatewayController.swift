@@ -216,13 +216,13 @@ final class GatewayReconciler: LeaderRoutine {
     private func propose(_ commands: ArraySlice<ConfigEntryCommand>) {
         guard let command = commands.first else { return }
 
-        leader.propose(.configEntry(command)) { [unowned self] outcome in
+        leader.propose(.configEntry(command), owner: self) { routine, outcome in
             guard case .success = outcome else { return }
             if commands.count > 1 {
-                return propose(commands.dropFirst())
+                return routine.propose(commands.dropFirst())
             }
-            isBusy = false
-            processNext()
+            routine.isBusy = false
+            routine.processNext()
         }
     }
 }

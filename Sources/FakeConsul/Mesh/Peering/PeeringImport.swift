@@ -4,7 +4,6 @@
 final class PeeringImport {
     private let id: String
     private let dialedAt: Instant
-    private unowned let cluster: Cluster
     private let leader: Agent
     private let completed: (ConsulError?) -> Void
     /// The names of all services that the other end exports, if it sent them.
@@ -18,13 +17,11 @@ final class PeeringImport {
         _ resources: [PeeringResource],
         of id: String,
         dialedAt: Instant,
-        in cluster: Cluster,
         on leader: Agent,
         _ completed: @escaping (ConsulError?) -> Void
     ) {
         self.id = id
         self.dialedAt = dialedAt
-        self.cluster = cluster
         self.leader = leader
         self.resources = resources[...]
         self.completed = completed
@@ -50,7 +47,7 @@ final class PeeringImport {
 
             var isDone = false
             var isWaiting = false
-            cluster.propose(command, on: leader) { [self] outcome in
+            peerings.leader.cluster.propose(command, on: leader) { [self] outcome in
                 if case .failure(let error) = outcome {
                     return completed(error)
                 }

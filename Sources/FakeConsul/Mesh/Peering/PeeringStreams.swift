@@ -43,7 +43,7 @@ final class PeeringStreams: LeaderRoutine {
         }
 
         if let ended {
-            leader.runAfter(.zero) { [unowned self] in finishDeletion(of: ended) }
+            leader.runAfter(.zero, owner: self) { $0.finishDeletion(of: ended) }
         }
         if command.changesExports {
             scheduleExport()
@@ -70,8 +70,12 @@ final class PeeringStreams: LeaderRoutine {
         }
     }
 
+    private func remote(of stream: PeeringStream) -> Agent? {
+        stream.remote.map { leader.cluster.agents[$0] }
+    }
+
     private func openStreams(to agent: Agent) -> [String] {
-        streams.filter { $0.value.remote === agent && $0.value.brokenAt == nil }.keys.sorted()
+        streams.filter { $0.value.remote == agent.number && $0.value.brokenAt == nil }.keys.sorted()
     }
 
     /// Returns a peering for a read: the stored record, with the state of its stream.
@@ -117,7 +121,9 @@ final class PeeringStreams: LeaderRoutine {
         let agent = leader.agent
         let dialedAt = leader.now
         var remote: Agent?
-        let complete = leader.ifStillLeading { [unowned self] (error: ConsulError?) in
+        let complete = leader.ifStillLeading { [weak self] (error: ConsulError?) in
+            guard let self else { return }
+
             if let error {
                 failedToOpen(id, error, attempts: attempts)
             } else if let remote {
@@ -142,7 +148,7 @@ final class PeeringStreams: LeaderRoutine {
         stream.error = error.message
         streams[id] = stream
         let delay = min(Duration.seconds(1 << min(attempts, 6)), Self.maxRetryDelay)
-        leader.runAfter(delay) { [unowned self] in open(id, attempts: attempts + 1) }
+        leader.runAfter(delay, owner: self) { $0.open(id, attempts: attempts + 1) }
     }
 
     /// Replaces the previous stream. Reads show the previous stream's status until the new stream has sent data.
@@ -161,17 +167,17 @@ final class PeeringStreams: LeaderRoutine {
 
     /// Checks the stream after each heartbeat interval. Only the dialing side does this.
     private func scheduleHeartbeat(_ id: String, dialedAt: Instant) {
-        leader.runAfter(PeeringStream.heartbeatInterval) { [unowned self] in
-            check(id)
-            if let stream = streams[id], stream.dialedAt == dialedAt, stream.brokenAt == nil {
-                scheduleHeartbeat(id, dialedAt: dialedAt)
+        leader.runAfter(PeeringStream.heartbeatInterval, owner: self) { routine in
+            routine.check(id)
+            if let stream = routine.streams[id], stream.dialedAt == dialedAt, stream.brokenAt == nil {
+                routine.scheduleHeartbeat(id, dialedAt: dialedAt)
             }
         }
     }
 
     /// Marks a stream as broken if the remote server is unreachable, has restarted or is no longer the leader.
     private func check(_ id: String) {
-        guard let stream = streams[id], stream.brokenAt == nil, let remote = stream.remote else { return }
+        guard let stream = streams[id], stream.brokenAt == nil, let remote = remote(of: stream) else { return }
         let peerings = remote.incarnation == stream.remoteIncarnation ? remote.peerings : nil
         let isOpen = peerings.map { $0.streams[stream.remoteID]?.brokenAt == nil } ?? false
         if !isOpen || !leader.cluster.isReachable(remote, by: leader.agent) {
@@ -185,9 +191,9 @@ final class PeeringStreams: LeaderRoutine {
 
         streams[id]?.brokenAt = leader.now
         streams[id]?.error = "rpc error: code = Unavailable desc = error reading from server: EOF"
-        leader.runAfter(Self.redialDelay) { [unowned self] in
-            if streams[id]?.dialedAt == stream.dialedAt {
-                open(id)
+        leader.runAfter(Self.redialDelay, owner: self) { routine in
+            if routine.streams[id]?.dialedAt == stream.dialedAt {
+                routine.open(id)
             }
         }
     }
@@ -199,22 +205,23 @@ final class PeeringStreams: LeaderRoutine {
             terminateRemotely(stream)
         }
 
-        let delete = { [unowned self] in
-            if peering.state != .terminated {
-                leader.propose(.peering(.delete(name: peering.name)))
-            }
-        }
-
         guard let imported = leader.store.imported[peering.name],
             imported.nodes.count > 0
         else {
-            return delete()
+            return deleteRecord(of: peering)
         }
 
-        leader.propose(.peering(.removeImports(peer: peering.name))) { outcome in
+        leader.propose(.peering(.removeImports(peer: peering.name)), owner: self) { routine, outcome in
             if case .success = outcome {
-                delete()
+                routine.deleteRecord(of: peering)
             }
+        }
+    }
+
+    /// Deletes a peering from the state store. One that the peer has terminated stays until a user deletes it.
+    private func deleteRecord(of peering: Peering) {
+        if peering.state != .terminated {
+            leader.propose(.peering(.delete(name: peering.name)))
         }
     }
 
@@ -223,7 +230,7 @@ final class PeeringStreams: LeaderRoutine {
         let cluster = leader.cluster
         let agent = leader.agent
         let id = stream.remoteID
-        guard let remote = stream.remote, cluster.isReachable(remote, by: agent) else { return }
+        guard let remote = remote(of: stream), cluster.isReachable(remote, by: agent) else { return }
 
         cluster.sendToPeer(remote, from: agent, timeout: .seconds(10)) { view in
             view.agent.peerings?.streams[id] = nil
@@ -239,10 +246,10 @@ final class PeeringStreams: LeaderRoutine {
         guard !streams.isEmpty, !isExportScheduled else { return }
 
         isExportScheduled = true
-        leader.runAfter(.zero) { [unowned self] in
-            isExportScheduled = false
-            for id in streams.keys.sorted() {
-                export(through: id)
+        leader.runAfter(.zero, owner: self) { routine in
+            routine.isExportScheduled = false
+            for id in routine.streams.keys.sorted() {
+                routine.export(through: id)
             }
         }
     }
@@ -270,14 +277,14 @@ final class PeeringStreams: LeaderRoutine {
     private func sendExports(through id: String) {
         guard let stream = streams[id],
             stream.brokenAt == nil,
-            let remote = stream.remote,
+            let remote = remote(of: stream),
             let resources = streams[id]?.export.takeBatch()
         else {
             return
         }
 
-        let complete = leader.ifStillLeading { [unowned self] (outcome: RequestOutcome) in
-            guard let current = streams[id], current.dialedAt == stream.dialedAt else { return }
+        let complete = leader.ifStillLeading { [weak self] (outcome: RequestOutcome) in
+            guard let self, let current = streams[id], current.dialedAt == stream.dialedAt else { return }
 
             streams[id]?.export.isSending = false
             switch outcome {
@@ -377,9 +384,9 @@ extension LeaderView {
             throw .internal("the stream is closed")
         }
 
-        return .perform { cluster, leader, done in
+        return .perform { _, leader, done in
             leader.peerings?.received(through: id)
-            PeeringImport(resources, of: id, dialedAt: dialedAt, in: cluster, on: leader) { error in
+            PeeringImport(resources, of: id, dialedAt: dialedAt, on: leader) { error in
                 done(error.map { .failure($0) } ?? .success(.empty))
             }.run()
         }
@@ -408,8 +415,9 @@ extension LeaderView {
 
 /// A stream to the leader of another cluster, as seen by this cluster's leader (`peerstream.MutableStatus`).
 struct PeeringStream {
-    /// The peer's leader, its incarnation, and the peering's ID in that cluster. `remote` is nil until a dial succeeds.
-    private(set) weak var remote: Agent?
+    /// The agent number of the peer's leader, its incarnation, and the peering's ID in that cluster. `remote` is nil
+    /// until a dial succeeds.
+    let remote: Int?
     let remoteIncarnation: Int
     let remoteID: String
     let openedAt: Instant
@@ -428,7 +436,7 @@ struct PeeringStream {
 
     /// Creates a stream to the current process of an agent.
     init(to remote: Agent?, _ remoteID: String, at now: Instant, dialedAt: Instant) {
-        self.remote = remote
+        self.remote = remote?.number
         remoteIncarnation = remote?.incarnation ?? 0
         self.remoteID = remoteID
         openedAt = now

@@ -253,8 +253,8 @@ private final class AgentExchange {
         }
 
         var stream: SocketStream?
-        stream = SocketStream(descriptor, loop: loop, tls: session) { [unowned self] event in
-            handleEvent(event, gotPlainHTTP: stream?.gotPlainHTTP ?? false)
+        stream = SocketStream(descriptor, loop: loop, tls: session) { [weak self] event in
+            self?.handleEvent(event, gotPlainHTTP: stream?.gotPlainHTTP ?? false)
         }
         restartTimeout()
         stream?.start()
@@ -271,7 +271,8 @@ private final class AgentExchange {
             loop.cancel(timer)
         }
 
-        timer = loop.schedule(after: timeout) { [unowned self] in
+        timer = loop.schedule(after: timeout) { [weak self] in
+            guard let self else { return }
             var error = IOError("\(address): no answer")
             error.isTimeout = true
             end(.failure(error))

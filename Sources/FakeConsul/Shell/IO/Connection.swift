@@ -52,7 +52,7 @@ final class Connection: ReadinessHandler {
     /// The time since which the server has been waiting for the rest of a request, or for the next request.
     private var waitingSince: Instant
     private var isBetweenRequests = false
-    private unowned let server: HTTPServer
+    private let server: HTTPServer
     private var parser: RequestParser
     private var framing = MessageFraming()
     private var output: [UInt8] = []

@@ -7,7 +7,7 @@ final class DNSConnection {
     let client: String
     /// True if the server flushes this connection at the end of the loop iteration.
     var isActive = false
-    private unowned let server: DNSServer
+    private let server: DNSServer
     /// Nil once closed.
     private var stream: SocketStream?
     private var input: [UInt8] = []

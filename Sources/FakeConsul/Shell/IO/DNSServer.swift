@@ -3,6 +3,8 @@
 import FakeConsulLibC
 
 /// Manages DNS listeners, their connections and their pending queries on one event loop.
+///
+/// The loop, the listeners and the connections all keep the server alive until `closeAll` is called.
 final class DNSServer {
     /// Handles a packet. The handler must call `respond` exactly once, immediately or later.
     typealias Handler = (_ packet: [UInt8], RequestID, ListenerID, _ isTCP: Bool, _ client: String) -> Void
@@ -40,7 +42,7 @@ final class DNSServer {
         var failure = IOError("listen udp \(ip): no port is free")
         // The port that the system chooses for TCP may be in use for UDP.
         for _ in 0..<(port == 0 ? Self.portAttempts : 1) {
-            let streams = try Listener(.tcp(ip: ip, port: port), on: loop) { [unowned self] in
+            let streams = try Listener(.tcp(ip: ip, port: port), on: loop) { [self] in
                 accept($0, from: $1, at: id)
             }
             let chosen = streams.port
@@ -106,6 +108,7 @@ final class DNSServer {
         for id in listeners.keys.sorted(by: { $0.number < $1.number }) {
             close(id)
         }
+        active = []
         loop.remove(self)
     }
 
@@ -180,7 +183,7 @@ extension DNSServer: EventLoop.Participant {
 final class DNSDatagrams: ReadinessHandler {
     let listener: ListenerID
     private let descriptor: Int32
-    private unowned let server: DNSServer
+    private let server: DNSServer
     private var isClosed = false
 
     /// The maximum number of packets to read per loop iteration, so that a flood does not starve other work.

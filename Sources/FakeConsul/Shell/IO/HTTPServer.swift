@@ -31,8 +31,11 @@ extension HTTPService {
 }
 
 /// Manages HTTP listeners and their connections on one event loop.
+///
+/// The loop, the listeners and the connections all keep the server alive until `closeAll` is called.
 final class HTTPServer {
     let loop: EventLoop
+    /// The service owns the server, and must call `closeAll` before it is deallocated.
     unowned let service: any HTTPService
 
     private var listeners: [ListenerID: Listener] = [:]
@@ -69,7 +72,7 @@ final class HTTPServer {
         as id: ListenerID,
         _ options: ListenOptions = ListenOptions()
     ) throws(IOError) -> UInt16 {
-        let onAccept = options.onAccept ?? { [unowned self] in self.accept($0, from: $1, at: id, options) }
+        let onAccept = options.onAccept ?? { [self] in accept($0, from: $1, at: id, options) }
         let listener = try Listener(address, on: loop, onAccept)
         listeners[id] = listener
         return listener.port
@@ -122,6 +125,7 @@ final class HTTPServer {
         }
         listeners = [:]
         resetConnections()
+        active = []
         loop.remove(self)
     }
 

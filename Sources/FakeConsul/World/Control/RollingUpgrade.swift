@@ -3,6 +3,7 @@
 /// Simulates an operator who upgrades agents to another release: followers first, then the leader, then the client
 /// agents. A rollback starts with the client agents.
 final class RollingUpgrade {
+    /// Only the cluster's own events keep an upgrade alive.
     private unowned let cluster: Cluster
     private let id: FaultID
     private let release: ConsulRelease

@@ -163,7 +163,7 @@ package struct RecordingTarget {
 /// Each input is stored with the virtual time and the trace's hash, so that a replay detects the first difference.
 final class Recorder {
     private let target: RecordingTarget
-    unowned var cluster: Cluster
+    var cluster: Cluster
     /// Nil to keep tokens.
     private var mask: TokenMask?
     private var batch = BinaryWriter()
@@ -182,8 +182,8 @@ final class Recorder {
         let masked = mask?.masked(origin) ?? origin
 
         // Set this after masking the origin, because the servers already know its tokens.
-        mask?.isGenerated = { [unowned self] secret in
-            self.cluster.serverAgents.contains { $0.server?.store.acl.token(secret: secret) != nil }
+        mask?.isGenerated = { [weak self] secret in
+            self?.cluster.serverAgents.contains { $0.server?.store.acl.token(secret: secret) != nil } ?? false
         }
         write(masked.binaryEncoding, after: Recording.magic)
     }

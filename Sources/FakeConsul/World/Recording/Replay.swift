@@ -30,7 +30,7 @@ package final class Replay {
         agents = try plan.agents + recording.joinedPlans()
         self.cluster = cluster
         world = World(plan, now: recording.origin.now)
-        world.cluster.readDataFile = { [unowned self] _, _ in takeFile() }
+        world.cluster.readDataFile = { [weak self] _, _ in self?.takeFile() }
     }
 
     /// The virtual time since the start of the recording.

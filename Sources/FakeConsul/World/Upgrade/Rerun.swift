@@ -58,8 +58,8 @@ final class Rerun {
         recording.origin.configuration.release = self.release
         replay = try Replay(recording)
         self.reference = reference
-        replay.prepare = { [unowned self] in prepare($0) }
-        replay.onEffect = { [unowned self] in record($0) }
+        replay.prepare = { [weak self] in self?.prepare($0) ?? $0 }
+        replay.onEffect = { [weak self] in self?.record($0) }
 
         while try replay.step() {
             if reference != nil {

@@ -3,7 +3,7 @@
 @testable import FakeConsul
 
 /// A leader without a cluster. Commands are applied immediately, and the test advances the time.
-final class TestLeader: Leader {
+final class TestLeader: MeshLeader {
     private(set) var now = Instant(nanoseconds: 1_764_000_000_000_000_000)
     let since = Instant(nanoseconds: 1_764_000_000_000_000_000)
     let identity: AgentIdentity
@@ -13,6 +13,7 @@ final class TestLeader: Leader {
     var random = SeededRandom(seed: 1)
     let store = StateStore()
     let primaryDatacenter = TestPrimary()
+    let meshOfPrimary = TestPrimaryMesh()
 
     var members: [(identity: AgentIdentity, status: Member.Status)] = []
     var knownServers: [AutopilotMonitor.KnownServer] = []
@@ -63,6 +64,7 @@ final class TestLeader: Leader {
     var clock: Instant { now }
     var commitIndex: LogIndex { store.appliedIndex }
     var primary: any PrimaryDatacenter { primaryDatacenter }
+    var primaryMesh: any PrimaryMesh { meshOfPrimary }
 
     func runAfter(_ delay: Duration, _ work: @escaping () -> Void) -> EventID {
         queue.schedule(at: now + delay, work)

@@ -6,16 +6,14 @@ import Testing
 @testable import FakeConsul
 
 struct CertificateAuthorityTests {
-    private let primary = TestPrimaryMesh()
-
     @Test func primary_createsARoot_andKeepsItUnderANewLeader() throws {
         let leader = try TestLeader()
-        let first = CertificateAuthority(of: leader, under: primary)
+        let first = CertificateAuthority(of: leader)
         leader.begin(first)
         expectEqual(first.phase, .initialized)
 
         let root = try require(leader.store.connect.activeRoot?.id)
-        let second = CertificateAuthority(of: leader, under: primary)
+        let second = CertificateAuthority(of: leader)
         leader.begin(second)
         expectEqual(second.phase, .initialized)
         expectEqual(leader.store.connect.activeRoot?.id, root)
@@ -23,7 +21,7 @@ struct CertificateAuthorityTests {
 
     @Test func withoutConnect_thereIsNoRoot() throws {
         let leader = try TestLeader("connect { enabled = false }")
-        let authority = CertificateAuthority(of: leader, under: primary)
+        let authority = CertificateAuthority(of: leader)
         leader.begin(authority)
         expectEqual(authority.phase, .uninitialized)
         expectNil(leader.store.connect.activeRoot)
@@ -37,7 +35,7 @@ struct CertificateAuthorityTests {
             """
         )
 
-        let authority = CertificateAuthority(of: leader, under: primary)
+        let authority = CertificateAuthority(of: leader)
         leader.begin(authority)
         expectEqual(leader.logged, ["Failed to initialize Connect CA"])
 
@@ -53,7 +51,7 @@ struct CertificateAuthorityTests {
 
     @Test func rotatedRoot_isPruned_onceNoLeafNeedsIt() throws {
         let leader = try TestLeader()
-        let authority = CertificateAuthority(of: leader, under: primary)
+        let authority = CertificateAuthority(of: leader)
         leader.begin(authority)
         let current = try require(leader.store.connect.configuration)
         var next = current

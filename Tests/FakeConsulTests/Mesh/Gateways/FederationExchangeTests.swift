@@ -7,7 +7,7 @@ import Testing
 
 struct FederationExchangeTests {
     private let leader: TestLeader
-    private let primary = TestPrimaryMesh()
+    private var primary: TestPrimaryMesh { leader.meshOfPrimary }
 
     init() throws {
         leader = try TestLeader(
@@ -21,7 +21,7 @@ struct FederationExchangeTests {
     @Test func ownGateways_areWrittenInThePrimary_andAgainAfterAFailure() {
         primary.federationStates = .success([])
         primary.error = .noPathToDatacenter
-        let routine = FederationExchange(of: leader, with: primary)
+        let routine = FederationExchange(of: leader)
         leader.begin(routine)
         expect(primary.written.isEmpty)
 
@@ -35,7 +35,7 @@ struct FederationExchangeTests {
         state.datacenter = "dc3"
         state.primaryModifyIndex = 4
         primary.federationStates = .success([state])
-        leader.begin(FederationExchange(of: leader, with: primary))
+        leader.begin(FederationExchange(of: leader))
         expect(leader.store.federationStates["dc3"] != nil)
 
         primary.federationStates = .success([])

@@ -70,7 +70,7 @@ final class Cluster {
     /// production. Changed by `World`.
     var exposesDiskMetrics = false
     /// Called with every observation, for example to check invariants. Changed by `World`.
-    var observer: ((Observation) -> Void)?
+    var observer: ((Observation, Cluster) -> Void)?
     private(set) var trace: Trace<Observation>
 
     private static let traceLength = 10_000
@@ -138,7 +138,7 @@ final class Cluster {
     /// Adds an observation to the trace and passes it to the observer.
     func record(_ observation: Observation) {
         recordInTrace(observation)
-        observer?(observation)
+        observer?(observation, self)
     }
 
     func recordInTrace(_ observation: Observation) {

@@ -300,12 +300,12 @@ extension Cluster {
     }
 
     /// Schedules the metrics of the next interval for a client that streams them.
-    private func scheduleMetrics(of agent: Agent, for id: RequestID, _ read: @escaping () -> [UInt8]?) {
+    private func scheduleMetrics(of agent: Agent, for id: RequestID, _ read: @escaping (Cluster, Agent) -> [UInt8]?) {
         let length = Metrics.interval.nanoseconds
         let next = Instant(nanoseconds: (now.nanoseconds / length + 1) * length)
         machines.schedule(at: next) { [unowned self] in
             guard agent.streams.contains(where: { $0.id == id }) else { return }
-            guard let chunk = read() else {
+            guard let chunk = read(self, agent) else {
                 agent.streams.removeAll { $0.id == id }
                 return effects.append(.end(id))
             }

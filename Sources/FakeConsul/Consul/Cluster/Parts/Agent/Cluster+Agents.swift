@@ -172,7 +172,7 @@ enum StreamSource {
     /// Log lines of this level and above.
     case log(LogLevel, isJSON: Bool)
     /// The metrics of each interval; nil to end the response.
-    case metrics(() -> [UInt8]?)
+    case metrics((Cluster, Agent) -> [UInt8]?)
 }
 
 struct ResponseStream {
