@@ -258,12 +258,12 @@ extension AgentFaults {
 
 /// The definition of every kind of fault. Its JSON coding, its schema and its command are derived from its `Codec`.
 extension Fault: CodecRepresentable {
-    package static let codecs = processForms + networkForms + serverForms + instanceForms
+    package static let codecs = processCodecs + networkCodecs + serverCodecs + instanceCodecs
 
     private static let agents = Field.selector("selector", "")
     private static let to = Field.optional(.selector("to", "Only the links to these agents."))
 
-    private static let processForms: [Codec<Fault>] = [
+    private static let processCodecs: [Codec<Fault>] = [
         Codec("crash", "Kills agents, like kill -9", agents, make: { .crash($0) }) {
             if case .crash(let agents) = $0 {
                 agents
@@ -343,7 +343,7 @@ extension Fault: CodecRepresentable {
         },
     ]
 
-    private static let networkForms: [Codec<Fault>] = [
+    private static let networkCodecs: [Codec<Fault>] = [
         Codec(
             "partition",
             "Cuts the network between groups of agents",
@@ -410,7 +410,7 @@ extension Fault: CodecRepresentable {
         },
     ]
 
-    private static let serverForms: [Codec<Fault>] = [
+    private static let serverCodecs: [Codec<Fault>] = [
         Codec(
             "lag",
             "Makes servers apply committed entries late",
@@ -555,7 +555,7 @@ extension Fault: CodecRepresentable {
         },
     ]
 
-    private static let instanceForms: [Codec<Fault>] = [
+    private static let instanceCodecs: [Codec<Fault>] = [
         Codec(
             "scale",
             "Starts or removes instances of a service",

@@ -61,7 +61,7 @@ struct JSONObjectReader {
     ) throws(JSONError) -> Value {
         var errors = JSONErrorCollector()
         let value = decode(document, shape, rejectsUnknown, release, &errors, fields)
-        if let error = errors.first?.refusal {
+        if let error = errors.first?.error {
             throw JSONError(error.message)
         }
         return value
@@ -87,7 +87,7 @@ struct JSONObjectReader {
             errors.add(.mismatch(document, type), rank: .saved, position: 0)
         }
 
-        if let error = errors.first?.refusal {
+        if let error = errors.first?.error {
             throw JSONError(error.message)
         }
 
@@ -147,7 +147,7 @@ struct JSONObjectReader {
             errors.add(.message(text), rank: .saved, position: unknown)
         }
         guard let first = errors.first else { return nil }
-        return (first.refusal, shape.hasUnmarshaler ? .final : first.rank)
+        return (first.error, shape.hasUnmarshaler ? .final : first.rank)
     }
 
     // MARK: Members

@@ -132,7 +132,7 @@ struct JSONErrorCollector: Sendable {
         case late
     }
 
-    private(set) var first: (refusal: JSONDecodingError, rank: Rank, position: Int)?
+    private(set) var first: (error: JSONDecodingError, rank: Rank, position: Int)?
 
     /// Keeps the error if it precedes the current one: by rank, then by position in the document.
     mutating func add(_ error: JSONDecodingError, rank: Rank, position: Int) {

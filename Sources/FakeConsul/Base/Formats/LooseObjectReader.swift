@@ -160,14 +160,14 @@ struct LooseObjectReader {
         _ name: String,
         _ aliases: [String] = [],
         canRepeat: Bool = false
-    ) -> [(name: String, place: LocatedValue)]? {
+    ) -> [(name: String, located: LocatedValue)]? {
         guard let input = single(name, aliases) else { return nil }
 
         switch input.value {
         case .object(let members):
             return members.map { ($0.name, LocatedValue(value: $0.value, path: "\(input.path)[\($0.name)]")) }
         case .array(let elements) where options.isWeak || canRepeat:
-            return elements.enumerated().flatMap { index, element -> [(name: String, place: LocatedValue)] in
+            return elements.enumerated().flatMap { index, element -> [(name: String, located: LocatedValue)] in
                 guard case .object(let members) = element else {
                     rejectKind(LocatedValue(value: element, path: "\(input.path)[\(index)]"))
                     return []
@@ -254,7 +254,7 @@ extension LooseObjectReader {
 
     mutating func stringMap(_ name: String) -> [String: String]? {
         entries(name)?.reduce(into: [:]) { result, entry in
-            result[entry.name] = Self.unwrapped(entry.place).flatMap { string($0, "string") } ?? ""
+            result[entry.name] = Self.unwrapped(entry.located).flatMap { string($0, "string") } ?? ""
         }
     }
 
@@ -264,7 +264,7 @@ extension LooseObjectReader {
 
     /// Reads a `map[string]interface{}`. Returns its members unchanged.
     mutating func interfaceMap(_ name: String) -> [(name: String, value: JSONValue)]? {
-        entries(name)?.map { ($0.name, Self.unwrapped($0.place)?.value ?? .null) }
+        entries(name)?.map { ($0.name, Self.unwrapped($0.located)?.value ?? .null) }
     }
 
     mutating func `struct`<Value>(

@@ -11,7 +11,7 @@ final class Journal {
     private var base: UInt64 = 1
     /// The record numbers of the requests that are in flight.
     private var open: [RequestID: UInt64] = [:]
-    private var lastToken: (secret: String, mark: TokenFingerprint) = ("", .none)
+    private var lastToken: (secret: String, fingerprint: TokenFingerprint) = ("", .none)
     /// The number of requests to each agent or service instance that got an error or no response, including those whose
     /// records have been evicted.
     private(set) var failures: [Int: Int] = [:]
@@ -273,7 +273,7 @@ final class Journal {
             lastToken = (secret, TokenFingerprint(secret))
         }
 
-        return lastToken.mark
+        return lastToken.fingerprint
     }
 }
 

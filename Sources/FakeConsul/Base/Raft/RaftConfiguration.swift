@@ -152,9 +152,9 @@ struct RaftMembership: Sendable {
 
     /// Finds the members in a log: those of its snapshot, and the changes since.
     init(of log: RaftLog<some Sendable>) {
-        if let mark = log.snapshot {
-            latest = mark.configuration
-            latestIndex = mark.configurationIndex
+        if let meta = log.snapshot {
+            latest = meta.configuration
+            latestIndex = meta.configurationIndex
             committed = latest
             committedIndex = latestIndex
         }

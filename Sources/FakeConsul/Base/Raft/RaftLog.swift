@@ -73,15 +73,15 @@ struct RaftLog<Command: Sendable>: Sendable {
     }
 
     /// Records a snapshot of the log's own state, and removes the entries that it covers, except the last few.
-    mutating func compact(to mark: RaftSnapshotMeta, trailing: UInt64) {
+    mutating func compact(to meta: RaftSnapshotMeta, trailing: UInt64) {
         precondition(
-            mark.index <= lastIndex,
-            "a snapshot at \(mark.index) of a log that ends at \(lastIndex)"
+            meta.index <= lastIndex,
+            "a snapshot at \(meta.index) of a log that ends at \(lastIndex)"
         )
 
-        snapshot = mark
+        snapshot = meta
         let last = lastIndex
-        let removable = min(mark.index, last > trailing ? last - trailing : 0)
+        let removable = min(meta.index, last > trailing ? last - trailing : 0)
         guard removable >= firstIndex else { return }
 
         entries.removeFirst(Int(removable - firstIndex) + 1)
@@ -89,18 +89,18 @@ struct RaftLog<Command: Sendable>: Sendable {
     }
 
     /// Installs a leader's snapshot. Later entries are kept only if the log agrees with the snapshot (raft §7).
-    mutating func install(_ mark: RaftSnapshotMeta) {
-        if term(at: mark.index) == mark.term, holds(mark.index) {
-            compact(to: mark, trailing: 0)
+    mutating func install(_ meta: RaftSnapshotMeta) {
+        if term(at: meta.index) == meta.term, holds(meta.index) {
+            compact(to: meta, trailing: 0)
         } else {
-            reset(to: mark)
+            reset(to: meta)
         }
     }
 
-    mutating func reset(to mark: RaftSnapshotMeta) {
-        snapshot = mark
+    mutating func reset(to meta: RaftSnapshotMeta) {
+        snapshot = meta
         entries.removeAll()
-        firstIndex = mark.index + 1
+        firstIndex = meta.index + 1
     }
 }
 

@@ -121,16 +121,16 @@ extension RaftNode {
             )
         }
 
-        let mark = RaftSnapshotMeta(
+        let meta = RaftSnapshotMeta(
             index: index,
             term: term,
             configuration: membership.committed,
             configurationIndex: membership.committedIndex
         )
 
-        log.compact(to: mark, trailing: timings.trailingLogs)
-        effects.append(.persistSnapshot(mark))
-        return mark
+        log.compact(to: meta, trailing: timings.trailingLogs)
+        effects.append(.persistSnapshot(meta))
+        return meta
     }
 
     /// Replaces the log and the state with a user's snapshot. The snapshot gets a new index, higher than its own and
@@ -157,26 +157,26 @@ extension RaftNode {
         }
 
         failProposals(.abortedByRestore)
-        let mark = RaftSnapshotMeta(
+        let meta = RaftSnapshotMeta(
             index: highest + 1,
             term: term,
             configuration: membership.latest,
             configurationIndex: membership.latestIndex
         )
 
-        log.reset(to: mark)
-        commitIndex = mark.index
-        effects.append(.persistSnapshot(mark))
-        effects.append(.restore(mark))
+        log.reset(to: meta)
+        commitIndex = meta.index
+        effects.append(.persistSnapshot(meta))
+        effects.append(.restore(meta))
         append(.noop)
         return log.lastIndex
     }
 
     mutating func sendSnapshot(to position: Int) {
-        guard let mark = log.snapshot else { return }
+        guard let meta = log.snapshot else { return }
         followers[position].isPipelining = false
-        followers[position].next = min(followers[position].next, mark.index + 1)
-        let request = InstallSnapshot(term: term, sequence: sequence, mark: mark)
+        followers[position].next = min(followers[position].next, meta.index + 1)
+        let request = InstallSnapshot(term: term, sequence: sequence, mark: meta)
         effects.append(.send(.installSnapshot(request), to: followers[position].id))
     }
 
@@ -209,11 +209,11 @@ extension RaftNode {
         reply(true)
     }
 
-    private mutating func install(_ mark: RaftSnapshotMeta) {
-        log.install(mark)
-        commitIndex = mark.index
+    private mutating func install(_ meta: RaftSnapshotMeta) {
+        log.install(meta)
+        commitIndex = meta.index
         membership = RaftMembership(of: log)
-        effects.append(.persistSnapshot(mark))
-        effects.append(.restore(mark))
+        effects.append(.persistSnapshot(meta))
+        effects.append(.restore(meta))
     }
 }

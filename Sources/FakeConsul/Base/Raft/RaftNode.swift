@@ -104,8 +104,8 @@ struct RaftNode<Command: Sendable>: Sendable {
     }
 
     mutating func start() {
-        if let mark = log.snapshot {
-            effects.append(.restore(mark))
+        if let meta = log.snapshot {
+            effects.append(.restore(meta))
         }
         arm(.heartbeatTimeout, after: randomTimeout(timings.heartbeatTimeout))
     }

@@ -2,12 +2,12 @@
 
 /// The definition of every action. Its JSON coding and schema are derived from its `Codec`; `WirePlan` has its effect.
 extension WireAction: CodecRepresentable {
-    package static let codecs = timeForms + responseForms + queryForms + rewriteForms + connectionForms
+    package static let codecs = timeCodecs + responseCodecs + queryCodecs + rewriteCodecs + connectionCodecs
 
     private static let statuses = 200...599
     private static let delays = Duration.zero...WireDelay.maximum
 
-    private static let timeForms: [Codec<WireAction>] = [
+    private static let timeCodecs: [Codec<WireAction>] = [
         Codec(
             "delay",
             "Delays the answer",
@@ -68,7 +68,7 @@ extension WireAction: CodecRepresentable {
         },
     ]
 
-    private static let responseForms: [Codec<WireAction>] = [
+    private static let responseCodecs: [Codec<WireAction>] = [
         Codec(
             "answer",
             "Sends this answer, with Consul's usual headers",
@@ -111,7 +111,7 @@ extension WireAction: CodecRepresentable {
         },
     ]
 
-    private static let queryForms: [Codec<WireAction>] = [
+    private static let queryCodecs: [Codec<WireAction>] = [
         Codec(
             "answer_early",
             "Ends blocking queries, even if nothing has changed",
@@ -139,7 +139,7 @@ extension WireAction: CodecRepresentable {
         },
     ]
 
-    private static let rewriteForms: [Codec<WireAction>] = [
+    private static let rewriteCodecs: [Codec<WireAction>] = [
         plain("acl_filter", "Answers reads as if the token could read nothing", .aclFilter),
         plain("stale_answer", "Repeats the first answer to the same request", .staleResponse),
         plain("empty_list", "Empties lists", .emptyList),
@@ -185,7 +185,7 @@ extension WireAction: CodecRepresentable {
         plain("cut_gzip", "Cuts compressed bodies, if the client accepts gzip", .cutGzip),
     ]
 
-    private static let connectionForms: [Codec<WireAction>] = [
+    private static let connectionCodecs: [Codec<WireAction>] = [
         Codec(
             "wrong_length",
             "Makes Content-Length wrong, then closes the connection",

@@ -160,8 +160,8 @@ extension WireAction: JSONWritable {
 
     static let schema = Schema.oneOf(
         [.text(codecs.filter { !$0.members.contains(where: \.isRequired) }.map(\.name))]
-            + codecs.filter { !$0.members.isEmpty }.map { form in
-                .object([.init(form.name, .object(form.members), form.summary + ".")])
+            + codecs.filter { !$0.members.isEmpty }.map { codec in
+                .object([.init(codec.name, .object(codec.members), codec.summary + ".")])
             }
     )
 }

@@ -90,7 +90,7 @@ struct API {
         tailStart: Int
     ) {
         let wantsPretty = request.query.has("pretty")
-        let form = ResponseFormat(
+        let format = ResponseFormat(
             pretty: wantsPretty || agent.requests.prettyPrintsResponses,
             omitsNewline: !wantsPretty && agent.identity.release.has(.noDevNewline),
             gzip: request.headers[.acceptEncoding].map(AcceptEncoding.acceptsGzip) ?? false
@@ -99,7 +99,7 @@ struct API {
         let caller = Caller(
             id: id,
             agent: agent,
-            format: form,
+            format: format,
             path: request.rawPath,
             query: request.rawQuery,
             client: Caller.Client(

@@ -11,7 +11,7 @@ extension Call {
     }
 
     /// Returns the options and any parse error's message, for handlers that respond despite the error (`/v1/peerings`).
-    func optionsAndError() -> (options: QueryOptions, refusal: String) {
+    func optionsAndError() -> (options: QueryOptions, errorMessage: String) {
         var options = QueryOptions(token: token)
         let message = errorMessage { () throws(ConsulError) in
             try parseConsistency(into: &options)
@@ -24,7 +24,7 @@ extension Call {
 
     /// Like `optionsAndError`, but for `/v1/catalog/datacenters`, which only parses the consistency and cache
     /// parameters.
-    func cacheOptionsAndErrors() -> (options: QueryOptions, refusals: String) {
+    func cacheOptionsAndErrors() -> (options: QueryOptions, errorMessages: String) {
         var options = QueryOptions(token: token)
         let first = errorMessage { () throws(ConsulError) in try parseConsistency(into: &options) }
         let second = errorMessage { () throws(ConsulError) in try parseCacheControl(into: &options) }

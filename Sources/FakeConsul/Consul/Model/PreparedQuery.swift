@@ -146,7 +146,7 @@ struct ServiceQuery: GoStruct, Equatable, Sendable {
     /// Replaces every string of the query with the closure's result, in the order of Consul's fields. The closure also
     /// receives the field's path, as Consul spells it (`consul agent/consul/prepared_query/walk.go`).
     mutating func mapStrings<Failure: Error>(
-        _ transform: (_ place: String, _ text: String) throws(Failure) -> String
+        _ transform: (_ path: String, _ text: String) throws(Failure) -> String
     ) throws(Failure) {
         service = try transform(".Service", service)
         samenessGroup = try transform(".SamenessGroup", samenessGroup)

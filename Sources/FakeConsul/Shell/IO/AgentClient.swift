@@ -45,10 +45,10 @@ package struct AgentClient {
         }
 
         isUnix = scheme == "unix"
-        let place = isUnix || parts == nil ? nil : rest.cut(at: "/")
-        let host = place?.0 ?? rest
+        let hostAndPath = isUnix || parts == nil ? nil : rest.cut(at: "/")
+        let host = hostAndPath?.0 ?? rest
         self.address = host
-        prefix = place.map { "/" + $0.1 } ?? ""
+        prefix = hostAndPath.map { "/" + $0.1 } ?? ""
         self.headers = headers
         let isSecure = usesTLS || scheme == "https"
         var files = AgentConfiguration.TLS.Listener()

@@ -7,7 +7,7 @@ package struct Recording {
 
     var origin: WorldOrigin
     /// Each input with its virtual time and the trace's hash before it.
-    private(set) var inputs: [(time: Instant, hash: UInt64, fact: Input)] = []
+    private(set) var inputs: [(time: Instant, hash: UInt64, input: Input)] = []
 
     /// A client's request, or a control request to the simulation.
     package struct Request: Sendable {

@@ -67,7 +67,7 @@ package final class Replay {
     /// The reason why the recording ends; nil before its end.
     package var endReason: String? {
         guard position == recording.inputs.count else { return nil }
-        if case .end(let reason)? = recording.inputs.last?.fact {
+        if case .end(let reason)? = recording.inputs.last?.input {
             return reason
         }
         return "the recorded process was killed, or still runs"
@@ -175,7 +175,7 @@ package final class Replay {
 
     /// Returns the recorded content of the file that the world is reading.
     private func takeFile() -> [UInt8]? {
-        guard case .file(let file)? = recording.inputs[position...].first?.fact else { return nil }
+        guard case .file(let file)? = recording.inputs[position...].first?.input else { return nil }
         position += 1
         return file
     }

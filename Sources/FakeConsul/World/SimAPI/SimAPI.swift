@@ -25,17 +25,17 @@ enum SimAPI {
     /// control command.
     static func received(_ request: Request, id: RequestID, access: SimAccess, world: World) {
         let cluster = world.cluster
-        let form = ResponseFormat(
+        let format = ResponseFormat(
             pretty: true,
             gzip: request.headers[.acceptEncoding].map(AcceptEncoding.acceptsGzip) ?? false
         )
 
         let respond = { (makeReply: () throws -> Reply) -> Response in
             do {
-                return QueryMetadata.response(try makeReply(), format: form)
+                return QueryMetadata.response(try makeReply(), format: format)
             } catch {
                 let rejection = error as? ConsulError ?? .badRequest("\(error)")
-                return QueryMetadata.response(Reply(rejection.status, body: .text(rejection.message)), format: form)
+                return QueryMetadata.response(Reply(rejection.status, body: .text(rejection.message)), format: format)
             }
         }
 

@@ -186,7 +186,7 @@ private struct Comparison {
     private let router = Router(World.routes)
 
     init(_ recording: Recording) {
-        requests = recording.inputs.map(\.fact).filter { input in
+        requests = recording.inputs.map(\.input).filter { input in
             switch input {
             case .request(_, _, agent: .some), .dns: true
             default: false

@@ -224,7 +224,7 @@ extension LooseObjectReader {
         case .stringMap:
             return map(of: field) { $0.text($1) }.map { .stringMap($0) }
         case .stringsMap:
-            return map(of: field) { reader, place in reader.elements(place).map { reader.texts($0) } }.map {
+            return map(of: field) { reader, located in reader.elements(located).map { reader.texts($0) } }.map {
                 .stringsMap($0)
             }
         case .recordMap(let stanza):
@@ -235,19 +235,19 @@ extension LooseObjectReader {
     }
 
     private mutating func value(
-        at place: LocatedValue,
+        at located: LocatedValue,
         as kind: ConfigurationField.Kind
     ) -> ConfigurationTree.Value? {
         switch kind {
-        case .bool: bool(place).map { .bool($0) }
-        case .int: integer(place, "int").map { .int(Int($0)) }
-        case .uint: unsigned(place, Self.unsignedType(at: place.path)).map { .int(Int(clamping: $0)) }
-        case .float: double(place, "float64").map { .float($0) }
-        case .string: string(place, "string").map { .string($0) }
-        case .table(let stanza): .table(decode(place) { $0.tree(of: stanza) })
-        case .record(let stanza): .record(decode(place) { $0.tree(of: stanza) })
-        case .object: .object(object(place))
-        default: .value(place.value)
+        case .bool: bool(located).map { .bool($0) }
+        case .int: integer(located, "int").map { .int(Int($0)) }
+        case .uint: unsigned(located, Self.unsignedType(at: located.path)).map { .int(Int(clamping: $0)) }
+        case .float: double(located, "float64").map { .float($0) }
+        case .string: string(located, "string").map { .string($0) }
+        case .table(let stanza): .table(decode(located) { $0.tree(of: stanza) })
+        case .record(let stanza): .record(decode(located) { $0.tree(of: stanza) })
+        case .object: .object(object(located))
+        default: .value(located.value)
         }
     }
 
@@ -264,22 +264,22 @@ extension LooseObjectReader {
         guard let entries = entries(field.name, field.aliases, canRepeat: canRepeat) else { return nil }
 
         var result: [String: Member] = [:]
-        for (name, place) in entries {
-            result[name] = decode(&self, place)
+        for (name, located) in entries {
+            result[name] = decode(&self, located)
         }
 
         return result
     }
 
-    private mutating func text(_ place: LocatedValue) -> String {
-        Self.unwrapped(place).flatMap { $0.value.isNull ? nil : string($0, "string") } ?? ""
+    private mutating func text(_ located: LocatedValue) -> String {
+        Self.unwrapped(located).flatMap { $0.value.isNull ? nil : string($0, "string") } ?? ""
     }
 
     private mutating func texts(_ places: [LocatedValue]) -> [String] {
         places.map { text($0) }
     }
 
-    private mutating func object(_ place: LocatedValue) -> [(name: String, value: JSONValue)] {
-        members(place).map { ($0.name, OpaqueConfig.unwrappingSingletons($0.value)) }
+    private mutating func object(_ located: LocatedValue) -> [(name: String, value: JSONValue)] {
+        members(located).map { ($0.name, OpaqueConfig.unwrappingSingletons($0.value)) }
     }
 }

@@ -57,9 +57,9 @@ return
                     let sides = pair.split(separator: "=").map { String($0).trimmingWhitespace() }
                     guard sides.count == 2,
 let release = ConsulRelease(sides[1]) else {
-let form = sides.count == 2 ? ConsulRelease.expectedFormat : "like s1=2.0,c1=2.0"
+let expected = sides.count == 2 ? ConsulRelease.expectedFormat : "like s1=2.0,c1=2.0"
                         let text = GoQuote.quote(sides.count == 2 ? sides[1] : String(pair))
-                        return stanza.report.fail("simulation.agent_versions: must be \(form), not \(text)")
+                        return stanza.report.fail("simulation.agent_versions: must be \(expected), not \(text)")
 }
 
                     simulation.agentReleases[sides[0]] = release

@@ -133,70 +133,70 @@ extension LooseObjectReader {
             return .list(places.map { value(at: $0, type) })
         case .map(let type), .mapByService(let type):
             guard let entries = entries(field.name, field.aliases) else { return .null }
-            return .map(SortedMap(entries.map { (key: $0.name, value: value(at: $0.place, type)) }))
+            return .map(SortedMap(entries.map { (key: $0.name, value: value(at: $0.located, type)) }))
         case .opaque:
             guard let entries = entries(field.name, field.aliases) else { return .null }
             let members = entries.map {
-                (name: $0.name, value: OpaqueConfig.unwrappingSingletons($0.place.value))
+                (name: $0.name, value: OpaqueConfig.unwrappingSingletons($0.located.value))
             }
             return .opaque(JSONValue.canonicalObject(members))
         case .bytes:
             return bytes(field)
         default:
-            guard let place = single(field.name, field.aliases) else { return field.type.zero }
-            return value(at: place, field.type)
+            guard let located = single(field.name, field.aliases) else { return field.type.zero }
+            return value(at: located, field.type)
         }
     }
 
     /// Reads a single value. A one-element list is unwrapped, and null becomes the zero value.
-    private mutating func value(at place: LocatedValue, _ type: ConfigType) -> ConfigValue {
-        guard let place = Self.unwrapped(place), !place.value.isNull else { return type.pointee.zero }
+    private mutating func value(at located: LocatedValue, _ type: ConfigType) -> ConfigValue {
+        guard let located = Self.unwrapped(located), !located.value.isNull else { return type.pointee.zero }
 
         switch type.pointee {
-        case .bool: return .bool(bool(place) ?? false)
-        case .string(let name): return .text(string(place, name) ?? "")
-        case .int(let name): return .int(integer(place, name) ?? 0)
-        case .uint(let bytes): return .uint(uint(place, bytes: bytes))
-        case .float: return .float(Float(double(place, "float32") ?? 0))
-        case .duration: return .int(duration(place)?.nanoseconds ?? 0)
-        case .time: return .int(time(place))
-        case .structure(let schema): return .record(decode(place, Self.fields(of: schema)))
-        case .list, .map, .mapByService, .opaque, .bytes, .pointer: return nested(place, type)
+        case .bool: return .bool(bool(located) ?? false)
+        case .string(let name): return .text(string(located, name) ?? "")
+        case .int(let name): return .int(integer(located, name) ?? 0)
+        case .uint(let bytes): return .uint(uint(located, bytes: bytes))
+        case .float: return .float(Float(double(located, "float32") ?? 0))
+        case .duration: return .int(duration(located)?.nanoseconds ?? 0)
+        case .time: return .int(time(located))
+        case .structure(let schema): return .record(decode(located, Self.fields(of: schema)))
+        case .list, .map, .mapByService, .opaque, .bytes, .pointer: return nested(located, type)
         }
     }
 
     /// Reads a list or a map inside another one.
-    private mutating func nested(_ place: LocatedValue, _ type: ConfigType) -> ConfigValue {
+    private mutating func nested(_ located: LocatedValue, _ type: ConfigType) -> ConfigValue {
         guard case .list(let element) = type else { return .null }
 
-        if place.value.isNull {
+        if located.value.isNull {
             return .null
         }
 
-        guard case .array(let elements) = place.value else { return .list([value(at: place, element)]) }
+        guard case .array(let elements) = located.value else { return .list([value(at: located, element)]) }
 
         return .list(
             elements.enumerated().map { index, item in
-                value(at: LocatedValue(value: item, path: "\(place.path)[\(index)]"), element)
+                value(at: LocatedValue(value: item, path: "\(located.path)[\(index)]"), element)
             }
         )
     }
 
-    private mutating func uint(_ place: LocatedValue, bytes: Int) -> UInt64 {
-        let number = unsigned(place, "uint\(bytes * 8)") ?? 0
+    private mutating func uint(_ located: LocatedValue, bytes: Int) -> UInt64 {
+        let number = unsigned(located, "uint\(bytes * 8)") ?? 0
         return bytes == 4 ? number & 0xffff_ffff : number
     }
 
-    private mutating func time(_ place: LocatedValue) -> Int64 {
-        guard case .string(let text) = place.value else {
-            rejectKind(place)
+    private mutating func time(_ located: LocatedValue) -> Int64 {
+        guard case .string(let text) = located.value else {
+            rejectKind(located)
             return 0
         }
 
         do {
             return try Timestamp.parseRFC3339(text)
         } catch {
-            reject(place, error)
+            reject(located, error)
             return 0
         }
     }
