@@ -89,7 +89,7 @@ final class AutoTLS {
     private func refresh() {
         let request = request
         _ = leaves.access(for: request.key, at: cluster.now)
-        leaves.whenRefreshed(request.key) { [weak self] in self?.refreshed(request.key) }
+        leaves.whenRefreshed(request.key) { [weak self] _ in self?.refreshed(request.key) }
         leaves.refresh(request, revalidates: false)
     }
 

@@ -160,14 +160,13 @@ final class LeafRequest {
             let reply = try run(&mutableView)
             guard reply.changeStatus == .unchanged else { return done(.success(reply)) }
 
-            view.leaves.whenRefreshed(key) { [self] in
+            view.leaves.whenRefreshed(key) { [self, token = view.token] leaves in
                 let next = AgentView(
-                    agent: view.agent,
-                    cluster: view.cluster,
-                    token: view.token,
-                    now: view.cluster.now
+                    agent: leaves.agent,
+                    cluster: leaves.cluster,
+                    token: token,
+                    now: leaves.cluster.now
                 )
-
                 perform(next, done)
             }
         } catch {

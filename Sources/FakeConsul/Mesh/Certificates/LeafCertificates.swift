@@ -44,7 +44,7 @@ final class LeafCertificates {
     private let agentNumber: Int
     private var entries: [KVKey: Entry] = [:]
     private var lastRefresh: UInt64 = 0
-    private var afterRefresh: [KVKey: [() -> Void]] = [:]
+    private var afterRefresh: [KVKey: [(LeafCertificates) -> Void]] = [:]
     private var isWatchingRoots = false
     /// The roots at the time of the last request for a certificate.
     private(set) var roots: [CARoot] = []
@@ -135,7 +135,7 @@ final class LeafCertificates {
         }
     }
 
-    func whenRefreshed(_ key: KVKey, _ work: @escaping () -> Void) {
+    func whenRefreshed(_ key: KVKey, _ work: @escaping (LeafCertificates) -> Void) {
         afterRefresh[key, default: []].append(work)
     }
 
@@ -206,7 +206,7 @@ final class LeafCertificates {
 
         cluster.parked.touch(.leaf(agent: agent.number, service: key))
         for work in afterRefresh.removeValue(forKey: key) ?? [] {
-            work()
+            work(self)
         }
     }
 

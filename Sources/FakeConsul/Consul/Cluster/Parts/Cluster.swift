@@ -95,6 +95,13 @@ final class Cluster {
         rpc = RPCNetwork(on: machines)
     }
 
+    deinit {
+        // A request that waits for a leaf certificate refers to its agent, which holds the request.
+        for agent in agents {
+            agent.leafCertificates = nil
+        }
+    }
+
     var now: Instant { machines.now }
 
     /// Returns true if `target` is running and messages pass between the two agents in both directions.
