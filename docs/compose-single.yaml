@@ -8,9 +8,9 @@
 #     docker compose -f docs/compose-single.yaml exec app curl -sS http://consul:16001
 #     docker compose -f docs/compose-single.yaml logs app
 #
-# The service is called `web`. Consul knows the addresses of its instances, and other containers reach them.
-# To watch the cluster, open http://127.0.0.1:8400 and enter the token "secret".
-# `CONSUL_SIM_TOKEN=secret fake-consul sim status` works outside of the containers, too.
+# The service is called `web`. Its instances are registered in Consul, and other containers can reach them.
+# For the web UI, open http://127.0.0.1:8400 and enter the token "secret".
+# `CONSUL_SIM_TOKEN=secret fake-consul sim status` also works outside the containers.
 services:
   consul:
     build: ..
@@ -24,7 +24,7 @@ services:
       interval: 2s
       retries: 30
     ports:
-      - 127.0.0.1:8400:8400 # the page
+      - 127.0.0.1:8400:8400 # web UI
       - 127.0.0.1:8500:8500 # server s1
       - 127.0.0.1:11500:11500 # client agent c1
 

@@ -7,9 +7,9 @@
 #     docker compose -f docs/compose.yaml exec consul-server-1 fake-consul sim status
 #     docker compose -f docs/compose.yaml logs app
 #
-# The application goes on when a server is killed. To watch the cluster, open http://127.0.0.1:8400 and enter the token
-# "secret". `CONSUL_SIM_TOKEN=secret fake-consul sim status` works outside of the containers, too.
-# Without the two flags -sim-..., these servers could also be real ones.
+# The application keeps working when a server is killed. For the web UI, open http://127.0.0.1:8400 and enter the token
+# "secret". `CONSUL_SIM_TOKEN=secret fake-consul sim status` also works outside the containers.
+# Without the two -sim-* flags, the same command works with real Consul servers.
 services:
   consul-server-1: &server
     build: ..

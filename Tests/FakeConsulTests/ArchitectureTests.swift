@@ -165,7 +165,7 @@ struct ArchitectureTests {
 
     @Test(arguments: ["README.md", "docs/compatibility.md"])
     func recordedResponses_matchTheDocumentedCount(_ page: String) throws {
-        let claim = try require(SourceFile.text(at: page).firstMatch(of: /more than ([\d,]+) recorded answers/))
+        let claim = try require(SourceFile.text(at: page).firstMatch(of: /more than ([\d,]+) recorded responses/))
         let claimed = try require(Int(claim.1.filter { $0 != "," }))
         expectGreaterThan(ContractCase.responseCount(), claimed)
     }
