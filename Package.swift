@@ -12,7 +12,18 @@ let package = Package(
     ],
     targets: [
         .target(name: "CFakeConsulEpoll"),
-        .target(name: "CFakeConsulFiles"),
+        .target(
+            name: "CFakeConsulFiles",
+            // The folders of the files that it embeds.
+            cSettings: [
+                .headerSearchPath("../FakeConsul/Shell/WebUI"),
+                .headerSearchPath("../FakeConsul/Tables"),
+                .headerSearchPath("../FakeConsul/World/Failures"),
+                .headerSearchPath("../Scenarios"),
+                .headerSearchPath("../Scenarios/Exam"),
+                .headerSearchPath("../fake-consul"),
+            ]
+        ),
         .target(name: "FakeConsulLibC"),
         .target(
             name: "FakeConsul",

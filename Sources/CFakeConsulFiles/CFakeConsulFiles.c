@@ -1,167 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* Includes the files as they are. That takes the compiler no time, unlike a literal of the same size in Swift. */
+/* Embeds files in the binary. Unlike a Swift literal of the same size, this costs no compile time.
+   The names are relative to the target's header search paths in Package.swift. */
 #include "CFakeConsulFiles.h"
 
-/* The compiler does not follow .incbin. This makes it compile again when one of the files has changed. */
-#if !(__has_include("../../FakeConsul/Shell/WebUI/access.js") \
-      && __has_include("../../FakeConsul/Tables/agent-flags.txt") \
-      && __has_include("../../FakeConsul/Tables/ca-settings.txt") \
-      && __has_include("../../FakeConsul/Tables/client-fields.txt") \
-      && __has_include("../../FakeConsul/Tables/exporter-metrics.txt") \
-      && __has_include("../../FakeConsul/Tables/rfc-networks.txt") \
-      && __has_include("../../FakeConsul/Tables/rpc-methods.txt") \
-      && __has_include("../../FakeConsul/Tables/rpc-names.txt") \
-      && __has_include("../../FakeConsul/Shell/WebUI/agents.js") \
-      && __has_include("../../FakeConsul/Shell/WebUI/alerts.html") \
-      && __has_include("../../FakeConsul/Shell/WebUI/base.css") \
-      && __has_include("../../FakeConsul/Shell/WebUI/catalog.css") \
-      && __has_include("../../FakeConsul/Shell/WebUI/catalog.js") \
-      && __has_include("../../FakeConsul/Shell/WebUI/clock.js") \
-      && __has_include("../../FakeConsul/Shell/WebUI/consul.js") \
-      && __has_include("../../FakeConsul/Shell/WebUI/controls.js") \
-      && __has_include("../../FakeConsul/Shell/WebUI/copies.js") \
-      && __has_include("../../FakeConsul/Shell/WebUI/dom.js") \
-      && __has_include("../../FakeConsul/Shell/WebUI/drawing.js") \
-      && __has_include("../../FakeConsul/Shell/WebUI/exam.html") \
-      && __has_include("../../FakeConsul/Shell/WebUI/format.js") \
-      && __has_include("../../FakeConsul/Shell/WebUI/frame.html") \
-      && __has_include("../../FakeConsul/Shell/WebUI/index.html") \
-      && __has_include("../../FakeConsul/Shell/WebUI/instances.js") \
-      && __has_include("../../FakeConsul/Shell/WebUI/keys.js") \
-      && __has_include("../../FakeConsul/Shell/WebUI/lanes.js") \
-      && __has_include("../../FakeConsul/Shell/WebUI/map.js") \
-      && __has_include("../../FakeConsul/Shell/WebUI/openapi.json") \
-      && __has_include("../../FakeConsul/Shell/WebUI/page.css") \
-      && __has_include("../../FakeConsul/Shell/WebUI/page.js") \
-      && __has_include("../../FakeConsul/Shell/WebUI/parts.js") \
-      && __has_include("../../FakeConsul/Shell/WebUI/picture.css") \
-      && __has_include("../../FakeConsul/Shell/WebUI/picture.js") \
-      && __has_include("../../FakeConsul/Shell/WebUI/report.html") \
-      && __has_include("../../FakeConsul/Shell/WebUI/requests.js") \
-      && __has_include("../../FakeConsul/Shell/WebUI/run.js") \
-      && __has_include("../../FakeConsul/Shell/WebUI/runs.js") \
-      && __has_include("../../FakeConsul/Shell/WebUI/schema.js") \
-      && __has_include("../../FakeConsul/Shell/WebUI/services.js") \
-      && __has_include("../../FakeConsul/Shell/WebUI/simulation.js") \
-      && __has_include("../../FakeConsul/Shell/WebUI/story.js") \
-      && __has_include("../../FakeConsul/Shell/WebUI/summary.js") \
-      && __has_include("../../FakeConsul/Shell/WebUI/swift.js") \
-      && __has_include("../../FakeConsul/Shell/WebUI/table.js") \
-      && __has_include("../../FakeConsul/Shell/WebUI/ui.html") \
-      && __has_include("../../FakeConsul/Shell/WebUI/ui.js") \
-      && __has_include("../../FakeConsul/Shell/WebUI/values.js") \
-      && __has_include("../../FakeConsul/Shell/WebUI/view.js") \
-      && __has_include("../../FakeConsul/Shell/WebUI/viewer.js") \
-      && __has_include("../../fake-consul/commands.txt") \
-      && __has_include("../../fake-consul/client-types.json") \
-      && __has_include("../../fake-consul/snapshot-requests.json") \
-      && __has_include("../../FakeConsul/Tables/changes.txt") \
-      && __has_include("../../FakeConsul/World/Failures/failures.json") \
-      && __has_include("../../FakeConsul/Tables/config-entries.txt") \
-      && __has_include("../../Scenarios/Exam/rules.hcl") \
-      && __has_include("../../FakeConsul/Tables/metrics.json") \
-      && __has_include("../../Scenarios/Library/agent-restart.hcl") \
-      && __has_include("../../Scenarios/Library/anti-entropy.hcl") \
-      && __has_include("../../Scenarios/Library/busy-loop.hcl") \
-      && __has_include("../../Scenarios/Library/careful-deployment.hcl") \
-      && __has_include("../../Scenarios/Library/careless-deployment.hcl") \
-      && __has_include("../../Scenarios/Library/clock-skew.hcl") \
-      && __has_include("../../Scenarios/Library/deregister-critical.hcl") \
-      && __has_include("../../Scenarios/Library/dns-during-election.hcl") \
-      && __has_include("../../Scenarios/Library/eager-check.hcl") \
-      && __has_include("../../Scenarios/Library/flapping-service.hcl") \
-      && __has_include("../../Scenarios/Library/forgetful-agent.hcl") \
-      && __has_include("../../Scenarios/Library/full-disk.hcl") \
-      && __has_include("../../Scenarios/Library/gossip-storm.hcl") \
-      && __has_include("../../Scenarios/Library/graceful-restart.hcl") \
-      && __has_include("../../Scenarios/Library/gray-server.hcl") \
-      && __has_include("../../Scenarios/Library/instances-vanish.hcl") \
-      && __has_include("../../Scenarios/Library/isolated-leader.hcl") \
-      && __has_include("../../Scenarios/Library/lagging-follower.hcl") \
-      && __has_include("../../Scenarios/Library/large-cluster.hcl") \
-      && __has_include("../../Scenarios/Library/leader-flapping.hcl") \
-      && __has_include("../../Scenarios/Library/leader-loss.hcl") \
-      && __has_include("../../Scenarios/Library/lock-holder-dies.hcl") \
-      && __has_include("../../Scenarios/Library/lost-datacenter-link.hcl") \
-      && __has_include("../../Scenarios/Library/mass-registration.hcl") \
-      && __has_include("../../Scenarios/Library/mass-restart.hcl") \
-      && __has_include("../../Scenarios/Library/one-way-partition.hcl") \
-      && __has_include("../../Scenarios/Library/power-loss.hcl") \
-      && __has_include("../../Scenarios/Library/quorum-loss.hcl") \
-      && __has_include("../../Scenarios/Library/quorum-recovery.hcl") \
-      && __has_include("../../Scenarios/Library/rate-limited.hcl") \
-      && __has_include("../../Scenarios/Library/replaced-machine.hcl") \
-      && __has_include("../../Scenarios/Library/rollback.hcl") \
-      && __has_include("../../Scenarios/Library/rollback-without-data.hcl") \
-      && __has_include("../../Scenarios/Library/rolling-restart.hcl") \
-      && __has_include("../../Scenarios/Library/session-expiry-storm.hcl") \
-      && __has_include("../../Scenarios/Library/slow-catalog.hcl") \
-      && __has_include("../../Scenarios/Library/slow-deployment.hcl") \
-      && __has_include("../../Scenarios/Library/slow-disk.hcl") \
-      && __has_include("../../Scenarios/Library/snapshot-restore.hcl") \
-      && __has_include("../../Scenarios/Library/split-brain.hcl") \
-      && __has_include("../../Scenarios/Library/thundering-herd.hcl") \
-      && __has_include("../../Scenarios/Library/token-revoked.hcl") \
-      && __has_include("../../Scenarios/Library/upgrade.hcl") \
-      && __has_include("../../Scenarios/Library/upgrade-in-a-hurry.hcl") \
-      && __has_include("../../Scenarios/Library/upgrade-leader-first.hcl") \
-      && __has_include("../../Scenarios/ExamCases/peace.hcl") \
-      && __has_include("../../Scenarios/ExamCases/no-leader.hcl") \
-      && __has_include("../../Scenarios/ExamCases/lost-quorum.hcl") \
-      && __has_include("../../Scenarios/ExamCases/rate-limit.hcl") \
-      && __has_include("../../Scenarios/ExamCases/one-refusal.hcl") \
-      && __has_include("../../Scenarios/ExamCases/lost-token.hcl") \
-      && __has_include("../../Scenarios/ExamCases/refused.hcl") \
-      && __has_include("../../Scenarios/ExamCases/agent-restarts.hcl") \
-      && __has_include("../../Scenarios/ExamCases/frozen.hcl") \
-      && __has_include("../../Scenarios/ExamCases/slow.hcl") \
-      && __has_include("../../Scenarios/ExamCases/cut-answers.hcl") \
-      && __has_include("../../Scenarios/ExamCases/index-back.hcl") \
-      && __has_include("../../Scenarios/ExamCases/starts-empty.hcl") \
-      && __has_include("../../Scenarios/ExamCases/empty-list.hcl") \
-      && __has_include("../../Scenarios/ExamCases/one-service.hcl") \
-      && __has_include("../../Scenarios/ExamCases/lost-session.hcl") \
-      && __has_include("../../Scenarios/ExamCases/forgotten.hcl") \
-      && __has_include("../../Scenarios/ExamCases/dns-silence.hcl") \
-      && __has_include("../../Scenarios/ExamCases/dns-unknown.hcl") \
-      && __has_include("../../Scenarios/ExamCases/dns-cut.hcl") \
-      && __has_include("../../Scenarios/ExamCases/gone.hcl") \
-      && __has_include("../../Scenarios/ExamCases/late-agent.hcl") \
-      && __has_include("../../Scenarios/ExamCases/dead-instance.hcl") \
-      && __has_include("../../Scenarios/ExamCases/returned-instance.hcl") \
-      && __has_include("../../Scenarios/ExamCases/silent-instance.hcl") \
-      && __has_include("../../Scenarios/ExamCases/refusing-instance.hcl") \
-      && __has_include("../../Scenarios/ExamCases/deployment.hcl") \
-      && __has_include("../../Scenarios/Clients/consul-template.hcl") \
-      && __has_include("../../Scenarios/Clients/envoy.hcl") \
-      && __has_include("../../Scenarios/Clients/go-lock.hcl") \
-      && __has_include("../../Scenarios/Clients/go-watch.hcl") \
-      && __has_include("../../Scenarios/Clients/haproxy.hcl") \
-      && __has_include("../../Scenarios/Clients/patroni.hcl") \
-      && __has_include("../../Scenarios/Clients/prometheus.hcl") \
-      && __has_include("../../Scenarios/Clients/traefik.hcl") \
-      && __has_include("../../Scenarios/Clients/traefik-kv.hcl") \
-      && __has_include("../../Scenarios/Clients/traefik-watch.hcl"))
-#error "a file is missing"
-#endif
-
-#if defined(__APPLE__)
-#define DATA ".const_data\n"
-#define SYMBOL(name) "_" #name
-#else
-#define DATA ".section .rodata\n"
-#define SYMBOL(name) #name
-#endif
-
-#define INCLUDE(symbol, file) BYTES(symbol, "FakeConsul/Shell/WebUI/" file)
-#define BYTES(symbol, file) \
-    extern const unsigned char cfiles_##symbol[], cfiles_##symbol##_end[]; \
-    __asm__(DATA ".globl " SYMBOL(cfiles_##symbol) "\n" SYMBOL(cfiles_##symbol) ":\n" \
-            ".incbin \"../../" file "\"\n" \
-            ".globl " SYMBOL(cfiles_##symbol##_end) "\n" SYMBOL(cfiles_##symbol##_end) ":\n.byte 0\n.text\n");
-#define ENTRY(symbol, file) {file, cfiles_##symbol, cfiles_##symbol##_end},
-
-#define FILES(EACH) \
+#define WEB_UI_FILES(EACH) \
     EACH(access_js, "access.js") \
     EACH(agents_js, "agents.js") \
     EACH(alerts_html, "alerts.html") \
@@ -208,21 +50,23 @@
 #define TABLE_FILES(EACH) \
     EACH(agent_flags_txt, "agent-flags.txt") \
     EACH(ca_settings_txt, "ca-settings.txt") \
+    EACH(changes_txt, "changes.txt") \
     EACH(client_fields_txt, "client-fields.txt") \
+    EACH(config_entries_txt, "config-entries.txt") \
     EACH(exporter_metrics_txt, "exporter-metrics.txt") \
+    EACH(failures_json, "failures.json") \
+    EACH(metrics_json, "metrics.json") \
     EACH(rfc_networks_txt, "rfc-networks.txt") \
     EACH(rpc_methods_txt, "rpc-methods.txt") \
     EACH(rpc_names_txt, "rpc-names.txt")
-#define INCLUDE_TABLE(symbol, file) BYTES(symbol, "FakeConsul/Tables/" file)
 
 /* What only the command line needs. */
 #define COMMAND_FILES(EACH) \
     EACH(commands_txt, "commands.txt") \
     EACH(client_types_json, "client-types.json") \
     EACH(snapshot_requests_json, "snapshot-requests.json")
-#define INCLUDE_COMMAND_FILE(symbol, file) BYTES(symbol, "fake-consul/" file)
 
-/* Built-in scenarios, the situations of exams in the order of reports, and known clients. */
+/* Built-in scenarios, the exam's rules and test cases (in the order of its report), and known clients. */
 #define SCENARIO_FILES(EACH) \
     EACH(agent_restart_hcl, "Library/agent-restart.hcl") \
     EACH(anti_entropy_hcl, "Library/anti-entropy.hcl") \
@@ -269,6 +113,7 @@
     EACH(upgrade_hcl, "Library/upgrade.hcl") \
     EACH(upgrade_in_a_hurry_hcl, "Library/upgrade-in-a-hurry.hcl") \
     EACH(upgrade_leader_first_hcl, "Library/upgrade-leader-first.hcl") \
+    EACH(rules_hcl, "rules.hcl") \
     EACH(peace_hcl, "ExamCases/peace.hcl") \
     EACH(no_leader_hcl, "ExamCases/no-leader.hcl") \
     EACH(lost_quorum_hcl, "ExamCases/lost-quorum.hcl") \
@@ -306,26 +151,32 @@
     EACH(traefik_hcl, "Clients/traefik.hcl") \
     EACH(traefik_kv_hcl, "Clients/traefik-kv.hcl") \
     EACH(traefik_watch_hcl, "Clients/traefik-watch.hcl")
-#define INCLUDE_SCENARIO_FILE(symbol, file) BYTES(symbol, "Scenarios/" file)
 
-FILES(INCLUDE)
-COMMAND_FILES(INCLUDE_COMMAND_FILE)
-SCENARIO_FILES(INCLUDE_SCENARIO_FILE)
-TABLE_FILES(INCLUDE_TABLE)
-BYTES(changes_txt, "FakeConsul/Tables/changes.txt")
-BYTES(failures_json, "FakeConsul/World/Failures/failures.json")
-BYTES(config_entries_txt, "FakeConsul/Tables/config-entries.txt")
-BYTES(rules_hcl, "Scenarios/Exam/rules.hcl")
-BYTES(metrics_json, "FakeConsul/Tables/metrics.json")
+#define FILES(EACH) WEB_UI_FILES(EACH) TABLE_FILES(EACH) COMMAND_FILES(EACH) SCENARIO_FILES(EACH)
 
-const struct cfiles_file *cfiles_files(void) {
-    static const struct cfiles_file files[] = {
-        FILES(ENTRY) COMMAND_FILES(ENTRY) SCENARIO_FILES(ENTRY) TABLE_FILES(ENTRY)
-        ENTRY(changes_txt, "changes.txt")
-        ENTRY(failures_json, "failures.json")
-        ENTRY(config_entries_txt, "config-entries.txt")
-        ENTRY(rules_hcl, "rules.hcl")
-        ENTRY(metrics_json, "metrics.json")
-        {0, 0, 0}};
+/* The compiler records __has_include as a dependency, but not .incbin. So this rebuilds the target when a file changes. */
+#define EXISTS(symbol, file) __has_include(file) &&
+#if !(FILES(EXISTS) 1)
+#error "an embedded file is missing"
+#endif
+
+#if defined(__APPLE__)
+#define DATA ".const_data\n"
+#define SYMBOL(name) "_" #name
+#else
+#define DATA ".section .rodata\n"
+#define SYMBOL(name) #name
+#endif
+
+#define LABEL(name) ".globl " SYMBOL(name) "\n" SYMBOL(name) ":\n"
+#define EMBED(symbol, file) \
+    extern const unsigned char fake_consul_##symbol[], fake_consul_##symbol##_end[]; \
+    __asm__(DATA LABEL(fake_consul_##symbol) ".incbin \"" file "\"\n" LABEL(fake_consul_##symbol##_end) ".byte 0\n.text\n");
+#define ENTRY(symbol, file) {file, fake_consul_##symbol, fake_consul_##symbol##_end},
+
+FILES(EMBED)
+
+const struct fake_consul_file *fake_consul_files(void) {
+    static const struct fake_consul_file files[] = {FILES(ENTRY) {0, 0, 0}};
     return files;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* epoll, eventfd and friends, which Swift's Glibc module does not export. Nothing of ours but a few small doors. */
-#ifndef CEPOLL_H
-#define CEPOLL_H
+/* epoll, eventfd and friends, which Swift's Glibc module does not export. */
+#ifndef FAKE_CONSUL_EPOLL_H
+#define FAKE_CONSUL_EPOLL_H
 
 #if defined(__linux__)
 #include <errno.h>
@@ -14,7 +14,7 @@
 
 /* Waits for at most so many nanoseconds; negative waits for ever. Kernels before 5.11 know milliseconds only: there the
    wait is rounded up, so that a deadline is never early. */
-static inline int cepoll_wait(int descriptor, struct epoll_event *events, int capacity, long long nanoseconds) {
+static inline int fake_consul_epoll_wait(int descriptor, struct epoll_event *events, int capacity, long long nanoseconds) {
     if (nanoseconds > 0) {
 #if defined(SYS_epoll_pwait2)
         struct timespec limit = {nanoseconds / 1000000000, nanoseconds % 1000000000};
@@ -28,18 +28,18 @@ static inline int cepoll_wait(int descriptor, struct epoll_event *events, int ca
 }
 
 /* Every event that a socket can give, once for each change. EPOLLET does not survive the import into Swift. */
-static inline unsigned int cepoll_all_edges(void) {
+static inline unsigned int fake_consul_epoll_all_edges(void) {
     return (unsigned int)EPOLLIN | (unsigned int)EPOLLOUT | (unsigned int)EPOLLRDHUP | (unsigned int)EPOLLET;
 }
 
 /* accept4 hides behind a macro that the importer does not set. */
-static inline int cepoll_accept(int listener, struct sockaddr *address, socklen_t *length) {
+static inline int fake_consul_accept(int listener, struct sockaddr *address, socklen_t *length) {
     return (int)syscall(SYS_accept4, listener, address, length, SOCK_NONBLOCK | SOCK_CLOEXEC);
 }
 
 /* Opens a socket that reports each TCP socket of this machine that is destroyed, for IPv4 and IPv6. The numbers are in
    linux/netlink.h and linux/sock_diag.h, which not every system has. */
-static inline int cepoll_socket_reports(void) {
+static inline int fake_consul_socket_reports(void) {
     struct { unsigned short family, padding; unsigned int id, groups; } address = {AF_NETLINK, 0, 0, 1 << 0 | 1 << 2};
     int descriptor = socket(AF_NETLINK, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, 4);
     if (descriptor < 0 || bind(descriptor, (struct sockaddr *)&address, sizeof address) == 0) return descriptor;

@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: MIT */
-/* Files that are part of the binary: pages, texts, scenarios. */
-#ifndef CFILES_H
-#define CFILES_H
+/* Files embedded in the binary: the web UI, tables, help texts and scenarios. */
+#ifndef FAKE_CONSUL_FILES_H
+#define FAKE_CONSUL_FILES_H
 
-struct cfiles_file {
+struct fake_consul_file {
     const char *name;
     const unsigned char *start;
     const unsigned char *end;
 };
 
 /* All files. The last element has no name. */
-const struct cfiles_file *cfiles_files(void);
+const struct fake_consul_file *fake_consul_files(void);
 
 #endif

@@ -12,7 +12,7 @@ package struct BuiltInFile: @unchecked Sendable {
 
     private static let all: [BuiltInFile] = {
         var files: [BuiltInFile] = []
-        var next = cfiles_files()
+        var next = fake_consul_files()
         while let file = next?.pointee, let start = file.start, let end = file.end, let name = file.name {
             files.append(
                 BuiltInFile(

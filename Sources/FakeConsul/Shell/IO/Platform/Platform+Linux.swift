@@ -74,12 +74,12 @@ enum Platform {
         _ address: UnsafeMutablePointer<sockaddr>,
         _ length: UnsafeMutablePointer<socklen_t>
     ) -> Int32 {
-        cepoll_accept(listener, address, length)
+        fake_consul_accept(listener, address, length)
     }
 
     /// Opens a socket that reports each TCP socket of this machine that is destroyed. Returns -1 without such reports.
     static func openSocketReports() -> Int32 {
-        cepoll_socket_reports()
+        fake_consul_socket_reports()
     }
 }
 
@@ -103,7 +103,7 @@ struct Poller: ~Copyable {
 
     /// Watches a descriptor. Its events carry the token. Returns false on failure.
     func add(_ watched: Int32, token: UInt64) -> Bool {
-        var event = epoll_event(events: cepoll_all_edges(), data: epoll_data_t(u64: token))
+        var event = epoll_event(events: fake_consul_epoll_all_edges(), data: epoll_data_t(u64: token))
         return epoll_ctl(descriptor, EPOLL_CTL_ADD, watched, &event) == 0
     }
 
@@ -114,7 +114,7 @@ struct Poller: ~Copyable {
 
     /// Waits for events, and returns their number. Nil means no timeout.
     func wait(nanoseconds: Int64?) -> Int {
-        max(0, Int(cepoll_wait(descriptor, events, Int32(Self.capacity), nanoseconds ?? -1)))
+        max(0, Int(fake_consul_epoll_wait(descriptor, events, Int32(Self.capacity), nanoseconds ?? -1)))
     }
 
     /// Returns one of the events that ended the last wait.
