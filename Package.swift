@@ -39,18 +39,18 @@ let package = Package(
         .target(name: "FakeConsulTesting", dependencies: ["FakeConsul"]),
         .target(
             name: "Scenarios",
-            dependencies: ["FakeConsul"],
+            dependencies: ["FakeConsul", "FakeConsulLibC"],
             exclude: ["Library", "ExamCases", "Clients", "Exam/rules.hcl"]
         ),
         .executableTarget(
             name: "fake-consul",
             dependencies: ["FakeConsul", "FakeConsulLibC", "Scenarios"],
-            exclude: ["commands.txt", "client-types.json", "snapshot-requests.json"]
+            exclude: ["agent-flags.txt", "commands.txt", "client-types.json", "snapshot-requests.json"]
         ),
         .target(name: "FakeConsulTestSupport", dependencies: ["FakeConsulLibC"], path: "Tests/Support"),
         .testTarget(
             name: "FakeConsulTests",
-            dependencies: ["FakeConsulTestSupport", "FakeConsul", "FakeConsulLibC", "Scenarios"]
+            dependencies: ["FakeConsulTestSupport", "FakeConsul", "FakeConsulLibC", "Scenarios", "fake-consul"]
         ),
         .testTarget(name: "FakeConsulTestingTests", dependencies: ["FakeConsulTestSupport", "FakeConsulTesting"]),
         .testTarget(name: "ScenariosTests", dependencies: ["FakeConsulTestSupport", "Scenarios"]),

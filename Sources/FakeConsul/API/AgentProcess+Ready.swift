@@ -151,7 +151,7 @@ extension Host {
     /// The end of the banner: the timing, the instances, the web UI's address, a line to paste into a shell, and
     /// Consul's last line before the log.
     var bannerFooter: String {
-        let port = RunningSimulation.ports.lowerBound
+        let port = AgentConfiguration.controlPorts.lowerBound
         let shell =
             isSimPortTaken
             ? "Port \(port) is taken, perhaps by another simulation. "

@@ -416,7 +416,3 @@ extension String {
         }
     }
 }
-
-extension UInt8 {
-    fileprivate static let space = UInt8(ascii: " ")
-}

@@ -109,7 +109,10 @@ public struct Exam: Sendable {
         let agent = consul.agents.first { !$0.isServer } ?? consul.agents[0]
         let isCancelled = Locked(false)
         let result: ExamReport.ExamCase? = await withTaskCancellationHandler {
-            await consul.withTestbed { testbed, launcher, done in
+            await consul.withTestbed { testbed, loop, variables, done in
+                let launcher = ProgramLauncher(on: loop, environment: variables)
+                testbed.run = launcher.runShell
+
                 let environment = CaseEnvironment(
                     exam: self,
                     testCase: testCase.title,

@@ -4,6 +4,7 @@ import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
+@testable import fake_consul
 
 struct UpgradeReportTests {
     /// A program that uses the most common endpoints, and nothing that any release changes.

@@ -35,7 +35,7 @@ package struct BuiltInFile: @unchecked Sendable {
     }
 
     /// Returns the lines of a table, each split into its first word and the rest.
-    static func lines(of name: String) -> [(name: String, text: String)] {
+    package static func lines(of name: String) -> [(name: String, text: String)] {
         // Works on bytes, because splitting by `Character` took a quarter of an agent's startup time.
         Array(named(name)?.content ?? []).split(separator: UInt8(ascii: "\n")).map { line in
             let name = line.prefix { $0 != UInt8(ascii: " ") }
@@ -48,8 +48,8 @@ package struct BuiltInFile: @unchecked Sendable {
 
     /// Returns the names of the files in a directory, without directory and extension, in the order of `CFakeConsulFiles.c`.
     package static func names(in folder: String) -> [String] {
-        all.map(\.name)
-            .filter { $0.hasPrefix(folder + "/") }
-            .map { name in String(name.dropFirst(folder.count + 1).prefix { $0 != "." }) }
+        let prefix = folder + "/"
+        let files = all.filter { $0.name.hasPrefix(prefix) }
+        return files.map { file in String(file.name.dropFirst(prefix.count).prefix { $0 != "." }) }
     }
 }

@@ -2,7 +2,7 @@
 
 extension String {
     /// Compares two strings, ignoring the case of the letters A to Z, as for header names (RFC 9110 §5.1).
-    func equalsIgnoringASCIICase(_ other: String) -> Bool {
+    package func equalsIgnoringASCIICase(_ other: String) -> Bool {
         if utf8.count != other.utf8.count {
             return false
         }
@@ -21,9 +21,9 @@ extension UInt8 {
 
     var isWordByte: Bool { isASCIILetter || isASCIIDigit || self == 0x5f }
 
-    var isBlank: Bool { self == 0x20 || self == 0x09 }
+    package var isBlank: Bool { self == 0x20 || self == 0x09 }
 
-    var hexDigit: UInt8? {
+    package var hexDigit: UInt8? {
         if isASCIIDigit {
             return self & 0x0f
         }
@@ -85,12 +85,12 @@ extension StringProtocol {
 }
 
 /// A linear-time substring search (Knuth–Morris–Pratt).
-struct ByteSearch: Sendable {
+package struct ByteSearch: Sendable {
     let needle: [UInt8]
     /// For each prefix of the needle, the length of its longest proper prefix that is also a suffix.
     private let fallback: [Int]
 
-    init(_ needle: String) {
+    package init(_ needle: String) {
         self.init(Array(needle.utf8))
     }
 
@@ -120,7 +120,7 @@ struct ByteSearch: Sendable {
     }
 
     /// Returns the index after the first occurrence of the needle, which must not be empty.
-    func end<Bytes: Collection<UInt8>>(in bytes: Bytes) -> Bytes.Index? {
+    package func end<Bytes: Collection<UInt8>>(in bytes: Bytes) -> Bytes.Index? {
         var length = 0
         var index = bytes.startIndex
         while index != bytes.endIndex {

@@ -30,7 +30,7 @@ package enum GoNumber {
     }
 
     /// Parses a number like `strconv.Atoi`: accepts a sign and decimal digits.
-    static func atoi(_ text: String) throws(FormatError) -> Int {
+    package static func atoi(_ text: String) throws(FormatError) -> Int {
         if let value = Int(text) {
             return value
         }
@@ -118,11 +118,11 @@ package enum GoNumber {
 
 /// The errors of `strconv`, which include the name of the failing function.
 extension FormatError {
-    static func syntax(_ function: String, _ text: String) -> FormatError {
+    package static func syntax(_ function: String, _ text: String) -> FormatError {
         FormatError("strconv.\(function): parsing \(GoQuote.quote(text)): invalid syntax")
     }
 
-    static func range(_ function: String, _ text: String) -> FormatError {
+    package static func range(_ function: String, _ text: String) -> FormatError {
         FormatError("strconv.\(function): parsing \(GoQuote.quote(text)): value out of range")
     }
 }

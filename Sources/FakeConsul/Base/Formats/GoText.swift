@@ -112,13 +112,19 @@ struct DecodedScalar: Equatable {
 
 /// A position in source text. Line and column are 1-based, the offset is 0-based. Columns count scalars, offsets count
 /// bytes.
-struct TextPosition: Sendable, CustomStringConvertible {
-    var line = 0
-    var column = 0
-    var offset = 0
+package struct TextPosition: Sendable, CustomStringConvertible {
+    package var line: Int
+    package var column: Int
+    var offset: Int
+
+    package init(line: Int = 0, column: Int = 0, offset: Int = 0) {
+        self.line = line
+        self.column = column
+        self.offset = offset
+    }
 
     /// `-` if the position is unknown, as for everything read from JSON.
-    var description: String { line > 0 ? "\(line):\(column)" : "-" }
+    package var description: String { line > 0 ? "\(line):\(column)" : "-" }
 }
 
 extension [UInt8] {
@@ -151,5 +157,13 @@ extension String {
     /// Compares bytes. `==` would treat canonically equivalent strings as equal, which Consul doesn't.
     func hasSameBytes(as other: String) -> Bool {
         utf8.elementsEqual(other.utf8)
+    }
+}
+
+extension String {
+    /// Returns the text before and after the first occurrence of a separator, or nil if there is none.
+    package func cut(at separator: String) -> (String, String)? {
+        let parts = split(separator: separator, maxSplits: 1, omittingEmptySubsequences: false)
+        return parts.count == 2 ? (String(parts[0]), String(parts[1])) : nil
     }
 }

@@ -32,7 +32,7 @@ extension IPAddress {
     var bytes: [UInt8] { v4?.bigEndianBytes ?? high.bigEndianBytes + low.bigEndianBytes }
 
     var isUnspecified: Bool { self == Self.anyV4 || self == Self.anyV6 }
-    var isLoopback: Bool { v4.map { $0 >> 24 == 127 } ?? (high == 0 && low == 1) }
+    package var isLoopback: Bool { v4.map { $0 >> 24 == 127 } ?? (high == 0 && low == 1) }
 
     static let anyV4 = IPAddress(v4: 0)
     static let anyV6 = IPAddress(high: 0, low: 0)
@@ -183,7 +183,7 @@ package struct IPNetwork: Hashable, Sendable {
     }
 
     /// Parses a block in CIDR notation, like Go's `net.ParseCIDR`.
-    init?(_ text: String) {
+    package init?(_ text: String) {
         let parts = text.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
         guard parts.count == 2, let address = IPAddress(String(parts[0])) else { return nil }
 
@@ -211,7 +211,7 @@ package struct IPNetwork: Hashable, Sendable {
             : IPAddress(high: maskWords.high, low: maskWords.low)
     }
 
-    func contains(_ other: IPAddress) -> Bool {
+    package func contains(_ other: IPAddress) -> Bool {
         isV4 == (other.v4 != nil) && first <= other && other <= last
     }
 

@@ -228,14 +228,6 @@ extension JSONObjectReader {
         entries(name, type) { String.decode($1, of: name, at: $2, in: &$0) }
     }
 
-    /// Reads a `map[string][]string`, such as HTTP headers. Returns nil if it is absent or null.
-    mutating func stringListMap(
-        _ name: String,
-        type: String = "map[string][]string"
-    ) -> [String: [String]]? {
-        entries(name, type) { [String].decode($1, of: name, at: $2, in: &$0) }
-    }
-
     /// Reads a `map[string]interface{}`. Returns its members unchanged, or nil if it is absent or null.
     mutating func interfaceMap(_ name: String) -> [(name: String, value: JSONValue)]? {
         each(name, "map[string]interface {}") { _, value, earlier, _ in

@@ -262,11 +262,6 @@ extension LooseObjectReader {
         single(name)?.value
     }
 
-    /// Reads a `map[string]interface{}`. Returns its members unchanged.
-    mutating func interfaceMap(_ name: String) -> [(name: String, value: JSONValue)]? {
-        entries(name)?.map { ($0.name, Self.unwrapped($0.place)?.value ?? .null) }
-    }
-
     mutating func `struct`<Value>(
         _ name: String,
         or aliases: String...,

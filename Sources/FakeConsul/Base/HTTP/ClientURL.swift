@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MIT
 
 /// The URL of an outgoing request, parsed and interpreted like Go's `url.Parse` and HTTP client.
-struct ClientURL: Sendable {
+package struct ClientURL: Sendable {
     /// In lower case; empty if missing.
-    let scheme: String
+    package let scheme: String
     /// `user:password`, decoded; nil if missing.
-    let userInfo: String?
+    package let userInfo: String?
     /// With the port, if the URL has one.
-    let host: String
+    package let host: String
     /// Escaped, as in a request line; empty if missing.
     private(set) var path: String
     /// Without the `?`; nil if missing.
@@ -17,7 +17,7 @@ struct ClientURL: Sendable {
     /// True if `//` follows the scheme, even with an empty host.
     private let hasAuthority: Bool
 
-    init(parsing text: String) throws(FormatError) {
+    package init(parsing text: String) throws(FormatError) {
         let bytes = Array(text.utf8.prefix { $0 != UInt8(ascii: "#") })
         guard !bytes.contains(where: { $0 < 0x20 || $0 == 0x7f }) else {
             throw FormatError("net/url: invalid control character in URL")
@@ -70,7 +70,7 @@ struct ClientURL: Sendable {
     var requestTarget: String { (path.isEmpty ? "/" : path) + (query.map { "?" + $0 } ?? "") }
 
     /// The whole URL. The password is masked as in Go's errors.
-    var text: String {
+    package var text: String {
         let user = userInfo.map { info in
             let name = info.prefix { $0 != ":" }
             return (name.utf8.count < info.utf8.count ? "\(name):***" : info) + "@"
@@ -100,7 +100,7 @@ struct ClientURL: Sendable {
     }
 
     /// The address to connect to, in Go's form `host:port`.
-    var dialAddress: String { hostName.withPort(port) }
+    package var dialAddress: String { hostName.withPort(port) }
 
     private var portStart: String.Index? {
         guard let colon = host.lastIndex(of: ":"), !host[colon...].contains("]") else { return nil }

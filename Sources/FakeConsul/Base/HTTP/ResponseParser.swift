@@ -1,15 +1,22 @@
 // SPDX-License-Identifier: MIT
 
-struct ResponseHead: Sendable {
-    let code: Int
+package struct ResponseHead: Sendable {
+    package let code: Int
     /// The code and reason phrase as sent: `200 OK`.
     let status: String
     let headers: HTTPHeaders
 }
 
+extension ConsulResponse {
+    /// - Parameter head: nil if the client received no response.
+    package init(head: ResponseHead?, body: [UInt8]) {
+        self.init(head.map { Response(status: HTTPStatus($0.code), headers: $0.headers, body: body) })
+    }
+}
+
 /// Parses the single response on a client connection, like Go's HTTP client. The body is delivered incrementally.
-struct ResponseParser {
-    enum Output {
+package struct ResponseParser {
+    package enum Output {
         case needsMore
         case head(ResponseHead)
         case body([UInt8])
@@ -34,20 +41,20 @@ struct ResponseParser {
     private var sawByte = false
 
     /// - Parameter isHead: true for a HEAD request, whose response has no body.
-    init(isHead: Bool) {
+    package init(isHead: Bool) {
         self.isHead = isHead
     }
 
-    mutating func feed(_ bytes: some Sequence<UInt8>) {
+    package mutating func feed(_ bytes: some Sequence<UInt8>) {
         buffer.append(contentsOf: bytes)
         sawByte = sawByte || !buffer.isEmpty
     }
 
-    mutating func end() {
+    package mutating func end() {
         inputHasEnded = true
     }
 
-    mutating func next() -> Output {
+    package mutating func next() -> Output {
         switch phase {
         case .head:
             return readHead()

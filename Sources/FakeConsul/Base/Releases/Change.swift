@@ -76,7 +76,7 @@ package enum Change: Int, CaseIterable, Sendable {
     }
 
     var bit: UInt128 { 1 << UInt128(rawValue) }
-    var span: Range<ConsulRelease.Number> { Self.entries[rawValue].span }
+    package var span: Range<ConsulRelease.Number> { Self.entries[rawValue].span }
     package var effect: Effect { Self.entries[rawValue].effect }
     /// A one-sentence description, without the final period.
     package var text: String { Self.entries[rawValue].text }

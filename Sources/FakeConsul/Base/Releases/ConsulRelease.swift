@@ -95,7 +95,7 @@ public struct ConsulRelease: Sendable, Hashable, Comparable, LosslessStringConve
         a.number < b.number
     }
 
-    struct Number: Sendable, Hashable, Comparable, CustomStringConvertible {
+    package struct Number: Sendable, Hashable, Comparable, CustomStringConvertible {
         let major, minor, patch: UInt8
 
         init(_ major: UInt8, _ minor: UInt8, _ patch: UInt8) {
@@ -110,9 +110,9 @@ public struct ConsulRelease: Sendable, Hashable, Comparable, LosslessStringConve
             self.init(parts[0], parts[1], parts[2])
         }
 
-        var description: String { "\(major).\(minor).\(patch)" }
+        package var description: String { "\(major).\(minor).\(patch)" }
 
-        static func < (a: Self, b: Self) -> Bool {
+        package static func < (a: Self, b: Self) -> Bool {
             (a.major, a.minor, a.patch) < (b.major, b.minor, b.patch)
         }
     }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MIT
 
 /// The last lines that an agent logged, for `/v1/agent/monitor`, the log file and tests.
-struct AgentLog: Sendable {
+package struct AgentLog: Sendable {
     /// A log line without its timestamp: the module that logged it, the message and its values.
-    struct Line: Equatable, Sendable {
+    package struct Line: Equatable, Sendable {
         /// The logger's name, such as `agent`, `agent.server` or `agent.anti_entropy`.
         var module: String
         var message: String
@@ -15,17 +15,23 @@ struct AgentLog: Sendable {
             let name, text: String
         }
 
-        init(_ module: String, _ message: String, _ values: KeyValuePairs<String, String> = [:]) {
+        package init(_ module: String, _ message: String, _ values: KeyValuePairs<String, String> = [:]) {
             self.module = module
             self.message = message
             self.values = values.map { Value(name: $0.key, text: $0.value) }
         }
     }
 
-    struct Entry: Equatable, Sendable {
-        let time: Instant
-        let level: LogLevel
-        let line: Line
+    package struct Entry: Equatable, Sendable {
+        package let time: Instant
+        package let level: LogLevel
+        package let line: Line
+
+        package init(time: Instant, level: LogLevel, line: Line) {
+            self.time = time
+            self.level = level
+            self.line = line
+        }
     }
 
     private var recent = RecentEntries<Entry>(capacity: 512)
@@ -70,10 +76,10 @@ struct RecentEntries<Entry: Sendable>: Sendable {
 
 extension AgentLog.Entry {
     /// The line as hclog writes it: `2026-11-24T10:00:00.000Z [INFO]  agent: Synced service: service=web`.
-    var text: String { String(decoding: bytes, as: UTF8.self) }
+    package var text: String { String(decoding: bytes, as: UTF8.self) }
 
     /// The same line in UTF-8. It is built without a `String`, because dev mode logs a line for each request.
-    var bytes: [UInt8] {
+    package var bytes: [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(192)
         Self.append(time, digits: 3, to: &bytes)
@@ -100,7 +106,7 @@ extension AgentLog.Entry {
         return bytes
     }
 
-    var json: [UInt8] {
+    package var json: [UInt8] {
         var json = JSONWriter()
         var members = line.values.map { (name: $0.name, text: $0.text) }
         members += [

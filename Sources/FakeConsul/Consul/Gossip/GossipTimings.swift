@@ -44,7 +44,9 @@ struct GossipTimings: Equatable, Sendable {
     /// Returns the push/pull interval, at which a member exchanges its full state with another member. It grows by 30
     /// seconds each time the pool size doubles beyond 32 members (memberlist's `pushPullScale`).
     static func pushPullInterval(members: Int) -> Duration {
-        .seconds(30) * (1 + Int.bitWidth - ((max(1, members) - 1) / 32).leadingZeroBitCount)
+        let multiples: Int = (max(1, members) - 1) / 32
+        let doublings: Int = Int.bitWidth - multiples.leadingZeroBitCount
+        return Duration.seconds(30) * (1 + doublings)
     }
 
     /// Returns how long gossip takes to spread if each member gossips to `nodes` others per interval.

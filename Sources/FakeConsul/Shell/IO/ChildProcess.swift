@@ -5,12 +5,12 @@ import FakeConsulLibC
 package struct ChildProcess {
     package let id: pid_t
     /// The pipe with the command's output, which the caller must close. -1 if the command inherits our output.
-    let output: Int32
+    package let output: Int32
 
     /// Starts a command in its own process group. Its stdin is empty, and its stdout and stderr go to one pipe.
     ///
     /// - Parameter environment: its environment variables, as `NAME=value`.
-    init(_ arguments: [String], environment: [String] = Environment.all) throws(IOError) {
+    package init(_ arguments: [String], environment: [String] = Environment.all) throws(IOError) {
         let path = try Self.find(arguments.first, environment)
         let ends: (reader: Int32, writer: Int32)
         do throws(SystemError) {
@@ -46,7 +46,7 @@ package struct ChildProcess {
     }
 
     /// Returns the next chunk of output: empty at EOF, nil if none is available yet.
-    func read(maxBytes count: Int) -> [UInt8]? {
+    package func read(maxBytes count: Int) -> [UInt8]? {
         do throws(SystemError) {
             return try Sockets.bytes(maxBytes: count) { FakeConsulLibC.read(output, $0.baseAddress, $0.count) }
         } catch {
@@ -69,7 +69,7 @@ package struct ChildProcess {
 
     /// Waits for the command to exit, and reports its exit status, or -1 after a signal. Most commands exit when they
     /// close their output. For the others, this polls with increasing delays.
-    func collect(
+    package func collect(
         on loop: EventLoop,
         delay: Duration = .milliseconds(1),
         _ completion: @escaping (_ status: Int32) -> Void
@@ -83,7 +83,7 @@ package struct ChildProcess {
     private static let maxPollDelay = Duration.milliseconds(50)
 
     /// Kills the command and its children.
-    func kill() {
+    package func kill() {
         Self.send(SIGKILL, to: -id)
     }
 
@@ -161,69 +161,6 @@ package struct ChildProcess {
         let code = posix_spawn(&id, path, &actions, &attributes, argv + [nil], variables + [nil])
         guard code == 0 else { throw IOError("fork/exec \(path): \(SystemError(code).message)") }
         return id
-    }
-}
-
-/// Runs another program to completion, and collects its output.
-package enum Tool {
-    /// Runs a program.
-    ///
-    /// - Parameters:
-    ///   - arguments: the program's name or path, and its arguments.
-    ///   - files: temporary files for the program. The last argument is the name of one of them.
-    /// - Returns: the exit status, and what it wrote to standard output and standard error.
-    package static func run(
-        _ arguments: [String],
-        on files: [(name: String, content: [UInt8])] = []
-    ) throws(IOError) -> (status: Int32, output: String) {
-        guard !files.isEmpty else { return try run(arguments) }
-
-        let folder = try makeFolder()
-        defer {
-            for file in files {
-                unlink("\(folder)/\(file.name)")
-            }
-            rmdir(folder)
-        }
-
-        for file in files {
-            try Files.replace("\(folder)/\(file.name)", with: file.content, syncs: false)
-        }
-
-        return try run(arguments.dropLast() + ["\(folder)/\(arguments.last ?? "")"])
-    }
-
-    private static func makeFolder() throws(IOError) -> String {
-        let parent = Environment["TMPDIR"] ?? "/tmp"
-        var path = Array("\(parent)/fake-consul-XXXXXX".utf8CString)
-        guard mkdtemp(&path) != nil else { throw IOError("mkdtemp \(parent): \(SystemError.last.message)") }
-        return String(decoding: path.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
-    }
-
-    private static func run(_ arguments: [String]) throws(IOError) -> (status: Int32, output: String) {
-        let child = try ChildProcess(arguments)
-        defer { closeDescriptor(child.output) }
-        var output: [UInt8] = []
-        while true {
-            guard let bytes = child.read(maxBytes: 64 << 10) else {
-                var event = pollfd(fd: child.output, events: Int16(POLLIN), revents: 0)
-                poll(&event, 1, -1)
-                continue
-            }
-
-            if bytes.isEmpty {
-                break
-            }
-
-            output += bytes
-        }
-
-        while true {
-            if let status = child.collectStatus() {
-                return (status, String(decoding: output, as: UTF8.self))
-            }
-            usleep(1_000)
-        }
     }
 }
 

@@ -4,7 +4,7 @@ import FakeConsulLibC
 
 /// Opens a connection like Go's `net.Dialer`: looks up the host and tries its addresses in order. If all fail, reports
 /// the first error.
-final class Dialer: ReadinessHandler {
+package final class Dialer: ReadinessHandler {
     private let loop: EventLoop
     private let resolver: Resolver
     private var network = ""
@@ -16,7 +16,7 @@ final class Dialer: ReadinessHandler {
     private var firstFailure: String?
     private var receiver: (connected: (Int32) -> Void, failed: (String) -> Void)?
 
-    init(loop: EventLoop, resolver: Resolver) {
+    package init(loop: EventLoop, resolver: Resolver) {
         self.loop = loop
         self.resolver = resolver
     }
@@ -26,7 +26,7 @@ final class Dialer: ReadinessHandler {
     /// - Parameters:
     ///   - connected: receives the descriptor, and takes ownership of it.
     ///   - failed: receives Go's error message: `dial tcp 127.0.0.1:1: connect: connection refused`.
-    func dial(
+    package func dial(
         _ kind: Sockets.Kind,
         _ target: String,
         _ connected: @escaping (Int32) -> Void,
@@ -53,7 +53,7 @@ final class Dialer: ReadinessHandler {
         "dial \(network)\(current.map { " " + $0.text } ?? ": lookup \(target)"): i/o timeout"
     }
 
-    func cancel() {
+    package func cancel() {
         receiver = nil
         candidates = []
         loop.closeOnce(&descriptor)
@@ -92,7 +92,7 @@ final class Dialer: ReadinessHandler {
         fail(firstFailure ?? "dial \(network): lookup \(target): no such host")
     }
 
-    func ready(_ readiness: Readiness) {
+    package func ready(_ readiness: Readiness) {
         guard descriptor >= 0 else { return }
 
         if let error = Sockets.pendingError(descriptor) {
@@ -127,15 +127,15 @@ final class Dialer: ReadinessHandler {
 
 /// Resolves host names without blocking the event loop. The system's resolver blocks, so each lookup has its own
 /// thread.
-final class Resolver: @unchecked Sendable {
+package final class Resolver: @unchecked Sendable {
     /// The addresses, or Go's error if there are none: `lookup db: no such host`.
-    typealias Addresses = Result<[SocketAddress], IOError>
+    package typealias Addresses = Result<[SocketAddress], IOError>
 
     private let loop: EventLoop
     private var waiting: [UInt64: (Addresses) -> Void] = [:]
     private var lastLookupID: UInt64 = 0
 
-    init(loop: EventLoop) {
+    package init(loop: EventLoop) {
         self.loop = loop
     }
 
@@ -156,7 +156,7 @@ final class Resolver: @unchecked Sendable {
     }
 
     /// Resolves a host name on the calling thread, which it blocks.
-    static func lookUp(_ host: String, _ port: UInt16) -> Addresses {
+    package static func lookUp(_ host: String, _ port: UInt16) -> Addresses {
         var hints = addrinfo()
         hints.ai_family = AF_UNSPEC
 

@@ -3,19 +3,19 @@
 import FakeConsulLibC
 
 /// An error of the operating system, with Go's message.
-struct SystemError: Error {
+package struct SystemError: Error {
     /// The number, as in `errno`.
     let code: Int32
 
-    init(_ code: Int32) {
+    package init(_ code: Int32) {
         self.code = code
     }
 
     /// The error of the call that has just failed on this thread.
-    static var last: SystemError { SystemError(errno) }
+    package static var last: SystemError { SystemError(errno) }
 
     /// The C library's message, but starting in lower case, as in Go: `connection refused`.
-    var message: String {
+    package var message: String {
         guard let text = strerror(code) else { return "errno \(code)" }
 
         var bytes = Array(String(cString: text).utf8)
@@ -42,7 +42,7 @@ struct SystemError: Error {
 package struct IOError: Error, Equatable, CustomStringConvertible {
     package let message: String
     /// True if a server accepted the connection, but did not respond in time.
-    var isTimeout = false
+    package var isTimeout = false
     package var description: String { message }
 
     package init(_ message: String) {

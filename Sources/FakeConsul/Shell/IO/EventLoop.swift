@@ -68,7 +68,7 @@ package final class EventLoop: @unchecked Sendable {
     private static let wakeUpToken = UInt64.max
 
     /// Watches a descriptor until `unwatch`. Returns false on failure.
-    func watch(_ descriptor: Int32, _ handler: any ReadinessHandler) -> Bool {
+    package func watch(_ descriptor: Int32, _ handler: any ReadinessHandler) -> Bool {
         generation &+= 1
         let index = Int(descriptor)
         while handlers.count <= index {
@@ -83,14 +83,14 @@ package final class EventLoop: @unchecked Sendable {
     }
 
     /// Stops watching a descriptor. Must be called before the descriptor is closed.
-    func unwatch(_ descriptor: Int32) {
+    package func unwatch(_ descriptor: Int32) {
         poller.remove(descriptor)
         if handlers.indices.contains(Int(descriptor)) {
             handlers[Int(descriptor)] = nil
         }
     }
 
-    func close(_ descriptor: Int32) {
+    package func close(_ descriptor: Int32) {
         unwatch(descriptor)
         closeDescriptor(descriptor)
     }
@@ -127,7 +127,7 @@ package final class EventLoop: @unchecked Sendable {
     }
 
     @discardableResult
-    func schedule(after delay: Duration, _ action: @escaping () -> Void) -> EventID {
+    package func schedule(after delay: Duration, _ action: @escaping () -> Void) -> EventID {
         schedule(at: clock.now + delay, action)
     }
 
@@ -312,8 +312,8 @@ extension EventLoop: SerialExecutor {
 }
 
 /// The events of a descriptor. They are edge-triggered: a handler must read or write until the system would block.
-struct Readiness: OptionSet, Sendable {
-    let rawValue: UInt8
+package struct Readiness: OptionSet, Sendable {
+    package let rawValue: UInt8
 
     static let readable = Readiness(rawValue: 1)
     static let writable = Readiness(rawValue: 2)
@@ -321,10 +321,14 @@ struct Readiness: OptionSet, Sendable {
     static let inputEnded = Readiness(rawValue: 4)
     /// The connection is dead in both directions.
     static let failed = Readiness(rawValue: 8)
+
+    package init(rawValue: UInt8) {
+        self.rawValue = rawValue
+    }
 }
 
 /// The owner of a descriptor that the event loop watches.
-protocol ReadinessHandler: AnyObject {
+package protocol ReadinessHandler: AnyObject {
     func ready(_ readiness: Readiness)
 }
 
@@ -333,7 +337,7 @@ protocol ReadinessHandler: AnyObject {
 package struct WallClock: Sendable {
     private let base: Int64
 
-    init() {
+    package init() {
         base = Self.read(CLOCK_REALTIME) &- Self.read(CLOCK_MONOTONIC)
     }
 

@@ -90,7 +90,7 @@ package enum Files {
     }
 
     /// Writes all bytes. If it throws, some of them may have been written.
-    static func write(_ descriptor: Int32, _ bytes: [UInt8], _ path: String) throws(IOError) {
+    package static func write(_ descriptor: Int32, _ bytes: [UInt8], _ path: String) throws(IOError) {
         var written = 0
         while written < bytes.count {
             let count = bytes.withUnsafeBytes { buffer in

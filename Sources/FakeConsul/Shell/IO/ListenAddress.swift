@@ -3,7 +3,7 @@
 import FakeConsulLibC
 
 /// An address at which an agent serves HTTP or DNS.
-enum ListenAddress: Sendable {
+package enum ListenAddress: Sendable {
     /// A numeric IP address. With port 0, the system chooses a port.
     case tcp(ip: String, port: UInt16)
     /// A socket file, with Consul's `unix_sockets` settings.
@@ -125,7 +125,7 @@ enum ListenAddress: Sendable {
 }
 
 /// The owner and the mode of a socket file (Consul's `unix_sockets`). Empty values change nothing.
-struct UnixSocketPermissions: Sendable {
+package struct UnixSocketPermissions: Sendable {
     /// A name or a number.
     var user = ""
     /// A number.

@@ -3,23 +3,23 @@
 import FakeConsulLibC
 
 /// The system's socket calls, for Linux and macOS. Sockets are non-blocking, and child processes do not inherit them.
-enum Sockets {
-    enum Kind {
+package enum Sockets {
+    package enum Kind {
         case stream, datagram
     }
 
-    static func open(_ family: Int32, _ kind: Kind) throws(SystemError) -> Int32 {
+    package static func open(_ family: Int32, _ kind: Kind) throws(SystemError) -> Int32 {
         let descriptor = Platform.socket(family, kind)
         guard descriptor >= 0 else { throw .last }
         return descriptor
     }
 
-    static func bind(_ descriptor: Int32, to address: SocketAddress) throws(SystemError) {
+    package static func bind(_ descriptor: Int32, to address: SocketAddress) throws(SystemError) {
         guard address.withPointer({ FakeConsulLibC.bind(descriptor, $0, $1) }) == 0 else { throw .last }
     }
 
     /// Starts to connect. Returns false if the attempt is still running. The socket becomes writable when it ends.
-    static func connect(_ descriptor: Int32, to address: SocketAddress) throws(SystemError) -> Bool {
+    package static func connect(_ descriptor: Int32, to address: SocketAddress) throws(SystemError) -> Bool {
         let result = address.withPointer { FakeConsulLibC.connect(descriptor, $0, $1) }
         if result == 0 {
             return true
@@ -34,7 +34,7 @@ enum Sockets {
     }
 
     /// Returns the error of a connection attempt that has ended, or nil if it was successful.
-    static func pendingError(_ descriptor: Int32) -> SystemError? {
+    package static func pendingError(_ descriptor: Int32) -> SystemError? {
         var code: Int32 = 0
         var length = socklen_t(MemoryLayout<Int32>.size)
         getsockopt(descriptor, SOL_SOCKET, SO_ERROR, &code, &length)
@@ -79,7 +79,7 @@ enum Sockets {
     }
 
     /// Repeats a call while signals interrupt it.
-    @inline(__always) static func uninterrupted(_ call: () -> Int) throws(SystemError) -> Int {
+    @inline(__always) package static func uninterrupted(_ call: () -> Int) throws(SystemError) -> Int {
         while true {
             let count = call()
             if count >= 0 {
@@ -144,7 +144,7 @@ enum Sockets {
         setsockopt(descriptor, SOL_SOCKET, SO_LINGER, &setting, socklen_t(MemoryLayout<linger>.size))
     }
 
-    static func set(_ descriptor: Int32, _ level: Int32, _ option: Int32, _ value: Int32 = 1) {
+    package static func set(_ descriptor: Int32, _ level: Int32, _ option: Int32, _ value: Int32 = 1) {
         var value = value
         setsockopt(descriptor, level, option, &value, socklen_t(MemoryLayout<Int32>.size))
     }

@@ -138,7 +138,7 @@ package final class SignalSource: ReadinessHandler {
         pthread_sigmask(SIG_UNBLOCK, &ours, nil)
     }
 
-    func ready(_ readiness: Readiness) {
+    package func ready(_ readiness: Readiness) {
         var number: UInt8 = 0
         while read(readingEnd, &number, 1) == 1 {
             onSignal(Int32(number))

@@ -217,7 +217,7 @@ extension Host {
     /// - Parameter httpPort: the first agent's port. If it is 0, the control API uses any free port, like the agents.
     func listenForControl(_ settings: AgentConfiguration.Simulation, httpPort: Int) throws(IOError) {
         var ip = IPAddress.loopbackV4
-        var ports = httpPort == 0 ? [0] : RunningSimulation.ports + [0]
+        var ports = httpPort == 0 ? [0] : AgentConfiguration.controlPorts + [0]
         if case .ip(let configured, let port)? = settings.address {
             ip = configured
             ports = [port]

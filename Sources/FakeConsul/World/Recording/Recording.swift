@@ -111,7 +111,10 @@ package struct Recording {
         try plans().first?.configuration.acl.tokens.initialManagement ?? ""
     }
 
-    package var seed: UInt64 { origin.seed }
+    package var seed: UInt64 {
+        get { origin.seed }
+        set { origin.seed = newValue }
+    }
 
     /// The Consul release that the agents started with, except for those in `agent_versions`.
     package func release() throws(SettingError) -> ConsulRelease {

@@ -6,7 +6,7 @@
 /// before they continue, and use the IDs and indexes that this run gives them. If an agent rejects a write that the
 /// reference run accepted, the write is executed anyway. Each request therefore sees the same data in both runs, and
 /// any difference in the response is caused by the request itself.
-final class Rerun {
+package final class Rerun {
     private struct OpenRequest {
         let number, agent: Int
     }
@@ -19,7 +19,7 @@ final class Rerun {
     /// The requests to agents, as the clients of this run sent them; nil for DNS.
     private var requests: [Request?] = []
     /// The response to each request to an agent, in request order; nil if there was none.
-    private(set) var responses: [RerunResponse?] = []
+    package private(set) var responses: [RerunResponse?] = []
     /// The completed requests in response order, each with the number of requests sent before its response.
     private var history: [(request: Int, sent: Int)] = []
     /// The number of responses in the reference run's history that the clients have waited for.
@@ -45,7 +45,7 @@ final class Rerun {
     ///   - reference: the run to follow; nil to replay the recording as it is.
     ///   - wanted: stop once these requests have responses; nil for all.
     /// - Throws: `SettingError` if the recording is damaged.
-    init(
+    package init(
         _ recording: Recording,
         as release: ConsulRelease,
         agents: ConsulRelease? = nil,
@@ -221,6 +221,31 @@ final class Rerun {
     }
 }
 
+extension Rerun {
+    /// The names of a request in a report. Both begin with the method.
+    package typealias RequestName = (route: String, path: String)
+
+    /// Returns the names of the recording's requests to agents, in the order of `responses`.
+    package static func requestNames(in recording: Recording) -> [RequestName] {
+        let router = Router(World.routes)
+        return recording.inputs.map(\.fact).compactMap { input -> RequestName? in
+            switch input {
+            case .request(let request, _, agent: .some):
+                let name = "\(request.method.name) \(Redaction.path(request.rawPath))"
+                guard case .route(let route, _) = router.match(GoPath.clean(request.path)) else {
+                    return (name, name)
+                }
+                return ("\(request.method.name) \(route.pattern)", name)
+            case .dns(let packet, _, _, _, _):
+                let question = (try? DNSDecoder.decode(packet))?.questions.first
+                return ("DNS", question.map { "DNS \($0.type.name) \($0.name.text)" } ?? "DNS")
+            default:
+                return nil
+            }
+        }
+    }
+}
+
 extension Cluster {
     /// Makes all agents behave as another release from now on.
     fileprivate func behave(as release: ConsulRelease, servers: ConsulRelease) {
@@ -291,7 +316,8 @@ struct IssuedIDs {
 
         for (path, old) in recorded.fields {
             guard let new = values[path]?.popFirst() else { continue }
-            if Self.isIndex(path) || UUIDText.isValid(old) && UUIDText.isValid(new) && replacements[old] == nil {
+            if RerunResponse.isIndex(path) || UUIDText.isValid(old) && UUIDText.isValid(new) && replacements[old] == nil
+            {
                 record(old, new)
             }
         }
@@ -301,11 +327,6 @@ struct IssuedIDs {
         if old != new || replacements[old] != nil {
             replacements[old] = new
         }
-    }
-
-    /// True for `ModifyIndex`, `commit_index` and the like.
-    static func isIndex(_ name: some StringProtocol) -> Bool {
-        name.hasSuffix("ndex")
     }
 
     /// Returns the request as this run's client would send it.
@@ -351,7 +372,7 @@ struct IssuedIDs {
 
             let name = before.suffix(12).split { #"=": "#.utf8.contains($0) }.last ?? []
             let text = String(decoding: name, as: UTF8.self)
-            return Self.isIndex(text) || text.hasSuffix("cas") ? new : nil
+            return RerunResponse.isIndex(text) || text.hasSuffix("cas") ? new : nil
         }
     }
 }

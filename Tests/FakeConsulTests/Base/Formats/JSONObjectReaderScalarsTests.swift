@@ -112,20 +112,14 @@ struct JSONObjectReaderScalarsTests {
     }
 
     @Test func maps_keepTheirStructure() throws {
-        let text = #"{"H":{"a":["1","2"],"b":null},"C":{"k":{"x":1.0}},"T":{"lan":{"Address":"a"}}}"#
+        let text = #"{"C":{"k":{"x":1.0}},"T":{"lan":{"Address":"a"}}}"#
         try read(text) { object in
-            same(object.stringListMap("H"), ["a": ["1", "2"], "b": []])
             same(object.interfaceMap("C")?.first?.value, .object([(name: "x", value: .number("1.0"))]))
             let addresses = object.entries("T", "map[string]structs.ServiceAddress") {
                 $0.decode($1, .plain("structs.ServiceAddress"), field: "T", at: $2) { $0.string("Address") }
             }
             expectEqual(addresses, ["lan": "a"])
         }
-
-        same(
-            errorMessage(#"{"H":{"a":"x"}}"#) { _ = $0.stringListMap("H") },
-            "json: cannot unmarshal string into Go struct field Thing.H of type []string"
-        )
 
         same(
             errorMessage(#"{"C":[]}"#) { _ = $0.interfaceMap("C") },

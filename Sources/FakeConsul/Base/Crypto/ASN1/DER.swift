@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: MIT
 
 /// Reads DER (X.690) one value at a time. It does not recurse: the caller decides how deep to read.
-struct DERReader {
+package struct DERReader {
     /// An identifier octet: class, constructed flag and number.
-    typealias Tag = UInt8
+    package typealias Tag = UInt8
 
     private let bytes: [UInt8]
     private var position: Int
     private let end: Int
 
-    init(_ bytes: [UInt8]) {
+    package init(_ bytes: [UInt8]) {
         self.init(bytes, 0..<bytes.count)
     }
 
@@ -26,9 +26,9 @@ struct DERReader {
 
     var isAtEnd: Bool { position >= end }
     var tag: Tag? { position < end ? bytes[position] : nil }
-    var rest: [UInt8] { Array(bytes[position..<end]) }
+    package var rest: [UInt8] { Array(bytes[position..<end]) }
 
-    mutating func read(_ expected: Tag) throws(CryptoError) -> DERReader {
+    package mutating func read(_ expected: Tag) throws(CryptoError) -> DERReader {
         guard tag == expected else { throw CryptoError("asn1: structure error: tags don't match") }
         return try next().content
     }
@@ -86,19 +86,19 @@ extension DERReader.Tag {
     static let null: UInt8 = 0x05
     static let objectID: UInt8 = 0x06
     static let utf8String: UInt8 = 0x0c
-    static let sequence: UInt8 = 0x30
-    static let set: UInt8 = 0x31
+    package static let sequence: UInt8 = 0x30
+    package static let set: UInt8 = 0x31
     static let printableString: UInt8 = 0x13
     static let utcTime: UInt8 = 0x17
     static let generalizedTime: UInt8 = 0x18
 
     /// An explicit tag `[number]`, which wraps a complete value.
-    static func explicit(_ number: UInt8) -> UInt8 {
+    package static func explicit(_ number: UInt8) -> UInt8 {
         0xa0 | number
     }
 
     /// An implicit tag `[number]`, which replaces the tag of a primitive value.
-    static func implicit(_ number: UInt8) -> UInt8 {
+    package static func implicit(_ number: UInt8) -> UInt8 {
         0x80 | number
     }
 }
@@ -191,10 +191,10 @@ extension DERReader {
 }
 
 /// Writes DER (X.690) as Go's `encoding/asn1` does.
-struct DERWriter {
+package struct DERWriter {
     private(set) var bytes: [UInt8] = []
 
-    static func make(_ write: (inout DERWriter) -> Void) -> [UInt8] {
+    package static func make(_ write: (inout DERWriter) -> Void) -> [UInt8] {
         var writer = DERWriter()
         write(&writer)
         return writer.bytes
@@ -208,7 +208,7 @@ struct DERWriter {
         bytes += encoded
     }
 
-    mutating func value(_ tag: DERReader.Tag, _ content: [UInt8]) {
+    package mutating func value(_ tag: DERReader.Tag, _ content: [UInt8]) {
         bytes.append(tag)
         if content.count < 0x80 {
             bytes.append(UInt8(content.count))
@@ -221,11 +221,11 @@ struct DERWriter {
         bytes += content
     }
 
-    mutating func constructed(_ tag: DERReader.Tag, _ write: (inout DERWriter) -> Void) {
+    package mutating func constructed(_ tag: DERReader.Tag, _ write: (inout DERWriter) -> Void) {
         value(tag, Self.make(write))
     }
 
-    mutating func sequence(_ write: (inout DERWriter) -> Void) {
+    package mutating func sequence(_ write: (inout DERWriter) -> Void) {
         constructed(.sequence, write)
     }
 
@@ -254,12 +254,12 @@ struct DERWriter {
         value(.bitString, [unused] + content)
     }
 
-    mutating func objectID(_ id: ObjectID) {
+    package mutating func objectID(_ id: ObjectID) {
         value(.objectID, id.encoded)
     }
 
     /// Writes a string as `PrintableString` if possible, otherwise as `UTF8String`.
-    mutating func text(_ text: String) {
+    package mutating func text(_ text: String) {
         let isPrintable = text.utf8.allSatisfy { byte in
             switch byte {
             case 0x30...0x39, 0x41...0x5a, 0x61...0x7a: true

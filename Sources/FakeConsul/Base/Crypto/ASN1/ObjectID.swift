@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 /// An ASN.1 object identifier, in its encoded form.
-struct ObjectID: Equatable, Sendable {
+package struct ObjectID: Equatable, Sendable {
     let encoded: [UInt8]
 
     init(encoded: [UInt8]) {
@@ -9,7 +9,7 @@ struct ObjectID: Equatable, Sendable {
     }
 
     /// Encodes an identifier from its components. The first two share a byte (X.690, 8.19).
-    init(_ first: UInt64, _ second: UInt64, _ rest: UInt64...) {
+    package init(_ first: UInt64, _ second: UInt64, _ rest: UInt64...) {
         encoded = ([first * 40 + second] + rest).flatMap(Self.base128)
     }
 
@@ -31,11 +31,11 @@ extension ObjectID {
     static let keyUsage = ObjectID(2, 5, 29, 15)
     static let subjectAlternativeName = ObjectID(2, 5, 29, 17)
     static let basicConstraints = ObjectID(2, 5, 29, 19)
-    static let nameConstraints = ObjectID(2, 5, 29, 30)
+    package static let nameConstraints = ObjectID(2, 5, 29, 30)
     static let authorityKeyID = ObjectID(2, 5, 29, 35)
     static let extendedKeyUsage = ObjectID(2, 5, 29, 37)
-    static let serverAuthentication = ObjectID(1, 3, 6, 1, 5, 5, 7, 3, 1)
-    static let clientAuthentication = ObjectID(1, 3, 6, 1, 5, 5, 7, 3, 2)
+    package static let serverAuthentication = ObjectID(1, 3, 6, 1, 5, 5, 7, 3, 1)
+    package static let clientAuthentication = ObjectID(1, 3, 6, 1, 5, 5, 7, 3, 2)
 }
 
 extension Curve {

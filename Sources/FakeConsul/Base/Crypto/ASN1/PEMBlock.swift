@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MIT
 
 /// A PEM block (RFC 7468), as Go's `encoding/pem` reads and writes it.
-struct PEMBlock: Sendable {
+package struct PEMBlock: Sendable {
     /// The label after `BEGIN`, such as `CERTIFICATE`.
-    let type: String
-    let bytes: [UInt8]
+    package let type: String
+    package let bytes: [UInt8]
 
     /// The PEM encoding, with 64 characters per line and a trailing newline.
     var text: String {
@@ -18,11 +18,11 @@ struct PEMBlock: Sendable {
         return String(decoding: lines, as: UTF8.self) + "-----END \(type)-----\n"
     }
 
-    static func first(in text: String) -> PEMBlock? {
+    package static func first(in text: String) -> PEMBlock? {
         blocks(in: text, limit: 1).first
     }
 
-    static func blocks(in text: String, limit: Int = .max) -> [PEMBlock] {
+    package static func blocks(in text: String, limit: Int = .max) -> [PEMBlock] {
         var blocks: [PEMBlock] = []
         var open: (type: String, digits: [UInt8])?
         for line in text.utf8.split(separator: 0x0a, omittingEmptySubsequences: false) {

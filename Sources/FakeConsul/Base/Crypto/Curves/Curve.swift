@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 /// Operations on a prime curve. Numbers are big-endian bytes, points are uncompressed.
-protocol CurveGroup: Sendable {
+package protocol CurveGroup: Sendable {
     func privateKey(from random: [UInt8]) -> [UInt8]
     func publicKey(of key: [UInt8]) -> [UInt8]?
     func isPrivateKey(_ key: [UInt8]) -> Bool
@@ -11,7 +11,7 @@ protocol CurveGroup: Sendable {
 }
 
 /// The prime curves that certificates and tokens use (FIPS 186-4 D.1.2).
-enum Curve: Int, Sendable, CaseIterable {
+package enum Curve: Int, Sendable, CaseIterable {
     case p224 = 224, p256 = 256, p384 = 384, p521 = 521
 
     var bitCount: Int { rawValue }
@@ -19,7 +19,7 @@ enum Curve: Int, Sendable, CaseIterable {
     /// The size of a coordinate or scalar in bytes.
     var size: Int { (bitCount + 7) / 8 }
 
-    var group: any CurveGroup {
+    package var group: any CurveGroup {
         switch self {
         case .p224: Self.group224
         case .p256: Self.group256

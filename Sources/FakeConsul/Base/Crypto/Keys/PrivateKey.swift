@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MIT
 
-enum PrivateKey: Sendable, Equatable {
+package enum PrivateKey: Sendable, Equatable {
     /// The scalar is padded to the curve's size.
     case ec(Curve, scalar: [UInt8])
     case rsa(RSAPrivateKey)
 
     /// Parses the first PEM block. Errors use Consul's wording (`connect.ParseSigner`).
-    init(pem: String) throws(CryptoError) {
+    package init(pem: String) throws(CryptoError) {
         guard let block = PEMBlock.first(in: pem) else { throw CryptoError("no PEM-encoded data found") }
 
         switch block.type {
@@ -63,7 +63,7 @@ enum PrivateKey: Sendable, Equatable {
     var pem: String { pem(with: publicKey) }
 
     /// Returns the same as `pem`, but avoids the slow derivation of the public key.
-    func pem(with publicKey: PublicKey) -> String {
+    package func pem(with publicKey: PublicKey) -> String {
         switch self {
         case .rsa(let key):
             PEMBlock(type: "RSA PRIVATE KEY", bytes: key.pkcs1).text
@@ -80,7 +80,7 @@ enum PrivateKey: Sendable, Equatable {
         }
     }
 
-    var publicKey: PublicKey {
+    package var publicKey: PublicKey {
         switch self {
         case .ec(let curve, let scalar): .ec(curve, point: curve.group.publicKey(of: scalar) ?? [])
         case .rsa(let key): .rsa(key.publicKey)

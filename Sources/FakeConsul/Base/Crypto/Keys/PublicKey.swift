@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-enum PublicKey: Sendable, Equatable {
+package enum PublicKey: Sendable, Equatable {
     /// An uncompressed point of the curve.
     case ec(Curve, point: [UInt8])
     case rsa(RSAPublicKey)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 /// An RSA public key (RFC 8017).
-struct RSAPublicKey: Sendable, Equatable {
+package struct RSAPublicKey: Sendable, Equatable {
     /// Both are big-endian, without leading zeros.
     let modulus: [UInt8]
     let exponent: [UInt8]
@@ -87,7 +87,7 @@ struct RSAPublicKey: Sendable, Equatable {
 }
 
 /// An RSA private key (RFC 8017, 3.2).
-struct RSAPrivateKey: Sendable, Equatable {
+package struct RSAPrivateKey: Sendable, Equatable {
     let publicKey: RSAPublicKey
     let exponent: [UInt8]
     let primes: [[UInt8]]

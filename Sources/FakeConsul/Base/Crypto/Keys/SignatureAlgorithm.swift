@@ -58,7 +58,7 @@ enum SignatureAlgorithm: Sendable {
     }
 }
 
-enum HashAlgorithm: Sendable {
+package enum HashAlgorithm: Sendable {
     case sha256, sha384, sha512
 
     /// The size of a hash in bytes.

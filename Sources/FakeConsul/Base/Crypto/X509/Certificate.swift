@@ -1,31 +1,31 @@
 // SPDX-License-Identifier: MIT
 
 /// A parsed X.509 certificate (RFC 5280).
-struct Certificate: Sendable {
+package struct Certificate: Sendable {
     let der: [UInt8]
     let signedPart: [UInt8]
     let signatureAlgorithm: SignatureAlgorithm?
     let signature: [UInt8]
 
     /// Big-endian, without leading zeros.
-    let serialNumber: [UInt8]
-    let issuer, subject: DistinguishedName
+    package let serialNumber: [UInt8]
+    package let issuer, subject: DistinguishedName
     /// The validity period in seconds since 1970, inclusive.
-    let notBefore: Int64
-    let notAfter: Int64
-    let publicKey: PublicKey
-    let extensions: [CertificateExtension]
-    let alternativeNames: AlternativeNames
-    let isCA: Bool
+    package let notBefore: Int64
+    package let notAfter: Int64
+    package let publicKey: PublicKey
+    package let extensions: [CertificateExtension]
+    package let alternativeNames: AlternativeNames
+    package let isCA: Bool
     /// The maximum number of intermediate CAs between this certificate and a leaf. Nil means unlimited.
     let pathLength: Int?
-    let keyUsage: KeyUsage
+    package let keyUsage: KeyUsage
     /// Both key IDs are empty if missing.
-    let subjectKeyID: [UInt8]
+    package let subjectKeyID: [UInt8]
     let authorityKeyID: [UInt8]
 
     /// Parses the first PEM block. Errors use Consul's wording (`connect.ParseCert`).
-    init(pem: String) throws(CryptoError) {
+    package init(pem: String) throws(CryptoError) {
         guard let block = PEMBlock.first(in: pem) else { throw CryptoError("no PEM-encoded data found") }
         guard block.type == "CERTIFICATE" else {
             throw CryptoError("first PEM-block should be CERTIFICATE type")
@@ -33,7 +33,7 @@ struct Certificate: Sendable {
         try self.init(der: block.bytes)
     }
 
-    init(der: [UInt8]) throws(CryptoError) {
+    package init(der: [UInt8]) throws(CryptoError) {
         do throws(CryptoError) {
             try self.init(reading: der)
         } catch {
@@ -85,7 +85,7 @@ struct Certificate: Sendable {
         return try fields.readIfPresent(.implicit(0))?.rest ?? []
     }
 
-    var pem: String { PEMBlock(type: "CERTIFICATE", bytes: der).text }
+    package var pem: String { PEMBlock(type: "CERTIFICATE", bytes: der).text }
 
     func isSigned(by key: PublicKey) -> Bool {
         signatureAlgorithm.map { key.verify(signedPart, derSignature: signature, $0) } ?? false
@@ -93,24 +93,32 @@ struct Certificate: Sendable {
 }
 
 /// The content of a certificate to issue. The extensions have the same order as in Go's `x509.CreateCertificate`.
-struct CertificateTemplate: Sendable {
-    var serialNumber: [UInt8]
-    var subject = DistinguishedName(commonName: "")
+package struct CertificateTemplate: Sendable {
+    package var serialNumber: [UInt8]
+    package var subject = DistinguishedName(commonName: "")
     /// Seconds since 1970.
-    var notBefore: Int64
-    var notAfter: Int64
-    var publicKey: PublicKey
-    var keyUsage: KeyUsage
-    var extendedKeyUsages: [ObjectID] = []
-    var isCA = false
+    package var notBefore: Int64
+    package var notAfter: Int64
+    package var publicKey: PublicKey
+    package var keyUsage: KeyUsage
+    package var extendedKeyUsages: [ObjectID] = []
+    package var isCA = false
     var pathLength: Int?
-    var subjectKeyID: [UInt8] = []
-    var authorityKeyID: [UInt8] = []
-    var alternativeNames = AlternativeNames()
+    package var subjectKeyID: [UInt8] = []
+    package var authorityKeyID: [UInt8] = []
+    package var alternativeNames = AlternativeNames()
     /// Additional extensions, written last. An extension replaces the field that has the same ID.
-    var extraExtensions: [CertificateExtension] = []
+    package var extraExtensions: [CertificateExtension] = []
 
-    func signed(by key: PrivateKey, issuer: DistinguishedName) throws(CryptoError) -> Certificate {
+    package init(serialNumber: [UInt8], notBefore: Int64, notAfter: Int64, publicKey: PublicKey, keyUsage: KeyUsage) {
+        self.serialNumber = serialNumber
+        self.notBefore = notBefore
+        self.notAfter = notAfter
+        self.publicKey = publicKey
+        self.keyUsage = keyUsage
+    }
+
+    package func signed(by key: PrivateKey, issuer: DistinguishedName) throws(CryptoError) -> Certificate {
         let part = DERWriter.sequence { der in
             der.constructed(.explicit(0)) { $0.unsigned(2) }
             der.unsigned(serialNumber)
@@ -187,14 +195,14 @@ struct CertificateTemplate: Sendable {
 
 /// The name of a subject or issuer. It is kept DER-encoded, because an issuer must match its CA's subject byte for
 /// byte.
-struct DistinguishedName: Equatable, Sendable {
+package struct DistinguishedName: Equatable, Sendable {
     let der: [UInt8]
 
-    init(der: [UInt8]) {
+    package init(der: [UInt8]) {
         self.der = der
     }
 
-    init(commonName: String) {
+    package init(commonName: String) {
         der = DERWriter.sequence { der in
             guard !commonName.isEmpty else { return }
 
@@ -209,7 +217,7 @@ struct DistinguishedName: Equatable, Sendable {
 
     var isEmpty: Bool { der == [0x30, 0] }
 
-    var commonName: String {
+    package var commonName: String {
         var name = ""
         guard var parts = try? DERReader.sequence(der) else { return name }
 

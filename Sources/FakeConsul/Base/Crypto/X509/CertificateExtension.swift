@@ -1,9 +1,15 @@
 // SPDX-License-Identifier: MIT
 
-struct CertificateExtension: Sendable {
-    var id: ObjectID
-    var isCritical = false
-    var value: [UInt8]
+package struct CertificateExtension: Sendable {
+    package var id: ObjectID
+    package var isCritical: Bool
+    package var value: [UInt8]
+
+    package init(id: ObjectID, isCritical: Bool = false, value: [UInt8]) {
+        self.id = id
+        self.isCritical = isCritical
+        self.value = value
+    }
 
     func write(to der: inout DERWriter) {
         der.sequence { der in
@@ -37,7 +43,7 @@ struct CertificateExtension: Sendable {
 }
 
 extension [CertificateExtension] {
-    subscript(id: ObjectID) -> [UInt8]? { first { $0.id == id }?.value }
+    package subscript(id: ObjectID) -> [UInt8]? { first { $0.id == id }?.value }
 
     var alternativeNames: AlternativeNames {
         get throws(CryptoError) {
@@ -58,11 +64,11 @@ extension [CertificateExtension] {
 }
 
 /// The alternative names of a certificate's subject (RFC 5280, 4.2.1.6). Name types that we don't use are omitted.
-struct AlternativeNames: Equatable, Sendable {
-    var dnsNames: [String] = []
+package struct AlternativeNames: Equatable, Sendable {
+    package var dnsNames: [String] = []
     var emailAddresses: [String] = []
-    var ipAddresses: [IPAddress] = []
-    var uris: [String] = []
+    package var ipAddresses: [IPAddress] = []
+    package var uris: [String] = []
 
     var isEmpty: Bool {
         dnsNames.isEmpty && emailAddresses.isEmpty && ipAddresses.isEmpty && uris.isEmpty
@@ -120,17 +126,17 @@ extension AlternativeNames {
 }
 
 /// The permitted uses of a certificate's key (RFC 5280, 4.2.1.3). Bit 0 is the highest bit of the first byte.
-struct KeyUsage: OptionSet, Sendable {
-    let rawValue: UInt16
+package struct KeyUsage: OptionSet, Sendable {
+    package let rawValue: UInt16
 
-    static let digitalSignature = KeyUsage(rawValue: 0x8000)
-    static let keyEncipherment = KeyUsage(rawValue: 0x2000)
+    package static let digitalSignature = KeyUsage(rawValue: 0x8000)
+    package static let keyEncipherment = KeyUsage(rawValue: 0x2000)
     static let dataEncipherment = KeyUsage(rawValue: 0x1000)
     static let keyAgreement = KeyUsage(rawValue: 0x0800)
-    static let certificateSigning = KeyUsage(rawValue: 0x0400)
-    static let crlSigning = KeyUsage(rawValue: 0x0200)
+    package static let certificateSigning = KeyUsage(rawValue: 0x0400)
+    package static let crlSigning = KeyUsage(rawValue: 0x0200)
 
-    init(rawValue: UInt16) {
+    package init(rawValue: UInt16) {
         self.rawValue = rawValue
     }
 

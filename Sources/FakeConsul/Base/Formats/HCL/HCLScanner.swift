@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MIT
 
 /// Splits the input into tokens. As in hashicorp/hcl, reading past the end still advances the column.
-struct HCLScanner {
+package struct HCLScanner {
     /// The end of the input. A null character has the same value.
     static let end: UInt32 = 0
 
     let text: [UInt8]
-    let isJSON: Bool
-    private(set) var error: FormatError?
+    package let isJSON: Bool
+    package private(set) var error: FormatError?
     /// The position after the last character read.
     private(set) var position = TextPosition(line: 1)
     /// The size of that character in bytes.
@@ -15,7 +15,7 @@ struct HCLScanner {
     private var previous = TextPosition()
     private var lastLineLength = 0
 
-    init(_ text: [UInt8], isJSON: Bool) {
+    package init(_ text: [UInt8], isJSON: Bool) {
         self.text = text
         self.isJSON = isJSON
     }
@@ -83,7 +83,7 @@ struct HCLScanner {
         return TextPosition(line: 1, column: 1, offset: offset)
     }
 
-    mutating func scan() -> HCLToken {
+    package mutating func scan() -> HCLToken {
         var character = next()
         while [0x20, 0x09, 0x0a, 0x0d].contains(character) {
             character = next()

@@ -10,8 +10,8 @@ extension FormatError {
     static let endOfText = FormatError("EOF token found")
 }
 
-struct HCLToken: Sendable {
-    enum Kind: String, Sendable {
+package struct HCLToken: Sendable {
+    package enum Kind: String, Sendable {
         case illegal = "ILLEGAL"
         case end = "EOF"
         case comment = "COMMENT"
@@ -34,18 +34,23 @@ struct HCLToken: Sendable {
         case subtract = "SUB"
     }
 
-    var kind: Kind
-    var position = TextPosition()
+    package var kind: Kind
+    package var position = TextPosition()
     var text: [UInt8] = []
     /// True if the token uses JSON's escape sequences.
-    var isJSON = false
+    var isJSON: Bool
 
-    var spelling: String { GoText.string(text) }
+    package init(kind: Kind, isJSON: Bool = false) {
+        self.kind = kind
+        self.isJSON = isJSON
+    }
+
+    package var spelling: String { GoText.string(text) }
 
     var description: String { "\(position) \(kind.rawValue) \(spelling)" }
 
     /// Returns the string value of a quoted string, heredoc or identifier.
-    func value() throws(FormatError) -> String {
+    package func value() throws(FormatError) -> String {
         switch kind {
         case .string where text.isEmpty:
             return ""

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 /// Throws a configuration error with the message if the condition is true.
-func reject(if condition: Bool, _ message: @autoclosure () -> String) throws(FormatError) {
+package func reject(if condition: Bool, _ message: @autoclosure () -> String) throws(FormatError) {
     if condition {
         throw FormatError(message())
     }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
 /// The settings of a source: only the keys that were given, in their canonical spelling.
-struct ConfigurationTree: Sendable {
-    enum Value: Sendable {
+package struct ConfigurationTree: Sendable {
+    package enum Value: Sendable {
         case bool(Bool)
         case int(Int)
         case float(Double)
@@ -21,7 +21,7 @@ struct ConfigurationTree: Sendable {
 
     private var values: [String: Value] = [:]
 
-    subscript(key: String) -> Value? {
+    package subscript(key: String) -> Value? {
         get { values[key] }
         set { values[key] = newValue }
     }
@@ -118,7 +118,7 @@ extension ConfigurationTree {
         }
     }
 
-    func strings(_ key: String) -> [String]? {
+    package func strings(_ key: String) -> [String]? {
         if case .strings(let value)? = values[key] {
             value
         } else {
@@ -126,7 +126,7 @@ extension ConfigurationTree {
         }
     }
 
-    func stringMap(_ key: String) -> [String: String]? {
+    package func stringMap(_ key: String) -> [String: String]? {
         if case .stringMap(let value)? = values[key] {
             value
         } else {
@@ -135,7 +135,7 @@ extension ConfigurationTree {
     }
 
     /// Returns the table or record at the key, or an empty tree if there is none.
-    func table(_ key: String) -> ConfigurationTree {
+    package func table(_ key: String) -> ConfigurationTree {
         record(key) ?? ConfigurationTree()
     }
 
@@ -182,7 +182,7 @@ extension ConfigurationTree {
         }
     }
 
-    mutating func set(_ path: [String], to value: Value) {
+    package mutating func set(_ path: [String], to value: Value) {
         guard let key = path.first else { return }
         guard path.count > 1 else {
             values[key] = value

@@ -177,7 +177,7 @@ extension Stanza {
 
 extension String {
     /// Returns the string without leading and trailing white space, like Go's `strings.TrimSpace`.
-    func trimmingWhitespace() -> String {
+    package func trimmingWhitespace() -> String {
         let scalars = unicodeScalars
         guard let first = scalars.firstIndex(where: { !$0.properties.isWhitespace }),
             let last = scalars.lastIndex(where: { !$0.properties.isWhitespace })

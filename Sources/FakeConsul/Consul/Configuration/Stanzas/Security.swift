@@ -83,7 +83,7 @@ extension AgentConfiguration {
     ]
 
     /// `tls`. The settings are validated, but the files need not exist unless an HTTPS port is open.
-    struct TLS: Sendable, Equatable, ConfigurationPart {
+    package struct TLS: Sendable, Equatable, ConfigurationPart {
         var internalRPC = Listener()
         var https = Listener()
         var grpc = Listener()
@@ -92,17 +92,19 @@ extension AgentConfiguration {
         var certificateExpiry: Int64?
 
         /// The settings of one kind of connection, including those inherited from `tls.defaults`.
-        struct Listener: Sendable, Equatable {
-            var caFile = ""
-            var caPath = ""
-            var certFile = ""
-            var keyFile = ""
+        package struct Listener: Sendable, Equatable {
+            package var caFile = ""
+            package var caPath = ""
+            package var certFile = ""
+            package var keyFile = ""
             var minVersion = "TLSv1_2"
             var cipherSuites: [String] = []
             var verifyIncoming = false
             var verifyOutgoing = false
             var verifyServerHostname = false
             var useAutoCert = false
+
+            package init() {}
         }
 
         /// `read` fills the listeners, as they inherit from `defaults`.

@@ -22,7 +22,6 @@ struct DNSMessage: Hashable, Sendable {
         static let recursionDesired = Flags(rawValue: 1 << 8)
         static let recursionAvailable = Flags(rawValue: 1 << 7)
         static let zero = Flags(rawValue: 1 << 6)
-        static let authenticData = Flags(rawValue: 1 << 5)
         static let checkingDisabled = Flags(rawValue: 1 << 4)
         static let all = Flags(rawValue: 0x87f0)
     }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 /// A root certificate that the mesh trusts (`structs.CARoot`).
-struct CARoot: BinaryRecord, JSONWritable, Equatable, Sendable {
+package struct CARoot: BinaryRecord, JSONWritable, Equatable, Sendable {
     /// The SHA-1 of the certificate.
     var id = ""
     var name = ""
@@ -60,7 +60,7 @@ struct CARoot: BinaryRecord, JSONWritable, Equatable, Sendable {
     }
 
     /// Returns the ID of a key, as Consul computes it: the SHA-256 of its `SubjectPublicKeyInfo`.
-    static func keyID(_ key: PublicKey) throws(CryptoError) -> [UInt8] {
+    package static func keyID(_ key: PublicKey) throws(CryptoError) -> [UInt8] {
         if case .ed25519 = key {
             throw CryptoError("invalid key type: ed25519.PublicKey")
         }
@@ -68,7 +68,7 @@ struct CARoot: BinaryRecord, JSONWritable, Equatable, Sendable {
     }
 
     /// Returns the bytes in hexadecimal, separated by colons (`connect.HexString`).
-    static func colonHex(_ bytes: [UInt8]) -> String {
+    package static func colonHex(_ bytes: [UInt8]) -> String {
         bytes.map { Hex.encode([$0]) }.joined(separator: ":")
     }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 /// The identity in a certificate of the mesh (`consul agent/connect/uri*.go`).
-enum SpiffeID: Equatable, Sendable {
+package enum SpiffeID: Equatable, Sendable {
     case service(host: String, partition: String, namespace: String, datacenter: String, service: String)
     case agent(host: String, partition: String, datacenter: String, agent: String)
     case meshGateway(host: String, partition: String, datacenter: String)
@@ -14,7 +14,7 @@ enum SpiffeID: Equatable, Sendable {
     }
 
     /// Returns the ID of a service in this cluster, with the Community Edition's only partition and namespace.
-    static func service(_ name: String, datacenter: String, host: String) -> SpiffeID {
+    package static func service(_ name: String, datacenter: String, host: String) -> SpiffeID {
         .service(
             host: host,
             partition: "default",
@@ -24,7 +24,7 @@ enum SpiffeID: Equatable, Sendable {
         )
     }
 
-    var host: String {
+    package var host: String {
         switch self {
         case .service(let host, _, _, _, _), .agent(let host, _, _, _), .meshGateway(let host, _, _),
             .server(let host, _):
@@ -34,7 +34,7 @@ enum SpiffeID: Equatable, Sendable {
         }
     }
 
-    var uri: String {
+    package var uri: String {
         switch self {
         case .service(let host, let partition, let namespace, let datacenter, let service):
             "spiffe://\(host)\(Self.path(partition))/ns/\(namespace)/dc/\(datacenter)/svc/\(service)".escapedAsURI
@@ -63,7 +63,7 @@ enum SpiffeID: Equatable, Sendable {
     }
 
     /// Parses the URI in a certificate. Throws Consul's error if it is invalid (`ParseCertURI`).
-    init(uri: String) throws(CryptoError) {
+    package init(uri: String) throws(CryptoError) {
         guard let separator = uri.utf8.firstIndex(of: UInt8(ascii: ":")),
             uri[..<separator].lowercased() == "spiffe"
         else {

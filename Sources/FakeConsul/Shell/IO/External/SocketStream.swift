@@ -3,8 +3,8 @@
 import FakeConsulLibC
 
 /// A connected socket that sends bytes and reports what it receives, optionally over TLS.
-final class SocketStream: ReadinessHandler {
-    enum Event {
+package final class SocketStream: ReadinessHandler {
+    package enum Event {
         /// The application can send and receive: after the TLS handshake, if there is one.
         case ready
         case received([UInt8])
@@ -25,11 +25,11 @@ final class SocketStream: ReadinessHandler {
     /// The number of bytes of `output[0]` that have been sent.
     private var sent = 0
     /// True if the server responded to the TLS handshake in plain HTTP.
-    private(set) var gotPlainHTTP = false
+    package private(set) var gotPlainHTTP = false
     var isReady: Bool { session?.isEstablished ?? true }
 
     /// While this is true, nothing is read.
-    var isPaused = false {
+    package var isPaused = false {
         didSet {
             if oldValue, !isPaused {
                 loop.later { [weak self] in self?.receive() }
@@ -38,15 +38,15 @@ final class SocketStream: ReadinessHandler {
     }
 
     /// Called whenever everything has been sent.
-    var onDrained: (() -> Void)?
-    var unsent: Int { output.reduce((session?.unsent ?? 0) - sent) { $0 + $1.count } }
+    package var onDrained: (() -> Void)?
+    package var unsent: Int { output.reduce((session?.unsent ?? 0) - sent) { $0 + $1.count } }
 
     /// The maximum number of reads per loop iteration, so that a service that never stops sending does not block the
     /// loop.
     private static let maxReadsPerIteration = 16
 
     /// Takes ownership of the descriptor.
-    init(
+    package init(
         _ descriptor: Int32,
         _ kind: Sockets.Kind = .stream,
         loop: EventLoop,
@@ -60,7 +60,7 @@ final class SocketStream: ReadinessHandler {
         self.onEvent = onEvent
     }
 
-    func start() {
+    package func start() {
         peer = SocketAddress(connectedTo: descriptor)
         if !loop.watch(descriptor, self) {
             return fail("read", .last)
@@ -72,7 +72,7 @@ final class SocketStream: ReadinessHandler {
         }
     }
 
-    func send(_ bytes: [UInt8]) {
+    package func send(_ bytes: [UInt8]) {
         if kind == .stream && !output.isEmpty {
             if sent > output[0].count / 2 {
                 output[0].removeFirst(sent)
@@ -87,7 +87,7 @@ final class SocketStream: ReadinessHandler {
     }
 
     /// Stops reading, sends the remaining output for five minutes at most, and closes the connection.
-    func finish() {
+    package func finish() {
         isPaused = true
         onDrained = { [weak self] in self?.close() }
         session?.sendCloseNotify()
@@ -107,7 +107,7 @@ final class SocketStream: ReadinessHandler {
         Sockets.resetOnClose(descriptor)
     }
 
-    func ready(_ readiness: Readiness) {
+    package func ready(_ readiness: Readiness) {
         if descriptor >= 0 {
             flush()
         }

@@ -2,7 +2,7 @@
 
 /// The settings that TLS connections of one kind share: certificates, trusted authorities and versions (OpenSSL's
 /// `SSL_CTX`).
-final class TLSContext {
+package final class TLSContext {
     let library: OpenSSL
     let handle: OpenSSL.Handle
     /// True if `TLSSession` verifies the peer's certificate. In server contexts, OpenSSL does so itself.
@@ -29,7 +29,7 @@ final class TLSContext {
     /// - Parameter agent: the settings with the certificate to present and the authorities to trust. Without any, the
     ///   machine's authorities are trusted.
     /// - Parameter material: the content of the settings' files, if it is known already.
-    static func client(
+    package static func client(
         _ agent: AgentConfiguration.TLS.Listener?,
         _ material: TLSMaterial? = nil,
         verifies: Bool
@@ -59,7 +59,7 @@ final class TLSContext {
     }
 
     /// Creates a context for connections between the proxies of a service mesh. Both sides present a certificate.
-    static func mesh(_ material: TLSMaterial, isServer: Bool) throws(IOError) -> TLSContext {
+    package static func mesh(_ material: TLSMaterial, isServer: Bool) throws(IOError) -> TLSContext {
         let settings = AgentConfiguration.TLS.Listener()
         let context = try TLSContext(isServer: isServer, settings, material, needsPeer: isServer)
         context.verifies = !isServer

@@ -4,20 +4,20 @@ import FakeConsulLibC
 
 /// The certificates and the key from the configured files (`consul tlsutil/config.go`). Errors have the messages of
 /// Consul and Go.
-struct TLSMaterial: Sendable {
+package struct TLSMaterial: Sendable {
     /// The agent's own certificate and then the intermediate ones, in DER. Empty for none.
-    var chain: [[UInt8]] = []
+    package var chain: [[UInt8]] = []
     /// The private key in DER, of any type.
-    var key: [UInt8] = []
+    package var key: [UInt8] = []
     /// The trusted authorities, in DER. Empty for none.
-    var authorities: [[UInt8]] = []
+    package var authorities: [[UInt8]] = []
 
     private static let maxFileSize = 16 << 20
     /// The maximum number of files in a directory of certificates, and the maximum depth of its folders.
     private static let maxFiles = 4096
     private static let maxFolderDepth = 16
 
-    init() {}
+    package init() {}
 
     init(_ settings: AgentConfiguration.TLS.Listener) throws(IOError) {
         if !settings.certFile.isEmpty && !settings.keyFile.isEmpty {
@@ -57,7 +57,7 @@ struct TLSMaterial: Sendable {
     }
 
     /// Reads the TLS files that were passed to one of Consul's CLI commands. Error messages match Consul's API package.
-    init(ofClient settings: AgentConfiguration.TLS.Listener) throws(IOError) {
+    package init(ofClient settings: AgentConfiguration.TLS.Listener) throws(IOError) {
         if !settings.certFile.isEmpty {
             try readPair(settings.certFile, settings.keyFile)
         }

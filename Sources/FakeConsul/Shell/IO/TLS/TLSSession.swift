@@ -2,7 +2,7 @@
 
 /// Encrypts and decrypts the bytes of one TLS connection. It owns no socket: `receive` decrypts what the peer has sent,
 /// and `output` collects the encrypted bytes to send.
-final class TLSSession {
+package final class TLSSession {
     enum Progress: Equatable {
         case inProgress
         /// The peer will send nothing more.
@@ -28,7 +28,7 @@ final class TLSSession {
     private static let chunkSize = 17 << 10
 
     /// Creates a session for a connection from a client. Returns nil if there is no memory for it.
-    static func accepting(_ context: TLSContext) -> TLSSession? {
+    package static func accepting(_ context: TLSContext) -> TLSSession? {
         guard let session = TLSSession(context) else { return nil }
         context.library.setAccepting(session.handle)
         return session
@@ -39,7 +39,7 @@ final class TLSSession {
     /// - Parameters:
     ///   - serverName: the name to request and to expect in the certificate. Empty for none.
     ///   - protocols: the protocols to offer, in order of preference (ALPN).
-    static func connecting(
+    package static func connecting(
         _ context: TLSContext,
         to serverName: String,
         protocols: [String] = []
@@ -102,7 +102,7 @@ final class TLSSession {
     var verificationResult: Int { context.verifies ? context.library.verificationResult(handle) : 0 }
 
     /// The peer's certificate in DER, or nil if it has presented none.
-    var peerCertificate: [UInt8]? {
+    package var peerCertificate: [UInt8]? {
         let library = context.library
         guard let certificate = library.peerCertificate(handle) else { return nil }
         defer { library.freeCertificate(certificate) }

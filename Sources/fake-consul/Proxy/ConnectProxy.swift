@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsul
 import FakeConsulLibC
 
 /// Consul's built-in proxy for the service mesh: it speaks TLS with other proxies, and plain TCP with applications
 /// (`consul connect/proxy`).
 ///
 /// Runs on its own event loop. Only requests to the agent block, each on its own thread.
-package final class ConnectProxy: @unchecked Sendable {
+final class ConnectProxy: @unchecked Sendable {
     /// Sends a request to the agent and waits for the response. Any status other than 200 is an error.
-    package typealias SendRequest =
+    typealias SendRequest =
         @Sendable (_ method: String, _ path: String, _ query: [(name: String, value: String)], _ body: [UInt8]) throws
         -> ConsulResponse
 
@@ -26,7 +27,7 @@ package final class ConnectProxy: @unchecked Sendable {
     private var upstreams: Set<String> = []
 
     /// - Parameter logLevel: the name of a level.
-    package init(logLevel: String, logsJSON: Bool, sendRequest: @escaping SendRequest) throws(IOError) {
+    init(logLevel: String, logsJSON: Bool, sendRequest: @escaping SendRequest) throws(IOError) {
         guard let level = LogLevel(name: logLevel) else {
             throw IOError("Invalid log level: \(logLevel). Valid log levels are: [TRACE DEBUG INFO WARN ERR ERROR]")
         }
@@ -36,13 +37,13 @@ package final class ConnectProxy: @unchecked Sendable {
     }
 
     /// Runs until SIGINT or SIGTERM, with settings in the form of a registered proxy.
-    package func run(_ settings: JSONValue) {
+    func run(_ settings: JSONValue) {
         loop.later { [self] in configure(Settings(settings)) }
         run()
     }
 
     /// Runs until SIGINT or SIGTERM, with the settings of a proxy that the agent knows.
-    package func run(proxyID: String) {
+    func run(proxyID: String) {
         watch(
             "agent_service",
             "/v1/agent/service/" + PercentEncoding.encodePath(proxyID),

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsul
+
 /// The flags of a command. Parses and prints them like Go's `flag` package: `-name value` or `-name=value`, with one or
 /// two hyphens. Switches take a value only after `=`.
-package struct FlagSet: Sendable {
-    package struct Flag: Sendable {
-        package let name: String
+struct FlagSet: Sendable {
+    struct Flag: Sendable {
+        let name: String
         let help: String
         let isSwitch: Bool
         /// The name of the value. A name in backquotes in the help text overrides it, as in Go. Switches that Consul
@@ -15,7 +17,7 @@ package struct FlagSet: Sendable {
         /// True if the value is `key=value`.
         let isPair: Bool
 
-        package init(
+        init(
             _ name: String,
             isSwitch: Bool = false,
             isPair: Bool = false,
@@ -42,23 +44,23 @@ package struct FlagSet: Sendable {
     }
 
     /// A command-line error, with Go's message.
-    package enum ParseError: Error, Equatable {
+    enum ParseError: Error, Equatable {
         case help
         case invalid(String)
         case extra([String])
     }
 
     /// Sorted by name.
-    package let flags: [Flag]
+    let flags: [Flag]
 
-    package init(_ flags: [Flag]) {
+    init(_ flags: [Flag]) {
         self.flags = flags.sorted { $0.name.utf8.lexicographicallyPrecedes($1.name.utf8) }
     }
 
     /// Calls `set` for every flag with its value, in order. `set` throws an error to reject a value.
     ///
     /// - Returns: the arguments after the flags.
-    package func parse(
+    func parse(
         _ arguments: [String],
         set: (_ name: String, _ value: String) throws -> Void
     ) throws(ParseError) -> [String] {
@@ -118,14 +120,14 @@ package struct FlagSet: Sendable {
 
     /// Returns Go's output for an error: the message, then all flags. Returns an empty string for a help flag, because
     /// the caller prints the help.
-    package func explanation(of error: ParseError) -> String {
+    func explanation(of error: ParseError) -> String {
         guard case .invalid(let message) = error else { return "" }
         return message + "\nUsage:\n" + defaults
     }
 
     /// Returns the suffix for an unknown-flag error, such as `; did you mean -sim-servers?`, or nil if no flag is
     /// similar.
-    package func hint(for error: ParseError) -> String? {
+    func hint(for error: ParseError) -> String? {
         guard case .invalid(let message) = error,
             message.hasPrefix(Self.unknownFlag)
         else {
@@ -157,7 +159,7 @@ package struct FlagSet: Sendable {
     }
 
     /// Throws an error if the value does not have the type that the flag's placeholder names.
-    package func check(_ value: String, of name: String) throws(FormatError) {
+    func check(_ value: String, of name: String) throws(FormatError) {
         guard let flag = flags.first(where: { $0.name == name }) else { return }
 
         try reject(
@@ -182,11 +184,11 @@ package struct FlagSet: Sendable {
     }
 
     /// Parses a Boolean value like Go; nil if it is invalid.
-    package static func bool(_ text: String) -> Bool? {
+    static func bool(_ text: String) -> Bool? {
         try? GoNumber.bool(text)
     }
 
-    package func section(_ heading: String) -> String {
+    func section(_ heading: String) -> String {
         let entries = flags.map { flag in
             let name = flag.unquoted.name
             let head = "\n\n  -\(flag.name)" + (name.isEmpty ? "" : "=<\(name)>")
@@ -231,7 +233,7 @@ package struct FlagSet: Sendable {
 }
 
 /// A command line, parsed by the rules of Consul's command line library (mitchellh/cli).
-package enum Invocation: Equatable {
+enum Invocation: Equatable {
     case command(String, arguments: [String])
     /// Help for a command, or an overview if the name is empty.
     case help(String)
@@ -242,7 +244,7 @@ package enum Invocation: Equatable {
     case unknown
 
     /// - Parameter commands: the names of all commands. A subcommand's name includes its parent's: `sim crash`.
-    package init(_ arguments: [String], commands: [String]) {
+    init(_ arguments: [String], commands: [String]) {
         let considered = arguments.prefix { $0 != "--" }
         let start = considered.firstIndex { !$0.isEmpty && !$0.hasPrefix("-") }
         let leading = considered[..<(start ?? considered.endIndex)]

@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsul
+
 extension LocatedDocument {
     /// Parses the subset of YAML that Prometheus rule files and unit tests use: one document with mappings, lists and
     /// strings in all styles. Anchors, tags and complex keys are rejected.
-    package init(parsingYAML text: [UInt8]) throws(Failure) {
+    init(parsingYAML text: [UInt8]) throws(Failure) {
         var parser = YAMLParser(text)
         let value = try parser.document()
         self.init(value: value, positions: parser.positions)
     }
 
     /// Parses a YAML file with any number of documents. Empty documents are omitted.
-    package static func documents(parsingYAML text: [UInt8]) throws(Failure) -> [LocatedDocument] {
+    static func documents(parsingYAML text: [UInt8]) throws(Failure) -> [LocatedDocument] {
         var parser = YAMLParser(text)
         var documents: [LocatedDocument] = []
         repeat {

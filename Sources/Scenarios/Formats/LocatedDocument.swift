@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsul
+
 /// An HCL, JSON or YAML document with the source position of each value, so errors can report line and column.
 ///
 /// An HCL block becomes an object, and its label becomes the member `name`.
-package struct LocatedDocument: Sendable {
-    package let value: JSONValue
+struct LocatedDocument: Sendable {
+    let value: JSONValue
     /// The positions of values by their paths: `step[2].at`.
     private let positions: [String: TextPosition]
 
@@ -14,15 +16,15 @@ package struct LocatedDocument: Sendable {
     }
 
     /// An error with its source position.
-    package struct Failure: Error, Equatable, CustomStringConvertible {
-        package let line, column: Int
-        package let reason: String
+    struct Failure: Error, Equatable, CustomStringConvertible {
+        let line, column: Int
+        let reason: String
 
-        package var description: String { "\(line):\(column): \(reason)" }
+        var description: String { "\(line):\(column): \(reason)" }
     }
 
     /// - Parameter lists: the blocks that may be repeated; each is a list, even if there is only one.
-    package init(parsing text: [UInt8], lists: Set<String>) throws(Failure) {
+    init(parsing text: [UInt8], lists: Set<String>) throws(Failure) {
         var parser = Parser(text, lists: lists)
         self.init(value: try parser.document(), positions: parser.positions)
     }
@@ -33,7 +35,7 @@ package struct LocatedDocument: Sendable {
     /// is that of the value's key.
     ///
     /// - Parameter lines: the lines of the outer file.
-    package func embeddedYAML(
+    func embeddedYAML(
         _ text: String,
         at path: String,
         lines: [ArraySlice<UInt8>]
@@ -67,7 +69,7 @@ package struct LocatedDocument: Sendable {
     }
 
     /// Adds the source position of the invalid field to an error.
-    package func locate(_ error: SettingError) -> Failure {
+    func locate(_ error: SettingError) -> Failure {
         var path = error.field[...]
         while positions[String(path)] == nil, let end = path.lastIndex(where: { $0 == "." || $0 == "[" }) {
             path = path[..<end]

@@ -1,19 +1,20 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsul
 import FakeConsulLibC
 
-/// A blocking HTTP client for the agent's API. Only for the command line.
-package struct AgentClient {
-    package struct TLS {
-        package var caFile = ""
-        package var caPath = ""
-        package var certFile = ""
-        package var keyFile = ""
+/// A blocking HTTP client for the agent's API.
+struct AgentClient {
+    struct TLS {
+        var caFile = ""
+        var caPath = ""
+        var certFile = ""
+        var keyFile = ""
         /// The name to expect in the agent's certificate. If empty, the host of its address.
-        package var serverName = ""
-        package var verifies = true
+        var serverName = ""
+        var verifies = true
 
-        package init() {}
+        init() {}
     }
 
     /// `host:port`, or the path of a Unix socket.
@@ -31,7 +32,7 @@ package struct AgentClient {
     ///   - usesTLS: true to use HTTPS even if the address does not say so.
     ///   - tls: the certificates for HTTPS. Unreadable files are an error even if the address does not need them.
     ///   - variable: looks up the proxy environment variables. If nil, no proxy is used.
-    package init(
+    init(
         address: String,
         headers: [(name: String, value: String)] = [],
         usesTLS: Bool = false,
@@ -69,7 +70,7 @@ package struct AgentClient {
     }
 
     /// A copy of this client without the path prefix, for following redirects.
-    package var redirected: AgentClient {
+    var redirected: AgentClient {
         var client = self
         client.prefix = ""
         return client
@@ -77,7 +78,7 @@ package struct AgentClient {
 
     private var host: String { isUnix ? "localhost" : address }
 
-    package func url(of target: String) -> String {
+    func url(of target: String) -> String {
         let host = host.split(separator: "/", omittingEmptySubsequences: false).joined(separator: "%2F")
         return (tls == nil ? "http://" : "https://") + host + prefix + target
     }
@@ -94,7 +95,7 @@ package struct AgentClient {
     ///   - limit: the maximum size of the response body in bytes.
     ///   - onChunk: receives each chunk of the body as it arrives, and returns false to hang up. If nil, the response
     ///     contains the body.
-    package func send(
+    func send(
         _ method: String,
         _ target: String,
         _ body: [UInt8] = [],
@@ -262,7 +263,7 @@ private final class AgentExchange {
         loop.run()
         loop.unwatch(descriptor)
         stream = nil
-        return try result?.get() ?? ConsulResponse(nil)
+        return try result?.get() ?? ConsulResponse(head: nil, body: [])
     }
 
     /// Restarts the inactivity timeout.
@@ -325,14 +326,6 @@ private final class AgentExchange {
     }
 
     private var response: ConsulResponse {
-        ConsulResponse(head.map { Response(status: HTTPStatus($0.code), headers: $0.headers, body: body) })
-    }
-}
-
-extension String {
-    /// Returns the text before and after the first occurrence of a separator, or nil if there is none.
-    package func cut(at separator: String) -> (String, String)? {
-        let parts = split(separator: separator, maxSplits: 1, omittingEmptySubsequences: false)
-        return parts.count == 2 ? (String(parts[0]), String(parts[1])) : nil
+        ConsulResponse(head: head, body: body)
     }
 }

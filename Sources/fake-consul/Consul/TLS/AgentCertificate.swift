@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: MIT
 
-/// A TLS certificate for agents and its key, like those of `consul tls` (`consul tlsutil/generate.go`).
-package struct AgentCertificate: Sendable {
-    /// Both in PEM.
-    package let certificate, key: String
+import FakeConsul
 
-    package init(certificate: String, key: String) {
+/// A TLS certificate for agents and its key, like those of `consul tls` (`consul tlsutil/generate.go`).
+struct AgentCertificate: Sendable {
+    /// Both in PEM.
+    let certificate, key: String
+
+    init(certificate: String, key: String) {
         self.certificate = certificate
         self.key = key
     }
@@ -17,7 +19,7 @@ package struct AgentCertificate: Sendable {
     ///   - days: how long it is valid; 0 for a year.
     ///   - clusterID: the cluster's ID. With the domain, it forms the certificate's URI. Empty for no URI.
     ///   - permittedDomains: the domains that it may sign certificates for; empty for all.
-    package static func authority(
+    static func authority(
         name: String,
         days: Int,
         clusterID: String,
@@ -53,7 +55,7 @@ package struct AgentCertificate: Sendable {
     /// - Parameter isForServers: true to list the extended key usage for servers before that for clients, false for the
     ///   reverse; nil for no extended key usages.
     /// - Throws: Consul's message, also if a client that trusts the authority would reject the certificate.
-    package func sign(
+    func sign(
         name: String,
         days: Int,
         dnsNames: [String],

@@ -1,18 +1,17 @@
 // SPDX-License-Identifier: MIT
 
-/// A simulation on this machine, for `fake-consul sim` without an address.
-package struct RunningSimulation {
-    /// The default ports of the control API. A simulation uses the first free one.
-    package static let ports = 8400...8409
+import FakeConsul
 
-    package let address: String
+/// A simulation on this machine, for `fake-consul sim` without an address.
+struct RunningSimulation {
+    let address: String
     /// The names of the agents, or of groups such as `c1 to c50`; empty if the simulation is busy or requires a token.
-    package let agents: [String]
+    let agents: [String]
     /// The address of the first agent's HTTP API.
-    package let http: String
+    let http: String
 
     /// Returns the addresses at which a simulation is listening.
-    package static func addresses(among all: [String] = ports.map { "127.0.0.1:\($0)" }) -> [String] {
+    static func addresses(among all: [String] = AgentConfiguration.controlPorts.map { "127.0.0.1:\($0)" }) -> [String] {
         all.filter { address in
             do throws(IOError) {
                 let response = try sendRequest(address, "/sim/v1/seed")
@@ -27,7 +26,7 @@ package struct RunningSimulation {
     }
 
     /// Queries the simulation at an address for its agents.
-    package init(at address: String) {
+    init(at address: String) {
         let response = try? Self.sendRequest(address, "/sim/v1/cluster")
         let cluster = response.flatMap { JSONValue.reading($0.body) }
         let agents = cluster?.list("agents") ?? []
@@ -49,9 +48,9 @@ package struct RunningSimulation {
 }
 
 /// Log lines of commands, in the format of an agent's log.
-package enum CommandLog {
+enum CommandLog {
     /// Returns a warning line for a component, with the current time.
-    package static func warning(
+    static func warning(
         _ component: String,
         _ message: String,
         _ values: KeyValuePairs<String, String>
@@ -63,7 +62,7 @@ package enum CommandLog {
 
 extension Duration {
     /// Parses a duration in Go's format, such as `1m30s`. Returns nil if it is invalid.
-    package init?(goText text: String) {
+    init?(goText text: String) {
         guard let duration = try? GoDuration.parse(text) else { return nil }
         self = duration
     }

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsul
+
 /// The requests in a recording that get a different response from another Consul release.
-package struct UpgradeReport {
+struct UpgradeReport {
     /// Requests of one kind whose responses differ in the same way.
     struct Finding {
         /// The method and the path of the first request.
@@ -21,7 +23,7 @@ package struct UpgradeReport {
         var isHarmful: Bool { difference.kind <= .changed && change?.effect != .adds }
     }
 
-    package let from, to: ConsulRelease
+    let from, to: ConsulRelease
     /// The release of the agents that get the requests, if only the leader changes its own.
     private let agents: ConsulRelease?
     /// The same comparison for agents of each release, while the leader has the other one.
@@ -31,13 +33,13 @@ package struct UpgradeReport {
     private(set) var findings: [Finding] = []
 
     /// True if the upgrade can break the recorded program.
-    package var isHarmful: Bool { findings.contains(where: \.isHarmful) }
+    var isHarmful: Bool { findings.contains(where: \.isHarmful) }
 
     /// Replays a recording against two releases and compares the responses.
     ///
     /// - Parameter from: the release before the upgrade; nil for the recorded one.
     /// - Throws: `SettingError` if the recording is corrupt, or itself contains an upgrade.
-    package init(
+    init(
         _ recording: Recording,
         from: ConsulRelease? = nil,
         to: ConsulRelease
@@ -78,7 +80,7 @@ package struct UpgradeReport {
         self.agents = agents
         requestCount = before.responses.count
         let after = try Rerun(recording, as: to, agents: agents, following: before)
-        findings = Comparison(recording).findings(before, after)
+        findings = Comparison(requests: Rerun.requestNames(in: recording)).findings(before, after)
         try explain(recording, before)
         findings.sort { a, b in
             (a.isHarmful ? 0 : 1, a.difference.kind, a.first) < (b.isHarmful ? 0 : 1, b.difference.kind, b.first)
@@ -97,7 +99,7 @@ package struct UpgradeReport {
         // A run with another seed and none of the changes reveals the noise: IDs, times, latencies and the version
         // number.
         var reseeded = recording
-        reseeded.origin.seed &+= 1
+        reseeded.seed &+= 1
         let isNoise = try isReproduced(in: reseeded, before, without: changes[...])
         findings = zip(findings, isNoise).filter { !$0.1 }.map(\.0)
         var known: [Int: [Bool]] = [:]
@@ -170,7 +172,7 @@ extension Rerun {
     /// Compares the responses of two runs to the same request.
     fileprivate func differences(from before: Rerun, at number: Int) -> [ResponseDifference: String] {
         guard let old = before.responses[number] else { return [:] }
-        return (responses[number] ?? RerunResponse(nil)).differences(from: old)
+        return (responses[number] ?? .missing).differences(from: old)
     }
 }
 
@@ -181,18 +183,7 @@ private struct Comparison {
         let difference: ResponseDifference
     }
 
-    /// The requests to agents.
-    private let requests: [Input]
-    private let router = Router(World.routes)
-
-    init(_ recording: Recording) {
-        requests = recording.inputs.map(\.fact).filter { input in
-            switch input {
-            case .request(_, _, agent: .some), .dns: true
-            default: false
-            }
-        }
-    }
+    let requests: [Rerun.RequestName]
 
     /// Returns the differences in the order in which they first occur.
     func findings(_ before: Rerun, _ after: Rerun) -> [UpgradeReport.Finding] {
@@ -204,14 +195,13 @@ private struct Comparison {
                 continue
             }
 
-            let (kind, name) = describe(request)
             for (difference, details) in differences.sorted(by: { $0.key < $1.key }) {
-                let key = Key(request: kind, difference: difference)
+                let key = Key(request: request.route, difference: difference)
                 if indexes[key] == nil {
                     indexes[key] = findings.count
                     findings.append(
                         .init(
-                            request: name,
+                            request: request.path,
                             first: number,
                             difference: difference,
                             details: [details]
@@ -222,34 +212,17 @@ private struct Comparison {
                 guard let index = indexes[key] else { continue }
 
                 findings[index].count += 1
-                findings[index].requests.insert(name)
+                findings[index].requests.insert(request.path)
             }
         }
 
         return findings
     }
-
-    /// Returns the method and the route of a request, and its method and path.
-    private func describe(_ input: Input) -> (kind: String, name: String) {
-        switch input {
-        case .request(let request, _, _):
-            let name = "\(request.method.name) \(Redaction.path(request.rawPath))"
-            guard case .route(let route, _) = router.match(GoPath.clean(request.path)) else {
-                return (name, name)
-            }
-            return ("\(request.method.name) \(route.pattern)", name)
-        case .dns(let packet, _, _, _, _):
-            let question = (try? DNSDecoder.decode(packet))?.questions.first
-            return ("DNS", question.map { "DNS \($0.type.name) \($0.name.text)" } ?? "DNS")
-        default:
-            return ("", "")
-        }
-    }
 }
 
 extension UpgradeReport: CustomStringConvertible {
     /// The findings, each above the sentence that explains it.
-    package var description: String {
+    var description: String {
         var parts = isHarmful ? [] : ["Consul \(to) breaks nothing."]
         if findings.isEmpty {
             parts = ["Consul \(to) answers all \(requestCount) requests as \(from) does."]
@@ -282,35 +255,25 @@ extension UpgradeReport: CustomStringConvertible {
         return parts.joined(separator: "\n\n")
     }
 
-    package var json: String {
-        var json = JSONWriter(pretty: true)
-        json.object { json in
-            json.member("from", from.description)
-            json.member("to", to.description)
-            json.member("requests", requestCount)
-            json.member("harmful", isHarmful)
-            json.array("findings") { json in
-                for finding in findings {
-                    finding.write(to: &json)
-                }
-            }
-
-            json.array("mixed") { json in
-                for report in mixed {
-                    json.object { json in
-                        json.member("agent", report.from.description)
-                        json.member("leader", report.to.description)
-                        json.array("findings") { json in
-                            for finding in report.findings {
-                                finding.write(to: &json)
-                            }
-                        }
-                    }
-                }
-            }
+    var json: String {
+        let mixedReports = mixed.map { report in
+            JSONValue.object([
+                ("agent", .string(report.from.description)),
+                ("leader", .string(report.to.description)),
+                ("findings", .array(report.findings.map(\.json))),
+            ])
         }
 
-        return String(decoding: json.bytes, as: UTF8.self)
+        let document = JSONValue.object([
+            ("from", .string(from.description)),
+            ("to", .string(to.description)),
+            ("requests", .number(String(requestCount))),
+            ("harmful", .bool(isHarmful)),
+            ("findings", .array(findings.map(\.json))),
+            ("mixed", .array(mixedReports)),
+        ])
+
+        return document.pretty(indentation: "    ")
     }
 }
 
@@ -333,18 +296,20 @@ extension UpgradeReport.Finding {
         }
     }
 
-    fileprivate func write(to json: inout JSONWriter) {
-        json.object { json in
-            json.member("requests", requests.sorted())
-            json.member("count", count)
-            json.member("harmful", isHarmful)
-            json.member("difference", "\(difference.kind)")
-            json.member("outcome", outcome)
+    fileprivate var json: JSONValue {
+        var members: [(name: String, value: JSONValue)] = [
+            ("requests", .array(requests.sorted().map(JSONValue.string))),
+            ("count", .number(String(count))),
+            ("harmful", .bool(isHarmful)),
+            ("difference", .string("\(difference.kind)")),
+            ("outcome", .string(outcome)),
+        ]
 
-            if let change {
-                json.member("since", change.since)
-                json.member("reason", change.text)
-            }
+        if let change {
+            members.append(("since", .string(change.since)))
+            members.append(("reason", .string(change.text)))
         }
+
+        return .object(members)
     }
 }

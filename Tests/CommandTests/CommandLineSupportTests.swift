@@ -4,6 +4,7 @@ import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
+@testable import fake_consul
 
 struct CommandLineSupportTests {
     @Test func durations_areReadAsGoWritesThem() {

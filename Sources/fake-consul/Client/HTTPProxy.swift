@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: MIT
 
-package struct HTTPProxy {
+import FakeConsul
+
+struct HTTPProxy {
     /// `host:port`.
     let address: String
     /// The value of the header `Proxy-Authorization`; nil without a user.
@@ -12,7 +14,7 @@ package struct HTTPProxy {
     /// - Parameters:
     ///   - target: `host:port`.
     ///   - variable: returns the value of an environment variable; nil if it is empty.
-    package static func configured(
+    static func configured(
         for target: String,
         usesTLS: Bool,
         _ variable: (String) -> String?

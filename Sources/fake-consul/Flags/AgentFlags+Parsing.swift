@@ -1,32 +1,9 @@
 // SPDX-License-Identifier: MIT
 
-package struct AgentFlags: Sendable {
-    package private(set) var isDevMode = false
-    /// The configuration files and directories, in the order of the flags.
-    package private(set) var configurationPaths: [String] = []
-    /// The format of all files; nil to use each file's extension.
-    package private(set) var format: ConfigurationFormat?
-    /// The values of `-hcl`, which are applied after the files.
-    private(set) var fragments: [String] = []
-    /// The values of list flags. Lists from files are appended to them.
-    private(set) var lists = ConfigurationTree()
-    private(set) var values = ConfigurationTree()
-    private(set) var warnings: [String] = []
-    private var formatName = ""
+import FakeConsul
 
-    package init() {}
-
-    /// Returns `-dev` and the `-sim-...` flags for these settings of the `simulation` stanza.
-    static func development(simulation: [String: ConfigurationTree.Value] = [:]) -> AgentFlags {
-        var flags = AgentFlags()
-        flags.isDevMode = true
-        for (key, value) in simulation {
-            flags.values.set(["simulation", key], to: value)
-        }
-        return flags
-    }
-
-    package init(parsing arguments: [String]) throws(FlagSet.ParseError) {
+extension AgentFlags {
+    init(parsing arguments: [String]) throws(FlagSet.ParseError) {
         var rest: [String] = []
         try self.init(parsing: arguments, rest: &rest)
         if !rest.isEmpty {
@@ -34,7 +11,8 @@ package struct AgentFlags: Sendable {
         }
     }
 
-    package init(parsing arguments: [String], rest: inout [String]) throws(FlagSet.ParseError) {
+    init(parsing arguments: [String], rest: inout [String]) throws(FlagSet.ParseError) {
+        self.init()
         let table = Self.table
         rest = try FlagSet(table.map(\.flag)).parse(arguments) { name, value in
             guard let entry = table.first(where: { $0.flag.name == name }) else { return }
@@ -43,13 +21,6 @@ package struct AgentFlags: Sendable {
 
         for (old, new) in [("-join", "retry_join"), ("-join-wan", "retry_join_wan")] {
             applyDeprecated(old, new)
-        }
-    }
-
-    /// Validates `-config-format`. As in Consul, this happens when the files are loaded.
-    package func checkFormat() throws(FormatError) {
-        guard formatName.isEmpty || format != nil else {
-            throw FormatError("config: -config-format must be either 'hcl' or 'json'")
         }
     }
 
@@ -141,6 +112,6 @@ extension AgentFlags {
         }
     }
 
-    /// All agent flags. Their descriptions are in `commands.txt`, because only the CLI needs them.
+    /// All agent flags. Their descriptions are in `commands.txt`.
     static let table = BuiltInFile.lines(of: "agent-flags.txt").map { Entry($0.name, $0.text) }
 }

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsul
+
 /// Values that start on the same line as their key: strings in all styles, numbers, and flow collections.
 extension YAMLParser {
     /// - Parameter parent: the column of the enclosing block. Lines that are indented further continue the value.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsul
 import FakeConsulLibC
 
 extension ConnectProxy {
@@ -110,7 +111,7 @@ extension ConnectProxy {
 
     /// Registers the proxy as a service, and passes the service's TTL check while the proxy runs. If that fails,
     /// registers the service again.
-    package func keepRegistered(_ service: JSONValue) {
+    func keepRegistered(_ service: JSONValue) {
         request("PUT", "/v1/agent/service/register", [], service) { [self] response in
             switch response {
             case .failure(let error):
@@ -139,7 +140,7 @@ extension ConnectProxy {
     }
 
     /// Deregisters the proxy after it has stopped.
-    package func deregister(_ service: JSONValue) {
+    func deregister(_ service: JSONValue) {
         log(.info, "stop request received, deregistering")
         let path = "/v1/agent/service/deregister/" + PercentEncoding.encodePath(service.text("ID"))
         for _ in 0..<3 {

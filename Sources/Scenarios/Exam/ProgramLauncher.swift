@@ -1,42 +1,27 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsul
 import FakeConsulLibC
 
-extension FakeConsul {
-    /// Calls a closure on the simulation's thread, with direct control over the simulation.
-    ///
-    /// - Parameter body: must call `done` exactly once, possibly later. Do not stop the simulation before then.
-    /// - Returns: the value passed to `done`, or nil if the simulation has already stopped.
-    package func withTestbed<Result: Sendable>(
-        _ body: @escaping @Sendable (Testbed, ProgramLauncher, _ done: @escaping (Result) -> Void) -> Void
-    ) async -> Result? {
-        guard let host else { return nil }
-
-        return await withCheckedContinuation { continuation in
-            let testbed = Testbed(host)
-            let launcher = ProgramLauncher(host)
-            testbed.run = { command, done in
-                launcher.start(["/bin/sh", "-c", command]) { status, _ in
-                    done(status == 0 ? nil : "the command ended with status \(status)")
-                }
-            }
-
-            host.after(.zero) { body(testbed, launcher) { continuation.resume(returning: $0) } }
-            host.run()
-        }
-    }
-}
-
 /// Starts and stops programs that find a simulation through environment variables.
-package final class ProgramLauncher {
-    private let host: Host
+final class ProgramLauncher {
+    private let loop: EventLoop
+    private let environment: () -> [String]
     private var programs: [RunningProgram] = []
 
     /// How long programs get to exit after SIGTERM.
     private static let gracePeriod = Duration.seconds(10)
 
-    init(_ host: Host) {
-        self.host = host
+    init(on loop: EventLoop, environment: @escaping () -> [String]) {
+        self.loop = loop
+        self.environment = environment
+    }
+
+    /// Runs a shell command, and calls `done` with an error message if it fails.
+    func runShell(_ command: String, _ done: @escaping (String?) -> Void) {
+        start(["/bin/sh", "-c", command]) { status, _ in
+            done(status == 0 ? nil : "the command exited with status \(status)")
+        }
     }
 
     /// - Parameters:
@@ -44,19 +29,19 @@ package final class ProgramLauncher {
     ///   - limit: the time after which the program is killed; nil for none.
     ///   - onExit: called with the exit status (-1 after a signal) and the tail of the output. Child processes may
     ///     still be running.
-    package func start(
+    func start(
         _ command: [String],
         with variables: [String] = [],
         limit: Duration? = nil,
         onExit: @escaping (_ status: Int32, _ output: String) -> Void
     ) {
-        let program = RunningProgram(on: host.loop, onExit)
+        let program = RunningProgram(on: loop, onExit)
         programs.removeAll(where: \.isFinished)
         programs.append(program)
-        program.start(command, variables + host.environmentForPrograms)
+        program.start(command, variables + environment())
 
         if let limit {
-            host.loop.schedule(after: limit) {
+            loop.schedule(after: limit) {
                 if !program.hasExited {
                     program.kill()
                 }
@@ -65,16 +50,16 @@ package final class ProgramLauncher {
     }
 
     /// Terminates all programs and their children, and kills those that don't exit in time. Then calls `done`.
-    package func terminateAll(_ done: @escaping () -> Void) {
+    func terminateAll(_ done: @escaping () -> Void) {
         for program in programs {
             program.terminate()
         }
-        waitForExit(until: host.loop.clock.now + Self.gracePeriod, done)
+        waitForExit(until: loop.clock.now + Self.gracePeriod, done)
     }
 
     private func waitForExit(until deadline: Instant, _ done: @escaping () -> Void) {
-        if programs.contains(where: { !$0.hasExited }), host.loop.clock.now < deadline {
-            host.loop.schedule(after: .milliseconds(50)) { [self] in waitForExit(until: deadline, done) }
+        if programs.contains(where: { !$0.hasExited }), loop.clock.now < deadline {
+            loop.schedule(after: .milliseconds(50)) { [self] in waitForExit(until: deadline, done) }
             return
         }
 
@@ -86,9 +71,9 @@ package final class ProgramLauncher {
     }
 
     /// Wraps a closure so that any thread can call it. The closure runs on the simulation's thread.
-    package func callback(_ onExit: @escaping (Int32, String) -> Void) -> @Sendable (Int32, String) -> Void {
+    func callback(_ onExit: @escaping (Int32, String) -> Void) -> @Sendable (Int32, String) -> Void {
         nonisolated(unsafe) let onExit = onExit
-        return { [loop = host.loop] status, output in loop.perform { onExit(status, output) } }
+        return { [loop] status, output in loop.perform { onExit(status, output) } }
     }
 
     // MARK: Ports
@@ -97,7 +82,7 @@ package final class ProgramLauncher {
     private static let lastPort = Locked(Int.random(in: 20_000..<30_000))
 
     /// Returns the first of `count` consecutive free ports. Each call returns a different range.
-    package static func freePorts(_ count: Int) -> Int {
+    static func freePorts(_ count: Int) -> Int {
         lastPort { last in
             var first = last + 1
             for port in last + 1..<32_000 where port - first < count {

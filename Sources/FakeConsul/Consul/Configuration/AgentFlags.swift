@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: MIT
+
+/// The values of an agent's command-line flags, as input for its configuration.
+package struct AgentFlags: Sendable {
+    package var isDevMode = false
+    /// The configuration files and directories, in the order of the flags.
+    package var configurationPaths: [String] = []
+    /// The format of all files; nil to use each file's extension.
+    package var format: ConfigurationFormat?
+    /// The values of `-hcl`, which are applied after the files.
+    package var fragments: [String] = []
+    /// The values of list flags. Lists from files are appended to them.
+    package var lists = ConfigurationTree()
+    package var values = ConfigurationTree()
+    package var warnings: [String] = []
+    /// The value of `-config-format`, even if it is invalid.
+    package var formatName = ""
+
+    package init() {}
+
+    /// Returns `-dev` and the `-sim-...` flags for these settings of the `simulation` stanza.
+    static func development(simulation: [String: ConfigurationTree.Value] = [:]) -> AgentFlags {
+        var flags = AgentFlags()
+        flags.isDevMode = true
+        for (key, value) in simulation {
+            flags.values.set(["simulation", key], to: value)
+        }
+        return flags
+    }
+
+    /// Validates `-config-format`. As in Consul, this happens when the files are loaded.
+    package func checkFormat() throws(FormatError) {
+        guard formatName.isEmpty || format != nil else {
+            throw FormatError("config: -config-format must be either 'hcl' or 'json'")
+        }
+    }
+}

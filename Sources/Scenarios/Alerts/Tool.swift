@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+import FakeConsulLibC
+
+/// Runs another program to completion, and collects its output.
+enum Tool {
+    /// Runs a program.
+    ///
+    /// - Parameters:
+    ///   - arguments: the program's name or path, and its arguments.
+    ///   - files: temporary files for the program. The last argument is the name of one of them.
+    /// - Returns: the exit status, and what it wrote to standard output and standard error.
+    static func run(
+        _ arguments: [String],
+        on files: [(name: String, content: [UInt8])] = []
+    ) throws(IOError) -> (status: Int32, output: String) {
+        guard !files.isEmpty else { return try run(arguments) }
+
+        let folder = try makeFolder()
+        defer {
+            for file in files {
+                unlink("\(folder)/\(file.name)")
+            }
+            rmdir(folder)
+        }
+
+        for file in files {
+            try Files.replace("\(folder)/\(file.name)", with: file.content, syncs: false)
+        }
+
+        return try run(arguments.dropLast() + ["\(folder)/\(arguments.last ?? "")"])
+    }
+
+    private static func makeFolder() throws(IOError) -> String {
+        let parent = Environment["TMPDIR"] ?? "/tmp"
+        var path = Array("\(parent)/fake-consul-XXXXXX".utf8CString)
+        guard mkdtemp(&path) != nil else { throw IOError("mkdtemp \(parent): \(SystemError.last.message)") }
+        return String(decoding: path.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
+    }
+
+    private static func run(_ arguments: [String]) throws(IOError) -> (status: Int32, output: String) {
+        let child = try ChildProcess(arguments)
+        defer { closeDescriptor(child.output) }
+        var output: [UInt8] = []
+        while true {
+            guard let bytes = child.read(maxBytes: 64 << 10) else {
+                var event = pollfd(fd: child.output, events: Int16(POLLIN), revents: 0)
+                poll(&event, 1, -1)
+                continue
+            }
+
+            if bytes.isEmpty {
+                break
+            }
+
+            output += bytes
+        }
+
+        while true {
+            if let status = child.collectStatus() {
+                return (status, String(decoding: output, as: UTF8.self))
+            }
+            usleep(1_000)
+        }
+    }
+}
