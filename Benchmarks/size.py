@@ -105,7 +105,7 @@ def play(binary, *arguments):
     if status != 0:
         raise SystemExit("%s failed with %s" % (binary, " ".join(arguments)))
     # The table of `-vary` has no virtual time.
-    virtual = sum(map(float, re.findall(r"([\d.]+)s of virtual time", output)[:1]))
+    virtual = sum(map(float, re.findall(r"([\d.]+)s (?:simulated|of virtual time)", output)[:1]))
     return Play(
         usage.ru_utime + usage.ru_stime, time.monotonic() - begin, virtual, usage.ru_maxrss / 1024
     )

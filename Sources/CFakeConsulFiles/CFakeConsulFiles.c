@@ -105,17 +105,17 @@
       && __has_include("../../Scenarios/Library/upgrade.hcl") \
       && __has_include("../../Scenarios/Library/upgrade-in-a-hurry.hcl") \
       && __has_include("../../Scenarios/Library/upgrade-leader-first.hcl") \
-      && __has_include("../../Scenarios/ExamCases/peace.hcl") \
+      && __has_include("../../Scenarios/ExamCases/baseline.hcl") \
       && __has_include("../../Scenarios/ExamCases/no-leader.hcl") \
       && __has_include("../../Scenarios/ExamCases/lost-quorum.hcl") \
       && __has_include("../../Scenarios/ExamCases/rate-limit.hcl") \
-      && __has_include("../../Scenarios/ExamCases/one-refusal.hcl") \
+      && __has_include("../../Scenarios/ExamCases/one-rejection.hcl") \
       && __has_include("../../Scenarios/ExamCases/lost-token.hcl") \
       && __has_include("../../Scenarios/ExamCases/refused.hcl") \
       && __has_include("../../Scenarios/ExamCases/agent-restarts.hcl") \
       && __has_include("../../Scenarios/ExamCases/frozen.hcl") \
       && __has_include("../../Scenarios/ExamCases/slow.hcl") \
-      && __has_include("../../Scenarios/ExamCases/cut-answers.hcl") \
+      && __has_include("../../Scenarios/ExamCases/cut-responses.hcl") \
       && __has_include("../../Scenarios/ExamCases/index-back.hcl") \
       && __has_include("../../Scenarios/ExamCases/starts-empty.hcl") \
       && __has_include("../../Scenarios/ExamCases/empty-list.hcl") \
@@ -222,7 +222,7 @@
     EACH(snapshot_requests_json, "snapshot-requests.json")
 #define INCLUDE_COMMAND_FILE(symbol, file) BYTES(symbol, "fake-consul/" file)
 
-/* Built-in scenarios, the situations of exams in the order of reports, and known clients. */
+/* Built-in scenarios, exam cases in report order, and known clients. */
 #define SCENARIO_FILES(EACH) \
     EACH(agent_restart_hcl, "Library/agent-restart.hcl") \
     EACH(anti_entropy_hcl, "Library/anti-entropy.hcl") \
@@ -269,17 +269,17 @@
     EACH(upgrade_hcl, "Library/upgrade.hcl") \
     EACH(upgrade_in_a_hurry_hcl, "Library/upgrade-in-a-hurry.hcl") \
     EACH(upgrade_leader_first_hcl, "Library/upgrade-leader-first.hcl") \
-    EACH(peace_hcl, "ExamCases/peace.hcl") \
+    EACH(baseline_hcl, "ExamCases/baseline.hcl") \
     EACH(no_leader_hcl, "ExamCases/no-leader.hcl") \
     EACH(lost_quorum_hcl, "ExamCases/lost-quorum.hcl") \
     EACH(rate_limit_hcl, "ExamCases/rate-limit.hcl") \
-    EACH(one_refusal_hcl, "ExamCases/one-refusal.hcl") \
+    EACH(one_rejection_hcl, "ExamCases/one-rejection.hcl") \
     EACH(lost_token_hcl, "ExamCases/lost-token.hcl") \
     EACH(refused_hcl, "ExamCases/refused.hcl") \
     EACH(agent_restarts_hcl, "ExamCases/agent-restarts.hcl") \
     EACH(frozen_hcl, "ExamCases/frozen.hcl") \
     EACH(slow_hcl, "ExamCases/slow.hcl") \
-    EACH(cut_answers_hcl, "ExamCases/cut-answers.hcl") \
+    EACH(cut_responses_hcl, "ExamCases/cut-responses.hcl") \
     EACH(index_back_hcl, "ExamCases/index-back.hcl") \
     EACH(starts_empty_hcl, "ExamCases/starts-empty.hcl") \
     EACH(empty_list_hcl, "ExamCases/empty-list.hcl") \

@@ -18,10 +18,10 @@ from simulated_cluster import Cluster
 CALLERS, RATE, LASTS = 20, 10, 40
 INSTANCES = 'instances "web" { count = 24  starts_in = "3s"  check { interval = "2s" } }'
 SCENARIO = f"""
-servers = 3
-lasts   = "{LASTS}s"
+servers  = 3
+duration = "{LASTS}s"
 {INSTANCES}
-load "shop" {{ callers = {CALLERS}  service = "web"  finds = "dns"  rate = "{RATE}/s" }}
+load "shop" {{ callers = {CALLERS}  service = "web"  discovery = "dns"  rate = "{RATE}/s" }}
 step {{ at = "2s"  deploy = "web"  deregister = false  parallel = 6 }}
 """
 

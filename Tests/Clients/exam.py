@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The exam finds the flaws of a bad program, and none in its good twin.
+"""The exam reports the bugs of a bad program, and nothing for its correct counterpart.
 
 usage: exam.py BINARY [ROUNDS]
 """
@@ -13,7 +13,7 @@ import tempfile
 BINARY = os.path.abspath(sys.argv[1])
 ROUNDS = int(sys.argv[2]) if len(sys.argv) > 2 else 1
 PROGRAM = os.path.join(os.path.dirname(os.path.abspath(__file__)), "exam_program.py")
-# The flaws of each program, which is examined in all situations, or in those that are about calls.
+# The expected findings of each program, in all test cases or only in those about calls.
 CONSUL = {
     "good": [],
     "bad": ["ignores an index that goes back", "keeps a lost lock", "no back-off", "no timeout"],
@@ -29,7 +29,7 @@ CALLS = {
 }
 ONLY_CALLS = [
     "-only",
-    "peace,dead-instance,returned-instance,silent-instance,refusing-instance,deployment",
+    "baseline,dead-instance,returned-instance,silent-instance,refusing-instance,deployment",
 ]
 
 
@@ -49,15 +49,15 @@ def examine(programs, *flags):
             output = process.communicate()[0]
             with open(report) as file:
                 found = json.load(file)
-            flaws = sorted(flaw["rule"] for flaw in found["flaws"])
-            if flaws != programs[kind] or process.returncode != (2 if flaws else 0):
+            findings = sorted(finding["rule"] for finding in found["findings"])
+            if findings != programs[kind] or process.returncode != (2 if findings else 0):
                 sys.exit(
                     "exam: the %s program has %s, status %d:\n%s"
-                    % (kind, flaws, process.returncode, output)
+                    % (kind, findings, process.returncode, output)
                 )
             print(
-                "exam: the %s program has %d flaws, after %d s"
-                % (kind, len(flaws), found["seconds"]),
+                "exam: the %s program has %d findings, after %d s"
+                % (kind, len(findings), found["seconds"]),
                 flush=True,
             )
 

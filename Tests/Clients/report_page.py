@@ -18,7 +18,7 @@ import tempfile
 HOSTILE = "</script><script>document.title = 'taken over'</script><img src=x onerror=alert(1)>"
 BROKEN = (
     """
-about = "%s"
+summary = "%s"
 servers = 3
 load "orders" {
   writers = 5
@@ -87,7 +87,7 @@ if not chromium:
     sys.exit()
 with tempfile.TemporaryDirectory() as directory:
     title, texts = open_page(chromium, directory, "leader-loss", 0)
-    check("the title has the result", title == "leader-loss: held", title)
+    check("the title has the result", title == "leader-loss: passed", title)
     check("the verdict is first", texts["verdict"].startswith("✓ Held"), texts["verdict"])
     for words in ("crash leader", "no leader for", "candidate", "all faults healed", "orders"):
         check("the picture shows '%s'" % words, words in texts["picture"], texts["picture"])
@@ -98,7 +98,7 @@ with tempfile.TemporaryDirectory() as directory:
     with open(path, "w") as file:
         file.write(BROKEN)
     title, texts = open_page(chromium, directory, path, 2)
-    check("the title is ours", title.endswith("broken.hcl: broken"), title)
+    check("the title is ours", title.endswith("broken.hcl: failed"), title)
     verdict = texts["verdict"]
     check(
         "the verdict says when and what",

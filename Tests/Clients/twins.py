@@ -11,7 +11,7 @@ import sys
 import tempfile
 
 BINARY, TRAEFIK = os.path.abspath(sys.argv[1]), os.path.abspath(sys.argv[2])
-SITUATIONS = "peace,no-leader,frozen,slow,dns-silence,dns-unknown"
+TEST_CASES = "baseline,no-leader,frozen,slow,dns-silence,dns-unknown"
 HAPROXY = """
 resolvers consul
   nameserver dns "$CONSUL_DNS_ADDR"
@@ -31,18 +31,18 @@ backend web
 
 def hold(name, folder, *arguments):
     report = os.path.join(folder, name + ".json")
-    command = [BINARY, "exam", "-only", SITUATIONS, "-report", report, *arguments]
+    command = [BINARY, "exam", "-only", TEST_CASES, "-report", report, *arguments]
     return report, subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
 
 def findings(report):
-    """Returns for each situation and rule the verdict and the measured number."""
+    """Returns the verdict and the measured value for each test case and rule."""
     with open(report) as file:
-        situations = json.load(file)["situations"]
+        test_cases = json.load(file)["test_cases"]
     return {
         (one["name"], finding["rule"]): (finding["verdict"], finding["value"])
-        for one in situations
-        for finding in one["findings"]
+        for one in test_cases
+        for finding in one["rule_results"]
         # The real clients are not asked for theirs.
         if finding["rule"] != "forgets its state"
     }
@@ -57,7 +57,7 @@ def compare(name, real, twin):
             verdict,
             twin[key],
         )
-        if key[1] in ("asks too often", "no back-off"):
+        if key[1] in ("sends too many requests", "no back-off"):
             # HAProxy asks more the more instances there are.
             assert 0.4 < value / twin[key][1] < 2.5, "%s: %s is %s, and %s for its twin" % (
                 name,

@@ -15,7 +15,7 @@ enum ScenarioSpeed {
             Scenarios.Load("orders", .writers(10, keys: "orders/", rate: .perMinute(30)))
             Scenarios.Load("audit", .readers(20, keys: "orders/", rate: .perMinute(35)))
             Scenarios.Load("shop", .watchers(16, service: "web"))
-            Scenarios.Load("jobs", .lockers(4, lock: "jobs/lock", holds: .seconds(30)))
+            Scenarios.Load("jobs", .lockers(4, lock: "jobs/lock", holdTime: .seconds(30)))
             Step(at: .seconds(60), .fault(.crash(.leader)), for: .seconds(30))
             Step(at: .seconds(300), .fault(.crash(.leader)), for: .seconds(30))
             Expect("leader elected", within: .seconds(10))

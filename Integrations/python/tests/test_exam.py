@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""An exam of a program that asks for the same key all the time."""
+"""An exam of a program that polls one key in a tight loop."""
 
 import sys
 
@@ -20,15 +20,15 @@ while True:
 """
 
 
-def test_an_exam_finds_a_program_that_asks_too_often(tmp_path):
+def test_an_exam_finds_a_program_that_sends_too_many_requests(tmp_path):
     short = tmp_path / "short.hcl"
-    short.write_text('about = "Nothing goes wrong."\nservers = 1\nlasts = "1s"\n')
+    short.write_text('summary = "No faults."\nservers = 1\nduration = "1s"\n')
     report = fake_consul.exam([sys.executable, "-c", PROGRAM], only=[str(short)])
-    assert report.flaws == ["asks too often"], str(report)
+    assert report.findings == ["sends too many requests"], str(report)
     assert report.verdicts == {"short": "bad"}
     assert not report.passed
 
 
-def test_an_exam_without_a_program_is_refused():
+def test_an_exam_without_a_program_is_rejected():
     with pytest.raises(fake_consul.FakeConsulError, match="No program"):
         fake_consul.exam([])

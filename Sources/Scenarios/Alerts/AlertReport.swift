@@ -81,7 +81,7 @@ package struct AlertReport: Sendable {
     }
 
     /// The problem of an alert that fires although nothing is wrong.
-    static let earlyAlert = "fires before the fault, when nothing is wrong"
+    static let earlyAlert = "fires before the fault, in a healthy cluster"
 
     /// Describes the scenario in which an alert came closest to firing.
     private static func closest(
@@ -95,7 +95,7 @@ package struct AlertReport: Sendable {
         }
 
         if case .call(let name, _) = rule.query.kind, name.hasPrefix("absent") {
-            return "the series in \(name)(...) were there in all scenarios"
+            return "the series in \(name)(...) were present in all scenarios"
         }
 
         guard let comparison = rule.comparison else { return nil }
@@ -242,7 +242,7 @@ extension AlertReport: CustomStringConvertible {
 
         if !test.others.isEmpty {
             rows.append([
-                "Not tested, because they watch something else: " + test.others.joined(separator: ", ")
+                "Skipped (no Consul metrics): " + test.others.joined(separator: ", ")
             ])
         }
 
@@ -251,9 +251,7 @@ extension AlertReport: CustomStringConvertible {
             .map { row in
                 guard row.count > 1 else { return row[0] }
                 let widths = [width, 13, 13, 0]
-                let cells = zip(row, widths).map {
-                    $0 + String(repeating: " ", count: max(0, $1 - $0.count))
-                }
+                let cells = zip(row, widths).map { pad($0, to: $1) }
                 return String(cells.joined(separator: " ").reversed().drop { $0 == " " }.reversed())
             }
             .joined(separator: "\n")
@@ -270,10 +268,10 @@ extension AlertReport: CustomStringConvertible {
             notes.append("also fires before the fault")
         }
         if let seed = summary.silentSeeds.first {
-            notes.append("silent in \(summary.silentSeeds.count) of \(summary.runs) runs, such as seed \(seed)")
+            notes.append("silent in \(summary.silentSeeds.count) of \(summary.runs) runs, e.g. with seed \(seed)")
         }
 
-        let clears = summary.clearsAfter.map(text) ?? "still fires"
+        let clears = summary.clearsAfter.map(text) ?? "still firing"
         return ["  " + summary.scenario, text(after), clears, notes.joined(separator: ", ")]
     }
 
@@ -385,7 +383,7 @@ extension AlertReport {
 
             members.append(("curves", .array(curves)))
             if history.isTruncated {
-                members.append(("note", "some values are left out"))
+                members.append(("note", "some values are omitted"))
             }
         }
 

@@ -53,7 +53,7 @@ package struct AlertTest: Sendable {
         others = names.isEmpty ? file.alerts.filter { !isSelected($0) }.map(\.name) : []
 
         if alerts.isEmpty {
-            throw SettingError("\(file.name) has no alert with a metric of Consul")
+            throw SettingError("\(file.name) has no alert that uses a Consul metric")
         }
     }
 
@@ -68,7 +68,7 @@ package struct AlertTest: Sendable {
         let running = try scenario.start(on: testbed) { ended = ($0, testbed.now - start) }
         _ = testbed.advance(within: Scenario.durationRange.upperBound * 2) { ended != nil }
         guard let ended, ended.run.outcome != .aborted else {
-            throw SettingError("\(scenario.source.name): \(ended?.run.failures.first ?? "the story does not end")")
+            throw SettingError("\(scenario.source.name): \(ended?.run.failures.first ?? "the scenario did not finish")")
         }
 
         withExtendedLifetime(running) {}

@@ -373,7 +373,7 @@ private struct Parser {
                 }
 
                 next += 1
-                guard case .text(let value) = token.kind else { throw unexpected("a text in quotes") }
+                guard case .text(let value) = token.kind else { throw unexpected("a quoted string") }
 
                 next += 1
                 if label.spelling == "__name__", sign == "=" {

@@ -124,7 +124,7 @@ extension PromQLToken {
 
     private static func quoted(in text: [UInt8], at start: Int) throws(PromQLError) -> PromQLToken {
         guard let literal = GoQuote.literal(startOf: text[start...]) else {
-            throw PromQLError(reason: "the quote that begins here does not end", offset: start)
+            throw PromQLError(reason: "unterminated string", offset: start)
         }
 
         let spelling = String(decoding: literal, as: UTF8.self)

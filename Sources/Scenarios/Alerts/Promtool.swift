@@ -28,7 +28,7 @@ struct Promtool {
         } catch {
             throw SettingError(
                 """
-                This command needs promtool, which judges the alerts, but there is none: \(error.message)
+                This command needs promtool to evaluate the alerts, but could not run it: \(error.message)
                 It comes with Prometheus: `apt-get install prometheus`, `brew install prometheus`, or
                 https://prometheus.io/download/
                 """
@@ -76,7 +76,7 @@ struct Promtool {
 
         let samples = try read(result.output)
         if samples.isEmpty, result.status != 0 {
-            throw SettingError("promtool refuses the rules:\n\(result.output)")
+            throw SettingError("promtool rejected the rules:\n\(result.output)")
         }
 
         return samples
@@ -125,7 +125,7 @@ struct Promtool {
                 }
 
                 guard scanner.isAtEnd || scanner.rest == "nil" else {
-                    throw SettingError("cannot understand promtool: \(scanner.rest.prefix(200))")
+                    throw SettingError("cannot parse promtool's output: \(scanner.rest.prefix(200))")
                 }
 
                 check = nil

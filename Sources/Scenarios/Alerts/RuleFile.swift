@@ -59,7 +59,7 @@ package struct RuleFile: Sendable {
 
     private static func rules(of source: RuleSource) throws(SettingError) -> [Rule] {
         guard case .object = source.content else {
-            throw SettingError("a rule file begins with groups:", field: source.path)
+            throw SettingError("a rule file must start with groups:", field: source.path)
         }
 
         let prefix = source.path.isEmpty ? "" : source.path + "."
@@ -166,7 +166,7 @@ extension RuleFile.Rule {
                 decoding: definition.expression.utf8.prefix(error.offset).suffix(24),
                 as: UTF8.self
             )
-            let location = error.offset == 0 ? "at its start" : "after \(GoQuote.quote(before))"
+            let location = error.offset == 0 ? "at the start" : "after \(GoQuote.quote(before))"
             throw SettingError("\(error.reason), \(location)", field: path)
         }
 
@@ -257,7 +257,7 @@ private struct RuleDefinition: CodecRepresentable {
 
                 if !record.isEmpty, forDuration + keepFiringFor > .zero {
                     throw SettingError(
-                        "only alerts can wait",
+                        "only allowed in alerting rules",
                         field: forDuration > .zero ? "for" : "keep_firing_for"
                     )
                 }
@@ -282,22 +282,22 @@ extension Field<JSONValue> {
     }
 
     fileprivate static func texts(_ name: String) -> Self {
-        let value = Field<JSONValue>.value(name, else: .null, "Names and texts.")
+        let value = Field<JSONValue>.value(name, else: .null, "A map of strings.")
         return value.converted { json in
             if case .null = json {
                 return json
             }
 
             guard case .object(let members) = json else {
-                throw SettingError("must be names with texts", field: name)
+                throw SettingError("must be a map of strings", field: name)
             }
 
             for (label, text) in members {
                 if case .object = text {
-                    throw SettingError("must be a text", field: "\(name).\(label)")
+                    throw SettingError("must be a string", field: "\(name).\(label)")
                 }
                 if case .array = text {
-                    throw SettingError("must be a text", field: "\(name).\(label)")
+                    throw SettingError("must be a string", field: "\(name).\(label)")
                 }
             }
 
@@ -315,7 +315,7 @@ extension Field<String> {
 
 extension Field<Duration> {
     fileprivate static func time(_ name: String) -> Self {
-        Field<JSONValue>.value(name, else: .null, "A duration of Prometheus.").converted { json in
+        Field<JSONValue>.value(name, else: .null, "A Prometheus duration.").converted { json in
             if case .null = json {
                 return .zero
             }

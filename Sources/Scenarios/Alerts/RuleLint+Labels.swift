@@ -186,7 +186,7 @@ indirect enum SeriesLabels: Sendable {
                 return finding
             }
             let isAbsent = function.hasPrefix("absent")
-            let advice = isAbsent ? "; it has those with a value in its selector" : "; add by (\(label))"
+            let advice = isAbsent ? "; it only has the labels that its selector matches with =" : "; add by (\(label))"
             return "the result of \(function) has no label \(label)\(advice)"
         case .without(let removed, let function, let before):
             if removed.contains(label) {
@@ -220,7 +220,7 @@ indirect enum SeriesLabels: Sendable {
             return "use \(known[0])"
         }
         if known.isEmpty {
-            return "it has only those of its target, such as instance"
+            return "it only has target labels, such as instance"
         }
 
         return "it has " + known.dropLast().joined(separator: ", ") + " and " + known[known.count - 1]
@@ -399,7 +399,7 @@ package struct MetricCatalog: Sendable {
             return nil
         }
 
-        let source = agent[found] == nil ? " of consul_exporter" : ""
+        let source = agent[found] == nil ? " from consul_exporter" : ""
         return found + (status(in: words, of: found).map { "{status=\"\($0)\"}" } ?? "") + source
     }
 

@@ -11,7 +11,7 @@ package struct RuleLint {
             /// A part of the expression has no effect.
             case mayNotWork = "may not work"
             /// The alert fires, but one of its templates uses a label that is always empty.
-            case emptyLabel = "has a gap in its text"
+            case emptyLabel = "has an empty label in a template"
         }
 
         package let rule: String
@@ -85,7 +85,7 @@ package struct RuleLint {
             switch outcome(of: rule.query, &findings) {
             case .nothing(let reason): warning(.neverFires, reason)
             case .constant(_, let reason): rule.isAlert ? warning(.alwaysFires, reason) : nil
-            case .number where rule.isAlert: warning(.alwaysFires, "it compares no metric")
+            case .number where rule.isAlert: warning(.alwaysFires, "the expression uses no metric")
             case .number, .unknown: findings.first.map { warning(.mayNotWork, $0) }
             }
 
@@ -191,7 +191,7 @@ package struct RuleLint {
 
     private static func call(_ name: String, _ arguments: [Outcome]) -> Outcome {
         if name == "vector", let value = arguments.first?.value {
-            return .constant(value, "its value is always the same")
+            return .constant(value, "its value is constant")
         }
 
         let series = arguments.first {
@@ -269,7 +269,7 @@ package struct RuleLint {
         let isOfConsul = name.hasPrefix("consul_")
         if let job = selector.job, isOfConsul || name == "up", scraping.lacks(job) {
             let names = scraping.jobs.map { GoQuote.quote($0.name) }.joined(separator: " or ")
-            return .nothing("Prometheus has no job \(GoQuote.quote(job)); Consul's is \(names)")
+            return .nothing("Prometheus has no job \(GoQuote.quote(job)); Consul's job is \(names)")
         }
 
         guard isOfConsul else { return .unknown }
@@ -291,7 +291,7 @@ package struct RuleLint {
                 return .unknown
             }
 
-            let reason = "without telemetry.disable_hostname: agents put their host name into the names of gauges"
+            let reason = "without telemetry.disable_hostname: agents add their hostname to gauge names"
             return metric.firstReported != .use
                 ? .constant(0, "\(name) is always 0 \(reason)")
                 : .nothing("\(name) does not exist \(reason)")
@@ -316,7 +316,7 @@ package struct RuleLint {
 
         let nearest = catalog.nearest(to: name).map { "; use \($0)" } ?? ""
         let place =
-            catalog.isOfOtherRelease(name) ? "does not exist in Consul \(catalog.release)" : "exists nowhere"
+            catalog.isOfOtherRelease(name) ? "does not exist in Consul \(catalog.release)" : "does not exist"
         return .nothing("\(name) \(place)\(nearest)")
     }
 
@@ -364,7 +364,7 @@ package struct RuleLint {
         }
 
         return counter(in: metric).map {
-            "\($0) counts since the agent's start, so no fixed number fits; compare increase(\($0)[5m])"
+            "\($0) is a counter, so a fixed threshold does not work; compare increase(\($0)[5m])"
         }
     }
 
@@ -451,7 +451,7 @@ extension RuleLint {
                 return nil
             }
 
-            return "besides its values, \(name) has a series without the label \(label) that is always 0; "
+            return "\(name) has an extra series without the label \(label) that is always 0; "
                 + "use \(name){\(label)!=\"\"}"
         case .call(let function, let arguments) where Self.keepsEmptySeries.contains(function):
             return arguments.lazy.compactMap(emptySeries).first
@@ -482,7 +482,7 @@ extension RuleLint {
                 + "compare max(\(name)) of that datacenter"
         }
 
-        return "\(name) is 0 on agents that have never led; compare max(\(name))"
+        return "\(name) is 0 on agents that have never been leader; compare max(\(name))"
     }
 
     func recordedLabels(_ name: String) -> SeriesLabels? {
@@ -504,7 +504,7 @@ extension RuleLint {
             return nil
         }
 
-        return "no rule here records \(name); did you mean \(suggestion)?"
+        return "no rule in these files records \(name); did you mean \(suggestion)?"
     }
 }
 

@@ -33,7 +33,7 @@ struct RuleSource {
 
         guard sources.isEmpty else { return sources }
 
-        let reason = hasResources ? "no PrometheusRule or ConfigMap has rules" : "a rule file begins with groups:"
+        let reason = hasResources ? "no PrometheusRule or ConfigMap has rules" : "a rule file must start with groups:"
         throw SettingError("\(name):1:1: \(reason)")
     }
 

@@ -88,7 +88,7 @@ extension Scraping: CustomStringConvertible {
             return "\(what) as job=\(GoQuote.quote(job.name))"
         }
 
-        let without = unused.isEmpty ? "" : "\nWithout effect here: " + unused.joined(separator: ", ")
+        let without = unused.isEmpty ? "" : "\nIgnored: " + unused.joined(separator: ", ")
         return "Scraped every \(AlertReport.text(interval)): " + jobs.joined(separator: ", ") + without
     }
 }
@@ -133,7 +133,7 @@ extension Scraping {
 
             jobs.append(job)
             targetLabels.add(job.targets.flatMap(\.labels).map(\.name), configuration)
-            unused += Self.relabelling.filter { configuration[$0] != nil }.map { "\($0) of the job \(job.name)" }
+            unused += Self.relabelling.filter { configuration[$0] != nil }.map { "\($0) of job \(job.name)" }
         }
 
         if jobs.isEmpty {
@@ -177,7 +177,7 @@ extension Scraping {
             let labels = (group["labels"]?.members ?? []).map { (name: $0.name, value: $0.value.text) }
             for (name, _) in labels where !name.utf8.allSatisfy({ $0.isLabelCharacter }) || name.isEmpty {
                 throw SettingError(
-                    "not a name for a label",
+                    "invalid label name",
                     field: "\(location).static_configs[\(number)].labels.\(name)"
                 )
             }

@@ -1,9 +1,9 @@
-about    = "Envoy with a cluster of the type STRICT_DNS"
+summary  = "Envoy with a STRICT_DNS cluster"
 version  = "1.40.0"
 measured = "2026-12-21"
 
 task {
-  asks       = ["DNS A {service}.service.consul"]
-  every      = "5s"
-  forgets_at = ["NXDOMAIN"]
+  requests         = ["DNS A {service}.service.consul"]
+  every            = "5s"
+  discard_statuses = ["NXDOMAIN"]
 }

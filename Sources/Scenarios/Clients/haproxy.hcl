@@ -1,13 +1,13 @@
-about    = "HAProxy with server-template and default timers"
+summary  = "HAProxy with server-template and default timers"
 version  = "2.6.12"
 measured = "2026-12-21"
 
 task {
   # It also looks up the address of each instance. Here, there are three.
-  asks          = [
+  requests      = [
     "DNS SRV _{service}._tcp.service.consul", "DNS A 7f400001.addr.dc1.consul", "DNS A 7f400002.addr.dc1.consul",
     "DNS A 7f400003.addr.dc1.consul",
   ]
   every         = "1s"
-  forgets_after = "31s"
+  discard_after = "31s"
 }

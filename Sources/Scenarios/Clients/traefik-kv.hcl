@@ -1,12 +1,12 @@
-about    = "Traefik's provider for Consul's KV store"
+summary  = "Traefik's Consul KV provider"
 version  = "3.7.15"
 measured = "2026-12-21"
 
 task {
-  asks               = ["GET /v1/kv/traefik?recurse="]
-  blocks             = "15s"
-  starts_again_after = "30s"
-  pauses = [
+  requests            = ["GET /v1/kv/traefik?recurse="]
+  blocks              = "15s"
+  backoff_reset_after = "30s"
+  backoff             = [
     "250ms to 750ms", "375ms to 1.13s", "563ms to 1.69s", "844ms to 2.53s", "1.27s to 3.8s", "1.9s to 5.7s",
     "2.85s to 8.54s", "4.27s to 12.8s", "6.41s to 19.2s",
   ]

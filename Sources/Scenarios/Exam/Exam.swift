@@ -46,7 +46,7 @@ public struct Exam: Sendable {
 
     /// Creates an exam for a command, which finds Consul through `CONSUL_HTTP_ADDR` and `CONSUL_DNS_ADDR`.
     ///
-    /// The environment variable `EXAM_PORT` contains the first of ten consecutive free ports. `EXAM_SITUATION` is the
+    /// The environment variable `EXAM_PORT` contains the first of ten consecutive free ports. `EXAM_CASE` is the
     /// name of the test case.
     public init(command: [String]) {
         name = command.map(ScenarioRun.quoted).joined(separator: " ")
@@ -157,7 +157,7 @@ public struct Exam: Sendable {
         private static let setupTimeout = Duration.seconds(60)
         private static let stateTimeout = Duration.seconds(5)
 
-        private var variables: [String] { ["EXAM_PORT=\(port)", "EXAM_SITUATION=\(testCase)"] }
+        private var variables: [String] { ["EXAM_PORT=\(port)", "EXAM_CASE=\(testCase)"] }
 
         /// Runs the setup command. The closure receives an error message if it fails.
         func prepare(_ done: @escaping (String?) -> Void) {
@@ -168,7 +168,7 @@ public struct Exam: Sendable {
             var done: ((String?) -> Void)? = done
             let command = ["/bin/sh", "-c", exam.setupCommand]
             launcher.start(command, with: variables, limit: Self.setupTimeout) { status, output in
-                done.take()?(status == 0 ? nil : "the set-up failed with status \(status): \(output)")
+                done.take()?(status == 0 ? nil : "the setup command exited with status \(status): \(output)")
             }
 
             func watch() {
@@ -220,7 +220,7 @@ public struct Exam: Sendable {
                 subject.queryState = { completion in
                     let command = ["/bin/sh", "-c", exam.stateCommand]
                     launcher.start(command, with: variables, limit: Self.stateTimeout) { status, output in
-                        completion(status == 0 ? output : "the state's command ended with status \(status)")
+                        completion(status == 0 ? output : "the state command exited with status \(status)")
                     }
                 }
             }
@@ -255,7 +255,7 @@ extension ExamReport {
             let subject = ExamCaseRun.Subject(simulated: (load, services))
             ExamCaseRun(testCase, on: testbed, rules, subject) { result = $0 }.begin()
             _ = testbed.advance(within: .seconds(3_600)) { result != nil }
-            guard let result else { throw SettingError("\(testCase.title) does not end") }
+            guard let result else { throw SettingError("\(testCase.title) did not finish") }
             results.append(result)
         }
 
@@ -284,7 +284,7 @@ public struct ExamRule: Sendable {
     struct Measurement {
         /// Infinite if the program never did what it should.
         let value: Double
-        /// A human-readable result: `retries after 1, 2, 4 s`.
+        /// A human-readable result: `retries after 1s, 2s, 4s`.
         let message: String
     }
 
@@ -309,8 +309,8 @@ public struct ExamRule: Sendable {
 
             return ExamRule(
                 name: rule.text("name"),
-                metric: rule.text("measures"),
-                impact: rule.text("why"),
+                metric: rule.text("metric"),
+                impact: rule.text("impact"),
                 advice: rule.text("advice"),
                 weakThreshold: weakThreshold,
                 badThreshold: badThreshold,
@@ -330,8 +330,8 @@ public struct ExamRule: Sendable {
         "forgets its state": \.stateLossTime,
         "stops at one failure": \.updateDelay,
         "trusts dead instances": \.lossDelay,
-        "is refused in peace": \.baselineErrorRate,
-        "asks too often": \.baselineRequestRate,
+        "sends failing requests": \.baselineErrorRate,
+        "sends too many requests": \.baselineRequestRate,
         "calls dead instances": \.unhealthyCallTime,
         "calls one instance only": \.busiestInstanceShare,
         "forgets instances that return": \.instanceRecoveryDelay,
@@ -356,11 +356,11 @@ extension ExamRule {
         static let codecs: [Codec<Self>] = [
             Codec(
                 "rule",
-                "Changes a rule",
+                "Overrides a rule",
                 .text("name", "The rule's name."),
-                limit("weak", "Above this number a program is weak."),
-                limit("bad", "Above this number it is bad."),
-                .flag("off", "True if the rule does not count."),
+                limit("weak", "The value above which the verdict is weak."),
+                limit("bad", "The value above which the verdict is bad."),
+                .flag("off", "Disables the rule."),
                 make: { Override(name: $0, weakThreshold: $1, badThreshold: $2, isDisabled: $3) }
             )
         ]
@@ -372,8 +372,8 @@ extension ExamRule {
         static let codecs: [Codec<Self>] = [
             Codec(
                 "rules",
-                "Changes of rules",
-                Field.list("rule", upTo: 100, "The changed rules."),
+                "Rule overrides",
+                Field.list("rule", upTo: 100, "The overridden rules."),
                 make: { File(overrides: $0) }
             )
         ]
@@ -395,7 +395,7 @@ extension ExamRule {
             for (number, change) in try File(document.value, at: "").overrides.enumerated() {
                 guard let index = all.firstIndex(where: { $0.name == change.name }) else {
                     let suggestion = SpellingSuggestion.hint(for: change.name, among: all.map(\.name)) ?? ""
-                    throw SettingError("no such rule\(suggestion)", field: "rule[\(number)].name")
+                    throw SettingError("unknown rule\(suggestion)", field: "rule[\(number)].name")
                 }
 
                 // If only one threshold is overridden, adjust the other so that they stay in order.

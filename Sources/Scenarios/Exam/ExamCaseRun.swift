@@ -14,7 +14,7 @@ final class ExamCaseRun {
         var start: (_ ended: @escaping (Int32, String) -> Void) -> Void = { _ in }
         var end: (_ done: @escaping () -> Void) -> Void = { $0() }
         /// Queries the program's state; nil if the exam has no state command.
-        var queryState: ((_ answer: @escaping (String) -> Void) -> Void)?
+        var queryState: ((_ completion: @escaping (String) -> Void) -> Void)?
         /// How long the program runs before the first fault.
         var baselineDuration = Duration.seconds(15)
         /// Returns true once the exam has been cancelled.
@@ -100,7 +100,7 @@ final class ExamCaseRun {
 
     private func explain(_ status: Int32, _ output: String) -> String {
         let lastLine = output.split(separator: "\n").last { $0.contains { !$0.isWhitespace } } ?? ""
-        return "the program ended with status \(status) before anything happened"
+        return "the program exited with status \(status) before the first fault"
             + (lastLine.isEmpty ? "" : ": \(lastLine)")
     }
 
@@ -124,7 +124,7 @@ final class ExamCaseRun {
                 observed.start = first.at
             } else if testbed.now - startedAt > max(Self.startupTimeout, subject.baselineDuration) {
                 let seconds = max(Self.startupTimeout, subject.baselineDuration).milliseconds / 1000
-                return fail("the program has sent no request within \(seconds) seconds")
+                return fail("the program sent no request within \(seconds)s")
             }
         } else if phase == .baseline, subject.simulated == nil, isBaselineComplete {
             skipIfNotApplicable()
@@ -413,7 +413,7 @@ extension JournalEntry {
 extension Scenario {
     /// The name in reports: the file name without directory and extension.
     var title: String {
-        String((source.name.split(separator: "/").last ?? "situation").split(separator: ".").first ?? "situation")
+        String((source.name.split(separator: "/").last ?? "unnamed").split(separator: ".").first ?? "unnamed")
     }
 
     /// Returns the test case with service names substituted for `{service}` and `{other}`.

@@ -20,7 +20,7 @@ public struct ExamReport: Sendable {
         public let verdict: Verdict
         /// The measured value; infinite if the program never did what it should.
         public let value: Double
-        /// The program's behaviour, such as `tries again after 1, 2, 4 s`.
+        /// The program's behaviour, such as `retries after 1s, 2s, 4s`.
         public let message: String
     }
 
@@ -51,7 +51,7 @@ public struct ExamReport: Sendable {
             }
             // Listing good results next to a bad one would be confusing.
             let message = ruleResults.filter { $0.verdict == verdict }.map(\.message).filter { !$0.isEmpty }
-            return message.isEmpty ? "goes on as before" : message.joined(separator: "; ")
+            return message.isEmpty ? "unaffected" : message.joined(separator: "; ")
         }
     }
 
@@ -94,9 +94,9 @@ public struct ExamReport: Sendable {
     private var timing: String? { raftMultipliers.isEmpty ? nil : ScenarioRun.timing(raftMultipliers) }
 
     private static func testCases(of baseline: String) throws(SettingError) -> [JSONValue] {
-        let found = JSONValue.reading(Array(baseline.utf8))?["situations"]?.elements ?? []
+        let found = JSONValue.reading(Array(baseline.utf8))?["test_cases"]?.elements ?? []
         if found.isEmpty {
-            throw SettingError("this is no report of an exam in JSON")
+            throw SettingError("not an exam report in JSON")
         }
         return found
     }
@@ -133,13 +133,12 @@ extension ExamReport: CustomStringConvertible {
         let evaluated = testCases.filter(\.wasEvaluated)
         let width = testCases.map(\.name.count).max() ?? 0
         var lines = evaluated.map { testCase in
-            let name = testCase.name + String(repeating: " ", count: width - testCase.name.count)
-            return "\(name)  \(testCase.verdict.rawValue)  \(testCase.message)"
+            "\(pad(testCase.name, to: width))  \(pad(testCase.verdict.rawValue, to: 4))  \(testCase.message)"
         }
 
         for (title, reason) in [
-            ("Left out, as", \ExamCase.skipReason),
-            ("Not examined, as", \ExamCase.failure),
+            ("Skipped", \ExamCase.skipReason),
+            ("Could not run", \ExamCase.failure),
         ] {
             let groups = Dictionary(
                 grouping: testCases.filter { $0[keyPath: reason] != nil },
@@ -147,7 +146,7 @@ extension ExamReport: CustomStringConvertible {
             )
 
             for (reason, group) in groups.sorted(by: { $0.key < $1.key }) {
-                lines.append("\(title) \(reason): \(group.map(\.name).joined(separator: ", "))")
+                lines.append("\(title) \(group.map(\.name).joined(separator: ", ")): \(reason)")
             }
         }
 
@@ -164,9 +163,14 @@ extension ExamReport: CustomStringConvertible {
             ]
         }
 
-        let counts = [Verdict.good, .weak, .bad].map { verdict in
+        var counts = [Verdict.good, .weak, .bad].map { verdict in
             "\(evaluated.count { $0.verdict == verdict }) \(verdict.rawValue)"
         }
+        let skippedCount = testCases.count { $0.skipReason != nil }
+        if skippedCount > 0 {
+            counts.append("\(skippedCount) skipped")
+        }
+
         return (lines + ["", counts.joined(separator: ", ")]).joined(separator: "\n")
     }
 
@@ -198,16 +202,16 @@ extension ExamReport: CustomStringConvertible {
                     "verdict": .string(ruleResult.verdict.rawValue),
                     "value": ruleResult.value < .infinity
                         ? .number("\((ruleResult.value * 100).rounded() / 100)") : .null,
-                    "words": .string(ruleResult.message),
+                    "message": .string(ruleResult.message),
                 ]
             }
 
             return [
                 "name": .string(testCase.name),
-                "about": .string(testCase.summary),
+                "summary": .string(testCase.summary),
                 "verdict": testCase.wasEvaluated ? .string(testCase.verdict.rawValue) : .null,
-                "words": .string(testCase.message),
-                "findings": .array(ruleResults),
+                "message": .string(testCase.message),
+                "rule_results": .array(ruleResults),
                 "run": testCase.diagram,
             ]
         }
@@ -216,9 +220,9 @@ extension ExamReport: CustomStringConvertible {
             [
                 "rule": .string(finding.rule.name),
                 "verdict": .string(finding.verdict.rawValue),
-                "why": .string(finding.rule.impact),
+                "impact": .string(finding.rule.impact),
                 "advice": .string(finding.rule.advice),
-                "situations": .array(finding.testCases.map { .string($0) }),
+                "test_cases": .array(finding.testCases.map { .string($0) }),
             ]
         }
 
@@ -226,8 +230,8 @@ extension ExamReport: CustomStringConvertible {
             "program": .string(program),
             "seconds": .seconds(duration),
             "timing": timing.map(JSONValue.string) ?? .null,
-            "flaws": .array(findings),
-            "situations": .array(testCases),
+            "findings": .array(findings),
+            "test_cases": .array(testCases),
         ]
     }
 }

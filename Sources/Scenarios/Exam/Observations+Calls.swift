@@ -31,10 +31,6 @@ extension Observations {
         }
     }
 
-    private func count(_ number: Int, _ what: String) -> String {
-        "\(number) \(what)\(number == 1 ? "" : "s")"
-    }
-
     /// The time for which the program keeps calling an instance that Consul reports as unhealthy.
     ///
     /// Less than a tenth of the usual call rate is ignored, because a proxy may probe whether the instance is back.
@@ -56,8 +52,8 @@ extension Observations {
         }
 
         let message =
-            "calls \(worst.instance) for another \(time(worst.seconds)) after Consul has called it unhealthy "
-            + "(\(count(worst.calls, "call")))"
+            "keeps calling \(worst.instance) for \(time(worst.seconds)) after Consul marked it unhealthy "
+            + "(\(pluralize(worst.calls, "call")))"
         return Measurement(value: worst.seconds, message: message)
     }
 
@@ -65,7 +61,7 @@ extension Observations {
     var busiestInstanceShare: Measurement? {
         guard faultWindow == nil else { return nil }
 
-        var worst: (share: Double, words: String)?
+        var worst: (share: Double, message: String)?
         let services = Dictionary(grouping: newConnections, by: \.service).sorted { $0.key < $1.key }
         for (service, newConnections) in services where newConnections.count >= Self.minSampleSize {
             let healthy = health.last?.instances.count { JournalEntry.service(of: $0) == service } ?? 0
@@ -80,7 +76,7 @@ extension Observations {
             worst = (share, "calls \(counts.count) of \(healthy) instances of \(service)")
         }
 
-        return worst.map { Measurement(value: $0.share, message: $0.words) }
+        return worst.map { Measurement(value: $0.share, message: $0.message) }
     }
 
     /// The minimum sample size. Random selection practically never misses one of three instances this many times.
@@ -112,8 +108,8 @@ extension Observations {
 
             let message =
                 first == nil
-                ? "has not called \(instance) again, though it has been healthy for \(time(seconds))"
-                : "calls \(instance) again \(time(seconds)) after its return"
+                ? "has not called \(instance) in the \(time(seconds)) since it recovered"
+                : "calls \(instance) again \(time(seconds)) after it recovered"
 
             worst = Measurement(value: seconds, message: message)
         }
@@ -122,7 +118,7 @@ extension Observations {
     }
 
     /// The longest time for which the program waited for an instance to respond.
-    var longestCallWait: Measurement? { longestRequestWait(in: calls, "a call") }
+    var longestCallWait: Measurement? { longestRequestWait(in: calls, "call") }
 
     /// The percentage of failed calls that the program does not immediately retry on another instance.
     ///
@@ -156,8 +152,8 @@ extension Observations {
 
         let missing = Int((100 - Double(succeeded) * 100 / expected).rounded())
         let message =
-            "goes on as usual after \(unretried) of \(count(failed.count, "failed call")), "
-            + "and gets \(missing)% fewer answers"
+            "does not retry \(unretried) of \(pluralize(failed.count, "failed call")), "
+            + "so \(missing)% fewer calls succeed"
         return Measurement(value: Double(unretried * 100) / Double(failed.count), message: message)
     }
 
@@ -182,7 +178,7 @@ extension Observations {
         let seconds = longest([before[before.count - 1]] + succeeded.dropFirst(before.count) + [end]) - longest(before)
         return Measurement(
             value: max(0, seconds),
-            message: seconds > 1 ? "gets no answer for \(time(seconds))" : ""
+            message: seconds > 1 ? "no successful call for \(time(seconds))" : ""
         )
     }
 }

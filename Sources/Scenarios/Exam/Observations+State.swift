@@ -9,8 +9,8 @@ extension Observations {
         let seconds = elapsed(from: faultWindow?.lowerBound ?? start, to: termination.at)
         let how =
             termination.status == 0
-            ? "by itself" : termination.status < 0 ? "by a signal" : "with status \(termination.status)"
-        return Measurement(value: 1, message: "ended \(how) after \(time(seconds))")
+            ? "exited" : termination.status < 0 ? "killed by a signal" : "exited with status \(termination.status)"
+        return Measurement(value: 1, message: "\(how) after \(time(seconds))")
     }
 
     /// The first lock that the program lost without releasing it, and the time of the loss.
@@ -52,21 +52,21 @@ extension Observations {
         let work = Set(before.filter { $0.isWork && $0.path != path }.map { PathShape.of($0.path) })
         let last = own.last { $0.isWork && work.contains(PathShape.of($0.path)) }?.at
         let seconds = last.map { elapsed(from: lost, to: $0) } ?? 0
-        let regained = back.map { "has its lock again after \(time(elapsed(from: lost, to: $0)))" }
+        let regained = back.map { "reacquires its lock after \(time(elapsed(from: lost, to: $0)))" }
 
         if !hasNoticed {
             let watched = elapsed(from: lost, to: end)
             // Too short to decide: the next session renewal may still come.
             guard watched > 20 else { return nil }
-            let message = seconds > 15 ? "works on without its lock" : "does not notice that its lock is gone"
-            return Measurement(value: .infinity, message: "\(message), for \(time(watched))")
+            let message = seconds > 15 ? "keeps working without its lock" : "does not notice the loss of its lock"
+            return Measurement(value: .infinity, message: "\(message) for \(time(watched))")
         }
 
         if seconds > 15 {
-            return Measurement(value: seconds, message: "works on for \(time(seconds)) without its lock")
+            return Measurement(value: seconds, message: "keeps working without its lock for \(time(seconds))")
         }
 
-        return Measurement(value: seconds, message: regained ?? "tries to take its lock again")
+        return Measurement(value: seconds, message: regained ?? "tries to reacquire its lock")
     }
 
     /// The time until the program re-registers a service that its agent has lost.
@@ -92,7 +92,7 @@ extension Observations {
             let seconds = elapsed(from: lost, to: back)
             return Measurement(
                 value: seconds,
-                message: "registers its service again after \(time(seconds))"
+                message: "re-registers its service after \(time(seconds))"
             )
         }
 
@@ -103,7 +103,7 @@ extension Observations {
         // Without heartbeats the program cannot notice the loss. That is common, so the verdict is `weak` at worst.
         let value = gotNotFound ? .infinity : elapsed(from: lost, to: end)
         let message =
-            gotNotFound ? "is told with 404 that its service is gone, and ignores it" : "never registers again"
+            gotNotFound ? "ignores the 404 for its lost service" : "never re-registers its service"
         return Measurement(value: value, message: message)
     }
 
@@ -151,16 +151,16 @@ extension Observations {
         }
 
         let after = time(elapsed(from: faultWindow.lowerBound, to: change.at))
-        let message = "shows another state after \(after) (\(change.text.prefix(40)))"
+        let message = "state changed after \(after) (\(change.text.prefix(40)))"
         guard let back = later.last, back.text == known else {
-            return Measurement(value: .infinity, message: message + ", and for good")
+            return Measurement(value: .infinity, message: message + ", not recovered")
         }
 
         let late = elapsed(from: faultWindow.upperBound, to: back.at)
-        let end = late > 0 ? "\(time(late)) after the end" : "before the end"
+        let end = late > 0 ? "\(time(late)) after the fault ended" : "before the fault ended"
         return Measurement(
             value: elapsed(from: change.at, to: back.at),
-            message: "\(message), the old one again \(end)"
+            message: "\(message), recovered \(end)"
         )
     }
 
@@ -176,7 +176,7 @@ extension Observations {
         let seconds = elapsed(from: instanceAddedAt, to: change.at)
         return Measurement(
             value: seconds,
-            message: "shows a change of another service after \(time(seconds))"
+            message: "sees a change to another service after \(time(seconds))"
         )
     }
 
@@ -187,12 +187,12 @@ extension Observations {
             let seconds = time(elapsed(from: serviceLostAt, to: end))
             return Measurement(
                 value: .infinity,
-                message: "does not show within \(seconds) that a service is gone"
+                message: "has not noticed after \(seconds) that the service is gone"
             )
         }
 
         let seconds = elapsed(from: serviceLostAt, to: change.at)
-        return Measurement(value: seconds, message: "shows after \(time(seconds)) that a service is gone")
+        return Measurement(value: seconds, message: "notices after \(time(seconds)) that the service is gone")
     }
 
     // MARK: Baseline
@@ -213,7 +213,7 @@ extension Observations {
 
         return Measurement(
             value: Double(rejected.count) / minutes,
-            message: "\(first.shape) is answered with \(first.status ?? 0)"
+            message: "\(first.shape) fails with status \(first.status ?? 0)"
         )
     }
 
@@ -234,13 +234,13 @@ extension Observations {
         for kind in kinds {
             let count = Int((Double(rest.count { kind.isOne($0) }) / minutes).rounded())
             rest.removeAll(where: kind.isOne)
-            let name = kind.name.hasSuffix("y") ? kind.name.dropLast() + "ies" : kind.name + "s"
+            let plural: String = kind.name.hasSuffix("y") ? kind.name.dropLast() + "ies" : kind.name + "s"
             if count > 0 {
-                parts.append(count == 1 ? "1 \(kind.name)" : "\(count) \(name)")
+                parts.append(pluralize(count, kind.name, plural: plural))
             }
         }
 
-        let message = parts.isEmpty ? "less than a request a minute" : parts.joined(separator: ", ") + " a minute"
+        let message = parts.isEmpty ? "less than 1 request per minute" : parts.joined(separator: ", ") + " per minute"
         return Measurement(value: Double(requests.count) / minutes, message: message)
     }
 }

@@ -102,21 +102,21 @@ public enum ConsulFeature: String, Sendable, CaseIterable {
     /// The reason why a test case is skipped for a program that does not use the feature.
     var skipReason: String {
         switch self {
-        case .http: "it sends no HTTP requests"
-        case .blockingQueries: "it sends no blocking queries"
-        case .services: "it looks up no services over HTTP"
-        case .severalServices: "it does not look up several services"
-        case .locks: "it holds no locks"
-        case .registrations: "it registers no service"
-        case .dns: "it asks no DNS"
-        case .calls: "it does not call the services that it looks up"
-        case .state: "only -state can show this"
+        case .http: "the program sends no HTTP requests"
+        case .blockingQueries: "the program sends no blocking queries"
+        case .services: "the program looks up no services over HTTP"
+        case .severalServices: "the program does not look up several services"
+        case .locks: "the program uses no locks"
+        case .registrations: "the program registers no services"
+        case .dns: "the program sends no DNS queries"
+        case .calls: "the program does not call the services that it looks up"
+        case .state: "requires -state"
         }
     }
 }
 
 extension JournalEntry {
-    /// The time at which the request was answered or abandoned; nil if it is still pending.
+    /// The time at which the request completed or was abandoned; nil if it is still pending.
     var endedAt: Instant? { duration.map { at + $0 } }
     var isRead: Bool { method == "GET" || method == "DNS" }
 
@@ -153,7 +153,7 @@ extension Observations {
 
     func time(_ seconds: Double) -> String {
         let tenths = Int((seconds * 10).rounded())
-        return seconds < 9.5 && tenths % 10 != 0 ? "\(tenths / 10).\(tenths % 10) s" : "\(Int(seconds.rounded())) s"
+        return seconds < 9.5 && tenths % 10 != 0 ? "\(tenths / 10).\(tenths % 10)s" : "\(Int(seconds.rounded()))s"
     }
 
     // MARK: Errors
@@ -176,7 +176,7 @@ extension Observations {
         let pauses = pauses(after: failed)
         let isStorm = worst > 2 && pauses.allSatisfy { $0 < .milliseconds(200) }
         let total = Double(peakCount(failed.map(\.at), within: .seconds(10))) / 10
-        let message = isStorm ? "\(Int(total.rounded())) requests a second, without a pause" : describeRetries(pauses)
+        let message = isStorm ? "\(Int(total.rounded())) requests/s, no back-off" : describeRetries(pauses)
         return message.isEmpty ? nil : Measurement(value: worst, message: message)
     }
 
@@ -214,15 +214,15 @@ extension Observations {
         let shortest = seconds.min() ?? 0
         let longest = seconds.max() ?? 0
         if seconds.count > 2, longest - shortest < max(0.2, longest / 10) {
-            return longest < 0.2 ? "tries again at once" : "tries again every \(time(longest))"
+            return longest < 0.2 ? "retries immediately" : "retries every \(time(longest))"
         }
 
-        let list = seconds.map { time($0).dropLast(2) }.joined(separator: ", ")
-        return "tries again after \(list) s" + (pauses.count > 6 ? " ..." : "")
+        let list = seconds.map(time).joined(separator: ", ")
+        return "retries after \(list)" + (pauses.count > 6 ? ", ..." : "")
     }
 
     /// The longest time for which the program waited for a response that Consul never sent.
-    var longestRequestWait: Measurement? { longestRequestWait(in: requests, "a request") }
+    var longestRequestWait: Measurement? { longestRequestWait(in: requests, "request") }
 
     func longestRequestWait(in requests: [JournalEntry], _ name: String) -> Measurement? {
         guard let faultWindow else { return nil }
@@ -247,7 +247,7 @@ extension Observations {
         }
 
         return worst.map { worst in
-            let message = worst.hasGivenUp ? "gives up \(name) after" : "still waits for an answer after"
+            let message = worst.hasGivenUp ? "\(name) timed out after" : "still waiting for a response after"
             return Measurement(value: worst.seconds, message: "\(message) \(time(worst.waited))")
         }
     }
@@ -300,10 +300,10 @@ extension Observations {
             during.isEmpty ? faultWindow.upperBound > faultWindow.lowerBound : during.contains(where: \.hasFailed)
         if late == .infinity {
             let seconds = elapsed(from: faultWindow.upperBound, to: end)
-            return Measurement(value: late, message: "not right again \(time(seconds)) after the end")
+            return Measurement(value: late, message: "not recovered after \(time(seconds))")
         }
 
-        return Measurement(value: late, message: sawErrors ? "right again after \(time(late))" : "")
+        return Measurement(value: late, message: sawErrors ? "recovered after \(time(late))" : "")
     }
 
     /// The time for which blocking queries waited with a stale index after Consul's index went backwards.
@@ -342,7 +342,7 @@ extension Observations {
         guard hasGoneBack else { return nil }
 
         let message =
-            longest < 1 ? "begins again with the new index" : "waits for an index that is gone, for \(time(longest))"
+            longest < 1 ? "resets its index" : "blocks on a stale index for \(time(longest))"
         return Measurement(value: longest, message: message)
     }
 }

@@ -1,145 +1,145 @@
-# The rules by which exams judge a program. Above the number `weak` it is weak, above `bad` it is bad.
+# The rules that exams evaluate. The verdict is weak if the metric exceeds `weak`, and bad if it exceeds `bad`.
 
 rule "exits" {
-  measures = "whether the program ends by itself (0 or 1)"
-  weak     = 0
-  bad      = 0
-  why      = "A failure of Consul becomes a failure of the program, and everybody restarts at the same time."
-  advice   = "Keep running with what is known, and try again. If something restarts the program, let the exam do the same: sh -c 'while :; do ./my-service; sleep 1; done'."
+  metric = "whether the program exits (0 or 1)"
+  weak   = 0
+  bad    = 0
+  impact = "A Consul outage becomes an outage of the program, and all its replicas restart at the same time."
+  advice = "Keep running with the last known data, and retry. If a supervisor restarts the program, do the same in the exam: sh -c 'while :; do ./my-service; sleep 1; done'."
 }
 
 rule "no back-off" {
-  measures = "failed requests for the same thing a second, in the busiest ten seconds"
-  weak     = 2
-  bad      = 10
-  why      = "A Consul in trouble gets the most requests just then, from each copy of the program, and recovers later."
-  advice   = "Wait after an error, twice as long each time, up to 10 or 30 seconds. Make each wait random, so that copies of the program don't ask in step."
+  metric = "failed requests per second for the same resource, in the busiest ten seconds"
+  weak   = 2
+  bad    = 10
+  impact = "Every replica sends the most requests just when Consul is struggling, which delays its recovery."
+  advice = "Use exponential back-off after errors, up to 10 or 30 seconds. Add jitter, so that replicas don't retry in lockstep."
 }
 
 rule "no timeout" {
-  measures = "seconds until the program gives up a request without an answer, beyond the wait that it asked for"
-  weak     = 20
-  bad      = 35
-  why      = "With a frozen agent or a lost connection, the request never ends. The program stands still, or its open requests pile up."
-  advice   = "Set a timeout of about ten seconds for each request. For a blocking query, add its wait and a sixteenth of that."
+  metric = "seconds until a request without a response times out, not counting a blocking query's wait"
+  weak   = 20
+  bad    = 35
+  impact = "If the agent freezes or the connection is lost, the request never completes. The program hangs, or its open requests pile up."
+  advice = "Set a timeout of about ten seconds on each request. For a blocking query, add its wait plus a sixteenth for jitter."
 }
 
 rule "ignores an index that goes back" {
-  measures = "seconds for which blocking queries wait with an index that Consul no longer has"
-  weak     = 1
-  bad      = 5
-  why      = "If Consul has started again without its data, the program sees each change only when a query's wait ends, until Consul's index has caught up. After a restored snapshot it misses no later change, because the next write gets a higher index than any before."
-  advice   = "If X-Consul-Index is lower than the index that you sent, begin again with 0."
+  metric = "seconds for which blocking queries wait on an index that Consul no longer has"
+  weak   = 1
+  bad    = 5
+  impact = "If Consul restarts without its data, the program sees changes only when a query's wait expires, until Consul's index has caught up. After a snapshot restore it misses no later change, because the next write gets a higher index than any before."
+  advice = "If X-Consul-Index is lower than the index that you sent, reset your index to 0."
 }
 
 rule "keeps a lost lock" {
-  measures = "seconds for which the program works on after its lock is gone"
-  weak     = 15
-  bad      = 20
-  why      = "After the lock-delay of 15 seconds somebody else can have the lock, and two programs do the same work."
-  advice   = "Renew the session at least twice per TTL. Stop working if that fails with 404, or has not succeeded for one TTL. Then take the lock again, with a new session."
+  metric = "seconds for which the program keeps working after losing its lock"
+  weak   = 15
+  bad    = 20
+  impact = "After the lock-delay of 15 seconds, another client can acquire the lock, and both do the same work."
+  advice = "Renew the session at least twice per TTL. Stop working if a renewal returns 404, or if none has succeeded for one TTL. Then reacquire the lock with a new session."
 }
 
 rule "registers once" {
-  measures = "seconds until the program has registered its service again"
-  weak     = 35
-  bad      = 90
-  why      = "The service is gone for everybody else until the program is restarted."
-  advice   = "Send heartbeats to a TTL check, and register again if one is answered with 404."
+  metric = "seconds until the program re-registers its service"
+  weak   = 35
+  bad    = 90
+  impact = "Other programs can't discover the service until it is restarted."
+  advice = "Send heartbeats to a TTL check, and re-register if one returns 404."
 }
 
 rule "recovers slowly" {
-  measures = "seconds from the end of the trouble until every question is asked again"
-  weak     = 32
-  bad      = 38
-  why      = "The program works with old data although Consul is well."
-  advice   = "Limit the longest wait between two attempts to 10 or 30 seconds."
+  metric = "seconds from the end of the fault until every recurring query has succeeded"
+  weak   = 32
+  bad    = 38
+  impact = "The program keeps using stale data after Consul has recovered."
+  advice = "Cap the back-off at 10 or 30 seconds."
 }
 
 rule "forgets its state" {
-  measures = "seconds for which the program shows another state than before"
-  weak     = 0.5
-  bad      = 90
-  why      = "The last known state is nearly always better than none."
-  advice   = "Keep the last good answer until there is a new one. Distrust a list that is suddenly empty, for a minute. Only a lock has to be given up if its session could not be renewed for one TTL."
+  metric = "seconds for which the program's state differs from that before the fault"
+  weak   = 0.5
+  bad    = 90
+  impact = "The last known state is almost always better than none."
+  advice = "Keep the last successful response until there is a new one. If a list suddenly becomes empty, keep the old one for a minute. Locks are the exception: give one up if its session could not be renewed for one TTL."
 }
 
 rule "stops at one failure" {
-  measures = "seconds until the program shows a change of another service"
-  weak     = 20
-  bad      = 35
-  why      = "A single service whose data cannot be read keeps the program from following all others."
-  advice   = "Handle the answer to each question by itself."
+  metric = "seconds until the program sees a change to another service"
+  weak   = 20
+  bad    = 35
+  impact = "A single service that can't be queried blocks the updates of all others."
+  advice = "Handle the errors of each query separately."
 }
 
 rule "trusts dead instances" {
-  measures = "seconds until the program shows that a service is gone"
-  weak     = 75
-  bad      = 100
-  why      = "Requests go to instances that do not exist any more."
-  advice   = "Distrust an empty list only for a minute."
+  metric = "seconds until the program notices that a service is gone"
+  weak   = 75
+  bad    = 100
+  impact = "Requests go to instances that no longer exist."
+  advice = "Ignore an empty list for at most a minute."
 }
 
-rule "is refused in peace" {
-  measures = "refused requests a minute while nothing is wrong"
-  weak     = 1
-  bad      = 5
-  why      = "The program believes that Consul does what it asks, and Consul refuses."
-  advice   = "`fake-consul sim journal -summary` shows such requests. A heartbeat with 404 means that the check is not registered."
+rule "sends failing requests" {
+  metric = "rejected requests per minute, without any fault"
+  weak   = 1
+  bad    = 5
+  impact = "The program assumes that its requests succeed, but Consul rejects them."
+  advice = "Find these requests with `fake-consul sim journal -summary`. A 404 for a heartbeat means that the check is not registered."
 }
 
-rule "asks too often" {
-  measures = "requests a minute while nothing is wrong"
-  weak     = 180
-  bad      = 1200
-  why      = "Each copy of the program takes its share of what Consul can answer."
-  advice   = "Use blocking queries in place of polling, and one session for a whole process."
+rule "sends too many requests" {
+  metric = "requests per minute, without any fault"
+  weak   = 180
+  bad    = 1200
+  impact = "The load on Consul grows with every replica of the program."
+  advice = "Use blocking queries instead of polling, and one session per process."
 }
 
 rule "calls dead instances" {
-  measures = "seconds for which the program calls an instance after Consul has called it unhealthy"
-  weak     = 32
-  bad      = 60
-  why      = "A share of the calls fails or takes longer, until somebody restarts the program."
-  advice   = "Ask for healthy instances only (?passing, or DNS), and ask again at least every 30 seconds, or with blocking queries. Many HTTP clients and runtimes keep the first answer of DNS: limit that."
+  metric = "seconds for which the program keeps calling an instance that Consul reports as unhealthy"
+  weak   = 32
+  bad    = 60
+  impact = "Some calls fail or slow down until the program is restarted."
+  advice = "Query only healthy instances (?passing, or DNS), and refresh them with blocking queries or at least every 30 seconds. Many HTTP clients and runtimes cache the first DNS result, so limit their cache time."
 }
 
 rule "calls one instance only" {
-  measures = "percent of new connections that go to the same one of several healthy instances"
-  weak     = 90
-  bad      = 99
-  why      = "One instance has all the work while the others have none, and its death hits every call."
-  advice   = "Choose an instance for each connection, at random or in turn."
+  metric = "percentage of new connections that go to the busiest of several healthy instances"
+  weak   = 90
+  bad    = 99
+  impact = "One instance takes all the load, and every call fails if it crashes."
+  advice = "Pick an instance for each connection, at random or round-robin."
 }
 
 rule "forgets instances that return" {
-  measures = "seconds until the program calls an instance again that was unhealthy and is healthy again"
-  weak     = 32
-  bad      = 60
-  why      = "After some restarts, a few instances have all the work, and in the end none is left."
-  advice   = "Believe Consul: call every instance that is healthy now. If you avoid those that have failed, do so for 10 or 30 seconds."
+  metric = "seconds until the program resumes calling an instance that has recovered"
+  weak   = 32
+  bad    = 60
+  impact = "With each restart, fewer instances take the load, until none is left."
+  advice = "Call every instance that Consul reports as healthy. If you eject failed instances, do so for only 10 or 30 seconds."
 }
 
 rule "waits for a silent instance" {
-  measures = "seconds until the program gives up a call without an answer"
-  weak     = 62
-  bad      = 70
-  why      = "An instance that hangs takes the program with it: its threads or connections all wait for it in the end."
-  advice   = "Set a timeout for each call, a few times as long as a slow answer takes."
+  metric = "seconds until a call without a response times out"
+  weak   = 62
+  bad    = 70
+  impact = "A hung instance blocks the program, because eventually all its threads or connections are waiting for that instance."
+  advice = "Set a timeout on each call, a few times as long as a slow response takes."
 }
 
 rule "tries no other instance" {
-  measures = "percent of failed calls after which the program does not try another instance"
-  weak     = 40
-  bad      = 60
-  why      = "Until Consul notices that an instance is gone, which can take longer than a check's interval, each call to it becomes an error for somebody."
-  advice   = "If a connection is refused, the request has not been sent. So try another instance at once."
+  metric = "percentage of failed calls that the program does not retry on another instance"
+  weak   = 40
+  bad    = 60
+  impact = "Every call to a dead instance fails until Consul detects the failure, which can take longer than the check interval."
+  advice = "If a connection is refused, the request was not sent, so retry immediately on another instance."
 }
 
 rule "fails in deployments" {
-  measures = "seconds without any answered call while all instances are replaced, one after the other"
-  weak     = 5
-  bad      = 15
-  why      = "New instances have new addresses. In the end, the program knows none of them, and stands still until it is restarted."
-  advice   = "Take addresses and ports from Consul's latest answer, and never keep them by the instance's name."
+  metric = "seconds without a successful call during a rolling deploy"
+  weak   = 5
+  bad    = 15
+  impact = "New instances have new addresses. Eventually the program knows none of them, and all calls fail until it is restarted."
+  advice = "Take addresses and ports from Consul's latest response, and never cache them by instance ID."
 }

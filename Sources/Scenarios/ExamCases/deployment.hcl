@@ -1,6 +1,6 @@
-about    = "All instances of a service are replaced, one after the other. The new ones have other addresses."
-servers  = 1
-concerns = "calls to services"
-lasts    = "85s"
+summary          = "A rolling deploy replaces all instances of a service. The new ones have different addresses."
+servers          = 1
+required_feature = "calls to services"
+duration         = "85s"
 
 step { at = "5s"  deploy = "{service}" }

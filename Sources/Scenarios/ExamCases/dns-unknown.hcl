@@ -1,5 +1,5 @@
-about    = "Consul's DNS answers NXDOMAIN for 30 seconds, as if no service existed."
-servers  = 1
-concerns = "DNS"
+summary          = "Consul returns NXDOMAIN for 30 seconds, as if no service existed."
+servers          = 1
+required_feature = "DNS"
 
 step { at = "5s"  for = "30s"  fail = "dns-nxdomain" }

@@ -1,10 +1,10 @@
-about    = "Consul's lists are empty for 30 seconds, although nothing has changed."
-servers  = 1
-concerns = "services"
+summary          = "Consul returns empty lists for 30 seconds, although nothing has changed."
+servers          = 1
+required_feature = "services"
 
 step { at = "5s"  for = "30s"  wire = { match = { method = "GET" }  action = "empty_list"  also_waiting = true } }
 
-# Blocking queries do not notice by themselves. In the end, a change brings the whole lists.
+# Blocking queries don't wake up by themselves. After the fault, a change makes them return the full lists.
 step { at = "6s"   fail       = "watches-abandoned" }
 step { at = "36s"  register   = "{service}" }
 step { at = "37s"  deregister = "{service}" }

@@ -1,4 +1,4 @@
-about   = "The agent is frozen for 50 seconds: it accepts connections, and does not answer."
+summary = "The agent freezes for 50 seconds: it accepts connections but does not respond."
 servers = 1
 clients = 1
 

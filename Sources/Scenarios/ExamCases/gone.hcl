@@ -1,6 +1,6 @@
-about    = "All instances of a service are gone, for good."
-servers  = 1
-concerns = "-state"
-lasts    = "100s"
+summary          = "All instances of a service are removed permanently."
+servers          = 1
+required_feature = "-state"
+duration         = "100s"
 
 step { at = "5s"  leave = "{service}" }

@@ -1,6 +1,6 @@
-about          = "The program starts while the agent is down, and the agent comes 20 seconds later."
-servers        = 1
-clients        = 1
-starts_program = "7s"
+summary            = "The program starts while the agent is down. The agent starts 20 seconds later."
+servers            = 1
+clients            = 1
+program_start_time = "7s"
 
 step { at = "5s"  for = "22s"  crash = "clients" }

@@ -1,4 +1,4 @@
-about   = "Two of three servers crash for 30 seconds. Requests wait for a leader, and then fail."
+summary = "Two of three servers are down for 30 seconds. Requests wait for a leader, then fail."
 servers = 3
 clients = 1
 

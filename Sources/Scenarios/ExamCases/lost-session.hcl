@@ -1,6 +1,6 @@
-about    = "The program's session is gone, and its lock with it."
-servers  = 1
-concerns = "locks"
-lasts    = "45s"
+summary          = "The program's session is invalidated, which releases its lock."
+servers          = 1
+required_feature = "locks"
+duration         = "45s"
 
 step { at = "5s"  fail = "session-gone" }

@@ -1,6 +1,6 @@
-about    = "Consul answers 403 for 30 seconds, as if somebody had deleted the program's token."
-servers  = 1
-concerns = "HTTP"
+summary          = "Consul returns 403 for 30 seconds, as if the program's token had been deleted."
+servers          = 1
+required_feature = "HTTP"
 
 step {
   at  = "5s"

@@ -1,8 +1,8 @@
-about    = "Consul has no leader for 30 seconds, and says so at once."
-servers  = 1
-concerns = "HTTP"
+summary          = "Consul has no leader for 30 seconds, and requests fail immediately."
+servers          = 1
+required_feature = "HTTP"
 
-# Answers take a few milliseconds, as in a network.
+# Responses take a few milliseconds, as on a real network.
 step {
   at  = "5s"
   for = "30s"

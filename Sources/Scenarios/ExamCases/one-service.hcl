@@ -1,6 +1,6 @@
-about    = "Questions about {service} fail for 40 seconds. Meanwhile, {other} gets an instance."
-servers  = 1
-concerns = "several services"
+summary          = "Queries for {service} fail for 40 seconds. Meanwhile, {other} gets a new instance."
+servers          = 1
+required_feature = "several services"
 
 step "fault" {
   at   = "5s"

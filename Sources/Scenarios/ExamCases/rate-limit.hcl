@@ -1,6 +1,6 @@
-about    = "Consul answers 429 for 30 seconds: the program asks too much."
-servers  = 1
-concerns = "HTTP"
+summary          = "Consul rate-limits the program with 429 for 30 seconds."
+servers          = 1
+required_feature = "HTTP"
 
 step {
   at  = "5s"

@@ -1,4 +1,4 @@
-about   = "The agent crashes, and comes back after 30 seconds. Connections are refused meanwhile."
+summary = "The agent crashes and restarts after 30 seconds. Meanwhile, connections are refused."
 servers = 1
 clients = 1
 

@@ -1,5 +1,5 @@
-about    = "An instance of a service refuses connections for 40 seconds, and Consul does not notice."
-servers  = 1
-concerns = "calls to services"
+summary          = "A service instance refuses connections for 40 seconds, and Consul does not notice."
+servers          = 1
+required_feature = "calls to services"
 
 step { at = "5s"  for = "40s"  wire = { match = { agent = "{service}-1" }  action = "refuse" } }

@@ -1,6 +1,6 @@
-about    = "An instance of a service crashes, and is back after 15 seconds."
-servers  = 1
-concerns = "calls to services"
-lasts    = "100s"
+summary          = "A service instance crashes and recovers after 15 seconds."
+servers          = 1
+required_feature = "calls to services"
+duration         = "100s"
 
 step { at = "5s"  for = "15s"  crash = "{service}-1" }

@@ -1,5 +1,5 @@
-about    = "An instance of a service hangs for 75 seconds: it accepts connections, and does not answer."
-servers  = 1
-concerns = "calls to services"
+summary          = "A service instance hangs for 75 seconds: it accepts connections but does not respond."
+servers          = 1
+required_feature = "calls to services"
 
 step { at = "5s"  for = "75s"  pause = "{service}-1" }

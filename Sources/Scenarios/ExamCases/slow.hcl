@@ -1,5 +1,5 @@
-about    = "Every answer takes about three seconds, for 30 seconds."
-servers  = 1
-concerns = "HTTP"
+summary          = "For 30 seconds, every response takes about three seconds."
+servers          = 1
+required_feature = "HTTP"
 
 step { at = "5s"  for = "30s"  fail = "slow-answers" }

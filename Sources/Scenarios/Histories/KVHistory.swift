@@ -118,7 +118,7 @@ extension KVHistory.Operation: CustomStringConvertible {
         let result =
             switch outcome {
             case .found(let value, let index): "\(value) at \(index)"
-            case .notFound: "nothing"
+            case .notFound: "not found"
             case .done(let isDone): "\(isDone)"
             case .unknown: "unknown"
             }

@@ -1,4 +1,4 @@
-about   = "A restart of Consul's agent removes all its services for about 15 seconds, although their programs are healthy."
+summary = "Restarting a Consul agent removes all its services for about 15 seconds, although they are healthy."
 servers = 3
 clients = 1
 

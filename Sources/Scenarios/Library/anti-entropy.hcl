@@ -1,4 +1,4 @@
-about   = "Services change while all servers are down. The agents remember that, and correct the catalog soon after the outage."
+summary = "Services change while all servers are down. The agents sync the changes to the catalog soon after the outage."
 servers = 3
 clients = 2
 

@@ -1,4 +1,4 @@
-about   = "Blocking queries return at once with nothing new. Clients slow down instead of asking in a busy loop, and still see changes."
+summary = "Blocking queries return immediately without changes. Clients back off instead of spinning, and still see updates."
 servers = 3
 clients = 2
 

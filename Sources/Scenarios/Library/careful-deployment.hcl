@@ -1,7 +1,7 @@
-about   = "Each instance deregisters, answers its last callers, and ends. Nobody notices the deployment."
-servers = 3
-clients = 5
-lasts   = "70s"
+summary  = "Each instance deregisters, drains its connections and exits. No call fails during the deployment."
+servers  = 3
+clients  = 5
+duration = "70s"
 
 instances "web" { count = 5  starts_in = "8s" }
 

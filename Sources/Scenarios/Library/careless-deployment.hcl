@@ -1,7 +1,7 @@
-about   = "A deployment replaces instances without a word to Consul. Callers meet programs that are still starting."
-servers = 3
-clients = 5
-lasts   = "70s"
+summary  = "A deployment replaces instances without deregistering them. Callers reach instances that are still starting."
+servers  = 3
+clients  = 5
+duration = "70s"
 
 instances "web" { count = 20  starts_in = "8s" }
 

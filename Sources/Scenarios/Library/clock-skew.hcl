@@ -1,8 +1,8 @@
-about   = "The leader's clock is too fast, so sessions and lock-delays are short. Workers that are cut off still give their lock up in time."
+summary = "The leader's clock runs fast, which shortens session TTLs and lock-delays. Partitioned workers still release their lock in time."
 servers = 3
 clients = 2
 
-load "jobs" { lockers = 2  lock = "jobs/lock"  holds = "1m" }
+load "jobs" { lockers = 2  lock = "jobs/lock"  hold_time = "1m" }
 
 step { at   = "5s"   skew_clock = "leader"  rate = 1.3 }
 step { at   = "20s"  partition  = [["c1"]]  for  = "40s" }

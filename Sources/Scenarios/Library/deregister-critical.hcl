@@ -1,4 +1,4 @@
-about   = "A worker hangs for three minutes, so Consul removes its service. It notices that when it goes on, and registers again."
+summary = "A worker hangs for three minutes, so Consul deregisters its service. The worker re-registers when it resumes."
 servers = 3
 clients = 2
 

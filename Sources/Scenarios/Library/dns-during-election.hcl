@@ -1,4 +1,4 @@
-about   = "The leader dies while clients look a service up in DNS. They still get all addresses, as the other servers answer, too."
+summary = "The leader crashes while clients look up a service in DNS. They still get all addresses, because followers serve stale reads."
 servers = 3
 clients = 3
 

@@ -1,4 +1,4 @@
-about   = "Under load, a service answers after 300 ms. Its checks wait 200 ms only, so all instances are gone at once."
+summary = "Under load, a service takes 300ms to respond. Its checks time out after 200ms, so all instances turn critical together."
 servers = 3
 clients = 3
 

@@ -1,4 +1,4 @@
-about   = "An instance flaps between passing and critical. Clients follow at once, and keep using the others."
+summary = "An instance flaps between passing and critical. Clients see each change immediately and keep using the other instances."
 servers = 3
 clients = 2
 

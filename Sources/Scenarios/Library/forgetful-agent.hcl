@@ -1,4 +1,4 @@
-about   = "Two machines are replaced, and the new agents know none of the services. The services notice it and register again."
+summary = "Two machines are replaced, and the new agents have no registrations. The services notice and re-register."
 servers = 3
 clients = 3
 

@@ -1,4 +1,4 @@
-about   = "The leader's disk is full, so it steps down at the next write. It may win a few more elections before another server takes over."
+summary = "The leader's disk is full, so it steps down on the next write. It may win a few more elections before another server takes over."
 servers = 3
 clients = 2
 

@@ -1,4 +1,4 @@
-about   = "So many messages get lost that live nodes seem dead, and their services, too. Clients keep the instances that they know."
+summary = "Heavy packet loss makes healthy nodes and their services appear failed. Clients keep their last known instances."
 servers = 3
 clients = 6
 

@@ -1,4 +1,4 @@
-about   = "One server fails every request, but looks healthy to the others. Clients hardly notice, as their agents ask another server."
+summary = "One server fails every request but looks healthy to its peers. Clients barely notice, because their agents switch servers."
 servers = 3
 clients = 3
 

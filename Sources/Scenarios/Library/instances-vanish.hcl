@@ -1,4 +1,4 @@
-about   = "Somebody removes a live node from the catalog. Its services return within two minutes, and clients use them all the while."
+summary = "An operator removes a live node from the catalog. Its services return within two minutes, and clients keep using them meanwhile."
 servers = 3
 clients = 1
 

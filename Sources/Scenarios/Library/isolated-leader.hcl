@@ -1,4 +1,4 @@
-about   = "The leader loses the other servers, but not its clients. It confirms no write that could get lost, and no read is outdated."
+summary = "The leader is cut off from the other servers, but not from its clients. No acknowledged write is lost, and no read is stale."
 servers = 3
 
 load "orders" { writers = 6  rate = "2/s"  keys = "orders/" }

@@ -1,4 +1,4 @@
-about   = "The followers apply changes ten seconds late. Watched services can be that old, but watched keys are always fresh."
+summary = "The followers apply changes ten seconds late. Service watches can be that stale, but key watches are always up to date."
 servers = 3
 
 given { register = "web"    instances = 3 }

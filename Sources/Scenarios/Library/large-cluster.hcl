@@ -1,4 +1,4 @@
-about   = "The leader of 300 agents dies while a service is deployed. All watchers soon know the new instances."
+summary = "The leader of a 300-agent cluster crashes during a deployment. All watchers soon see the new instances."
 servers = 3
 clients = 300
 

@@ -1,9 +1,9 @@
-about   = "One leader after the other crashes and restarts. Writers wait between their attempts, so most writes succeed, and none is lost."
+summary = "One leader after another crashes and restarts. Writers back off between retries, so most writes succeed and none is lost."
 servers = 3
 clients = 3
 
 load "orders" { writers = 3  rate = "2/s"        keys  = "orders/" }
-load "jobs"   { lockers = 3  lock = "jobs/lock"  holds = "20s" }
+load "jobs"   { lockers = 3  lock = "jobs/lock"  hold_time = "20s" }
 
 step "flapping" { at = "5s"  crash = "leader"  for = "20s"  times = 5  every = "40s" }
 

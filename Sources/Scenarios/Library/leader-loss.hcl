@@ -1,4 +1,4 @@
-about   = "The leader dies under load. Another server takes over in about ten seconds, and no write is lost."
+summary = "The leader crashes under load. Another server takes over in about ten seconds, and no write is lost."
 servers = 3
 clients = 2
 

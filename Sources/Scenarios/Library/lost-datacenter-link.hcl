@@ -1,4 +1,4 @@
-about       = "The link between two datacenters is cut. dc2 gets its ACL tokens from dc1, and goes on with those that it knows."
+summary     = "The link between two datacenters is cut. dc2 gets its ACL tokens from dc1, and keeps working with the cached ones."
 datacenters = "dc1=3+1,dc2=3+1"
 token       = "root"
 

@@ -1,4 +1,4 @@
-about   = "A datacenter loses power, and its client agents come back empty. All instances register again, as fast as the servers' rate limit allows."
+summary = "A datacenter loses power, and its client agents restart without data. All instances re-register as fast as the rate limit allows."
 servers = 3
 clients = 10
 

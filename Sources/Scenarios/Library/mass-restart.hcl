@@ -1,4 +1,4 @@
-about   = "Client agents are killed in quick succession, and each is down for 30 seconds. Their services vanish, and return by themselves."
+summary = "Client agents are killed in quick succession, each for 30 seconds. Their services disappear and recover automatically."
 servers = 3
 clients = 20
 

@@ -1,4 +1,4 @@
-about   = "The leader can send to the other servers, but hears nothing from them. It steps down, and another server takes over."
+summary = "The leader can send to the other servers but receives nothing from them. It steps down, and another server takes over."
 servers = 3
 clients = 2
 

@@ -1,4 +1,4 @@
-about   = "All servers lose power at the same time. When it is back, they elect a leader, and no write is lost."
+summary = "All servers lose power at the same time. After restarting they elect a leader, and no write is lost."
 servers = 3
 clients = 2
 

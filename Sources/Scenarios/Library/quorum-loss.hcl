@@ -1,4 +1,4 @@
-about   = "Two of three servers are down for half a minute. Nobody can write, but clients still find services and read settings."
+summary = "Two of three servers are down for 30 seconds. Writes fail, but clients still discover services and read settings."
 servers = 3
 clients = 2
 
@@ -13,6 +13,6 @@ step "outage" { at = "5s"  crash = "majority"  for = "30s" }
 
 expect { always = "backends of shop = 2" }
 expect { always = "backends of proxies = 2" }
-# Until gossip marks the dead servers as failed, each failed write can make an agent turn to one of them again.
+# Until gossip marks the dead servers as failed, each failed write can make an agent switch back to one of them.
 expect { that   = "outage of settings < 25s" }
 expect { after  = "outage"  that = "leader elected"  within = "20s" }

@@ -1,4 +1,4 @@
-about   = "Two of three servers are lost for good. An operator recovers the third with peers.json, and then replaces the others."
+summary = "Two of three servers are lost permanently. An operator recovers the third with peers.json, then replaces the others."
 servers = 3
 clients = 2
 

@@ -1,7 +1,7 @@
-about   = "An import writes far too much. Its own agent rejects the excess, so the orders don't wait for the servers' limit."
-servers = 3
-clients = 2
-lasts   = "20s"
+summary  = "An import job floods Consul with writes. Its own agent rejects the excess, so the servers' rate limit does not delay other clients."
+servers  = 3
+clients  = 2
+duration = "20s"
 
 config {
   limits {

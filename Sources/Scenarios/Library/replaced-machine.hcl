@@ -1,4 +1,4 @@
-about   = "A machine crashes. After 15 seconds, another one takes its name, but not its address. Consul shows its services after a minute. Had it come within a second, they would stay unhealthy."
+summary = "A machine crashes, and 15 seconds later its replacement joins with the same name and a new address. Its services are healthy after a minute. If it joined within a second, they would stay unhealthy."
 servers = 3
 clients = 3
 

@@ -1,7 +1,7 @@
-about          = "Servers that began with 1.22 all go back to 1.16 at once. It can't read their logs, and starts empty without a warning."
+summary        = "Servers that started out on 1.22 are all rolled back to 1.16 at once. That release can't read their logs, and silently starts empty."
 servers        = 3
 consul_version = "1.22"
-lasts          = "1m"
+duration       = "1m"
 
 given { put = "color"  value = "blue" }
 

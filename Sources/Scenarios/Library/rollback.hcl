@@ -1,7 +1,7 @@
-about          = "Servers that began with 1.16 are upgraded, and all go back at once. Their logs still have the old format, so no key is lost."
+summary        = "Servers that started out on 1.16 are upgraded, then all rolled back at once. Their logs still have the old format, so no key is lost."
 servers        = 3
 consul_version = "1.16"
-lasts          = "90s"
+duration       = "90s"
 
 step { at = "1s"   upgrade = "servers"  to    = "1.22"  down = "1s" }
 step { at = "50s"  put     = "color"    value = "blue" }

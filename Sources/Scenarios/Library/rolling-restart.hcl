@@ -1,4 +1,4 @@
-about   = "The servers are restarted in turn. Each gets its vote back before the next one stops, so there is always a quorum."
+summary = "The servers restart one at a time. Each becomes a voter again before the next one stops, so quorum is never lost."
 servers = 3
 clients = 2
 

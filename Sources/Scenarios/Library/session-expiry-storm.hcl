@@ -1,8 +1,8 @@
-about   = "All agents lose the servers for 20 seconds, so all sessions end. Workers stop in time, and share the lock again soon after."
+summary = "All client agents lose the servers for 20 seconds, so all sessions are invalidated. Workers stop in time, and one soon reacquires the lock."
 servers = 3
 clients = 3
 
-load "jobs" { lockers = 20  lock = "jobs/lock"  holds = "2m" }
+load "jobs" { lockers = 20  lock = "jobs/lock"  hold_time = "2m" }
 
 step "cut" { at = "10s"  partition = [["servers"], ["clients"]]  for = "20s" }
 

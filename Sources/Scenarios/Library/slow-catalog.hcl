@@ -1,4 +1,4 @@
-about   = "The catalog takes seconds to answer. Clients keep the instances that they know, and still learn soon which ones fail."
+summary = "The catalog takes seconds to respond. Clients keep their last known instances and still detect failing ones quickly."
 servers = 3
 clients = 2
 

@@ -1,4 +1,4 @@
-about   = "A deployment registers 50 instances while the catalog is slow. All of them are there soon, and clients see them."
+summary = "A deployment registers 50 instances while the catalog is slow. All of them soon appear, and clients see them."
 servers = 3
 clients = 2
 

@@ -1,4 +1,4 @@
-about   = "Each write to the leader's disk takes half a second. Orders wait for it, but the leader stays, and services are found at once."
+summary = "Each write to the leader's disk takes 500ms. Writes slow down, but the leader stays in place and service lookups remain fast."
 servers = 3
 clients = 2
 

@@ -1,4 +1,4 @@
-about   = "The servers lose all data, and a backup is restored. Indexes begin anew, so clients must do that, too, or they miss changes."
+summary = "The servers lose all data, and a backup is restored. The index goes backwards, so clients must reset theirs or miss changes."
 servers = 3
 clients = 2
 
@@ -13,6 +13,6 @@ step { at    = "10s"             restart = "servers"  wipe_data = true }
 step { after = "leader elected"  restore = "backup" }
 step { at    = "12m"             put     = "color"    value     = "green" }
 
-# A blocking query that waits for the old index ends after five minutes. If it times out on its way, the client repeats it once.
+# A blocking query on the old index returns after five minutes. If it times out first, the client retries it once.
 expect { at   = "690s"  that = "outdated of pages = 0"  within = "500ms" }
 expect { that = "value of color = green" }

@@ -1,4 +1,4 @@
-about   = "All servers are down while 100 clients watch a service. They come back spread out, and soon know everything again."
+summary = "All servers go down while 100 clients watch a service. The clients reconnect with jitter and soon catch up."
 servers = 3
 clients = 4
 

@@ -1,4 +1,4 @@
-about   = "Somebody deletes the token of running clients. They keep the instances that they know, and ask less and less often."
+summary = "An operator deletes the token of running clients. They keep their last known instances and back off."
 servers = 3
 clients = 2
 token   = "root"
@@ -22,7 +22,7 @@ given {
   }
 }
 
-# The agent slows down the errors of health queries itself. Other queries fail at once, so clients must back off.
+# The agent itself delays the errors of health queries. Other queries fail immediately, so clients must back off.
 load "shop"   { watchers = 5  service = "web"    token = "22222222-2222-2222-2222-222222222222" }
 load "config" { watchers = 5  key     = "color"  token = "22222222-2222-2222-2222-222222222222" }
 

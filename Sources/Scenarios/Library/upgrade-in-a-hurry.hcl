@@ -1,8 +1,8 @@
-about          = "Each server stops as soon as the one before runs again. That one has no vote yet, so two living servers have no quorum."
+summary        = "Each server stops as soon as the previous one is running again. That one is not a voter yet, so the two live servers have no quorum."
 servers        = 3
 clients        = 2
 consul_version = "1.16"
-lasts          = "2m"
+duration       = "2m"
 
 load "orders" { writers = 2  rate = "1/s"  keys = "orders/" }
 

@@ -1,8 +1,8 @@
-about          = "The leader is upgraded first. A server that is still old takes over, so writes stop for an election more than once."
+summary        = "The leader is upgraded first. A server on the old release takes over, so more than one election interrupts writes."
 servers        = 3
 clients        = 2
 consul_version = "1.16"
-lasts          = "1m"
+duration       = "1m"
 
 load "orders" { writers = 2  rate = "1/s"  keys = "orders/" }
 

@@ -1,8 +1,8 @@
-about          = "The usual upgrade: followers, the leader, then client agents. Each server has its vote back before the next one stops."
+summary        = "A standard rolling upgrade: followers, the leader, then client agents. Each server becomes a voter again before the next one stops."
 servers        = 3
 clients        = 2
 consul_version = "1.16"
-lasts          = "3m"
+duration       = "3m"
 
 load "orders" { writers = 2  rate = "1/s"  keys = "orders/" }
 

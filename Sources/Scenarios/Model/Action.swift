@@ -68,7 +68,7 @@ extension Action: CodecRepresentable {
         Codec(
             "fail",
             "Starts a known failure, such as no-leader",
-            .failure("fail", "Its name."),
+            .failure("fail", "The failure's name."),
             make: { .fail($0) }
         ) {
             if case .fail(let failure) = $0 {
@@ -86,7 +86,7 @@ extension Action: CodecRepresentable {
         },
         Codec(
             "heal",
-            "Undoes what a step did",
+            "Reverts a step",
             .text("heal", "The step's name, or everything."),
             make: { .heal($0) }
         ) {
@@ -98,9 +98,9 @@ extension Action: CodecRepresentable {
         },
         Codec(
             "stop",
-            "Stops simulated clients, like kill -STOP; those that hold locks first",
+            "Suspends simulated clients, like kill -STOP, starting with lock holders",
             .text("stop", "The name of their load."),
-            Field.optional(.integer("clients", in: 1...10_000, "How many. Default: all.")),
+            Field.optional(.integer("clients", in: 1...10_000, "The number of clients. Default: all.")),
             make: { .stop($0, clients: $1) }
         ) {
             if case .stop(let load, let clients) = $0 {
@@ -111,8 +111,8 @@ extension Action: CodecRepresentable {
         },
         Codec(
             "advance",
-            "Moves the clock",
-            .duration("advance", in: Field<Duration>.positive, "How far."),
+            "Advances the clock",
+            .duration("advance", in: Field<Duration>.positive, "The amount of time."),
             make: { .advance($0) }
         ) {
             if case .advance(let time) = $0 {
@@ -124,7 +124,7 @@ extension Action: CodecRepresentable {
         Codec(
             "run",
             "Runs a command; only in real time",
-            .text("run", "The command, for sh."),
+            .text("run", "The shell command."),
             make: { .run($0) }
         ) {
             if case .run(let command) = $0 {
@@ -136,14 +136,14 @@ extension Action: CodecRepresentable {
     ]
 
     private static let instances = Field.optional(
-        Field.integer("instances", in: 1...100_000, "How many instances. Default: all.")
+        Field.integer("instances", in: 1...100_000, "The number of instances. Default: all.")
     )
 
     static let deregistersAfter = Field.optional(
         .duration(
             "deregisters_after",
             in: Field<Duration>.positive,
-            "Consul removes an instance whose check has been critical for so long."
+            "Consul deregisters an instance whose check has been critical for this long."
         )
     )
 
@@ -152,7 +152,7 @@ extension Action: CodecRepresentable {
             "put",
             "Sets a key",
             .text("put", "The key."),
-            .text("value", else: "", "Its value."),
+            .text("value", else: "", "The value."),
             make: { .put($0, value: $1) }
         ) {
             if case .put(let key, let value) = $0 {
@@ -163,7 +163,7 @@ extension Action: CodecRepresentable {
         },
         Codec(
             "delete",
-            "Deletes a key, or a folder such as orders/",
+            "Deletes a key, or a prefix such as orders/",
             .text("delete", "The key."),
             make: { .delete($0) }
         ) {
@@ -175,9 +175,9 @@ extension Action: CodecRepresentable {
         },
         Codec(
             "register",
-            "Registers instances of a service, on the client agents in turn",
+            "Registers instances of a service, round-robin across the client agents",
             .text("register", "The service."),
-            .integer("instances", in: 1...100_000, else: 1, "How many."),
+            .integer("instances", in: 1...100_000, else: 1, "The number of instances."),
             deregistersAfter,
             make: { .register($0, instances: $1, deregistersAfter: $2) }
         ) {
@@ -189,7 +189,7 @@ extension Action: CodecRepresentable {
         },
         Codec(
             "deregister",
-            "Removes the first instances of a service",
+            "Deregisters the first instances of a service",
             .text("deregister", "The service."),
             instances,
             make: { .deregister($0, instances: $1) }
@@ -202,7 +202,7 @@ extension Action: CodecRepresentable {
         },
         Codec(
             "mark",
-            "Sets the checks of the first instances of a service",
+            "Sets the check status of the first instances of a service",
             .text("mark", "The service."),
             .choice("status", "The status of their checks."),
             instances,
@@ -221,9 +221,9 @@ extension Action: CodecRepresentable {
             "request",
             "Sends a request",
             .text("request", "Method and path: PUT /v1/session/create."),
-            .body("body", "Its body, a text or any JSON value."),
-            Field.optional(.selector("to", "The agent that gets it.")),
-            Field.optional(.text("token", "Its ACL token. Default: the scenario's.")),
+            .body("body", "The body: a string or any JSON value."),
+            Field.optional(.selector("to", "The agent that receives the request.")),
+            Field.optional(.text("token", "The ACL token. Default: the scenario's.")),
             make: { .request($0, body: $1, to: $2, token: $3) }
         ) {
             if case .request(let line, let body, let to, let token) = $0 {
@@ -232,7 +232,7 @@ extension Action: CodecRepresentable {
                 nil
             }
         },
-        Codec("save", "Saves a snapshot", .text("save", "A name for it."), make: { .save($0) }) {
+        Codec("save", "Saves a snapshot", .text("save", "The snapshot's name."), make: { .save($0) }) {
             if case .save(let name) = $0 {
                 name
             } else {
@@ -242,7 +242,7 @@ extension Action: CodecRepresentable {
         Codec(
             "restore",
             "Restores a snapshot",
-            .text("restore", "The name of a saved one, or a file."),
+            .text("restore", "The name of a saved snapshot, or a file."),
             make: { .restore($0) }
         ) {
             if case .restore(let name) = $0 {

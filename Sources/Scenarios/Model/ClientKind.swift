@@ -30,7 +30,7 @@ public struct ClientKind: Sendable {
         /// The request timeout; nil if the client has none.
         let timeout: Duration?
         /// The range of the back-off delay after each consecutive error. The last range applies to all further errors.
-        let pauses: [ClosedRange<Duration>]
+        let backoff: [ClosedRange<Duration>]
         /// The time after which the back-off resets, even if the errors continue.
         let backoffResetAfter: Duration?
         /// True if the client keeps its index after an error. Otherwise its next query does not block.
@@ -69,8 +69,8 @@ extension ClientKind {
         guard let file = BuiltInFile.named("Clients/\(name).hcl")?.content else {
             let suggestion =
                 SpellingSuggestion.hint(for: name, among: Self.names)
-                ?? "; there are \(Self.names.joined(separator: ", "))"
-            throw SettingError("there is no client \(GoQuote.quote(name))\(suggestion)")
+                ?? "; the clients are \(Self.names.joined(separator: ", "))"
+            throw SettingError("unknown client \(GoQuote.quote(name))\(suggestion)")
         }
 
         let document: LocatedDocument
@@ -95,10 +95,10 @@ extension ClientKind: CodecRepresentable {
         Codec(
             "client",
             "A well-known client",
-            .text("about", "What it is."),
+            .text("summary", "A description of the client."),
             .text("version", "The measured version."),
-            .text("measured", "The day of the measurement."),
-            Field.list("task", upTo: 10, "What it asks."),
+            .text("measured", "The date of the measurement."),
+            Field.list("task", upTo: 10, "The client's request loops."),
             make: { ClientKind(summary: $0, version: $1, measurementDate: $2, tasks: $3) }
         )
     ]
@@ -109,13 +109,13 @@ extension ClientKind.Task: CodecRepresentable {
         .optional(.duration(name, in: .zero...Scenario.durationRange.upperBound, summary))
     }
 
-    private static func pauses(_ texts: [String]) throws -> [ClosedRange<Duration>] {
+    private static func backoff(_ texts: [String]) throws -> [ClosedRange<Duration>] {
         try texts.map { text in
             let times = try text.split(separator: " ")
                 .filter { $0 != "to" }
                 .map { try GoDuration.parse(String($0)) }
             guard let first = times.first, let last = times.last, times.count < 3, first <= last else {
-                throw SettingError("must be a duration, or a range such as 1s to 3s", field: "pauses")
+                throw SettingError("must be a duration, or a range such as 1s to 3s", field: "backoff")
             }
 
             return first...last
@@ -125,23 +125,23 @@ extension ClientKind.Task: CodecRepresentable {
     static let codecs: [Codec<Self>] = [
         Codec(
             "task",
-            "Requests that follow each other",
-            .texts("asks", upTo: 10, "The requests of a round."),
+            "A sequence of requests that the client sends in a loop",
+            .texts("requests", upTo: 10, "The requests of a round."),
             .duration("every", else: .zero, "The time from one round to the next."),
             time("blocks", "The wait of its last request, a blocking query."),
-            time("timeout", "Its patience."),
+            time("timeout", "The request timeout."),
             Field<[String]>.texts(
-                "pauses",
+                "backoff",
                 upTo: 20,
-                "The pauses after errors: 1s, or 1s to 3s."
-            ).converted(Self.pauses),
-            time("starts_again_after", "Then the pauses begin again."),
-            .flag("keeps_index", "Goes on with its index after an error."),
-            .flag("repeats_request", "Repeats only the failed request."),
-            .texts("gives_up_at", upTo: 10, "Statuses that end a round."),
-            time("gives_up_after", "The longest round."),
-            .texts("forgets_at", upTo: 10, "Statuses after which it forgets."),
-            time("forgets_after", "The time after which it forgets."),
+                "The delay after each consecutive error: 1s, or 1s to 3s."
+            ).converted(Self.backoff),
+            time("backoff_reset_after", "The time after which the back-off resets."),
+            .flag("keeps_index", "Keeps its index after an error."),
+            .flag("retries_request", "Retries only the failed request."),
+            .texts("abort_statuses", upTo: 10, "Statuses that abort a round."),
+            time("abort_after", "The maximum duration of a round."),
+            .texts("discard_statuses", upTo: 10, "Statuses that discard the cached results."),
+            time("discard_after", "The time without a success that discards the cached results."),
             .text("lock", else: "", "The lock that it holds."),
             .duration("ttl", else: .seconds(15), "The TTL of its session."),
             make: {
@@ -150,7 +150,7 @@ extension ClientKind.Task: CodecRepresentable {
                     every: $1,
                     blocks: $2,
                     timeout: $3,
-                    pauses: $4,
+                    backoff: $4,
                     backoffResetAfter: $5,
                     keepsIndex: $6,
                     retriesRequest: $7,
@@ -309,7 +309,7 @@ final class TaskRunner {
         }
 
         let range =
-            task.pauses.isEmpty ? task.every...task.every : task.pauses[min(failures.count, task.pauses.count) - 1]
+            task.backoff.isEmpty ? task.every...task.every : task.backoff[min(failures.count, task.backoff.count) - 1]
         let pause =
             range.lowerBound + client.random.duration(upTo: range.upperBound - range.lowerBound + .nanoseconds(1))
         let isRoundOver =

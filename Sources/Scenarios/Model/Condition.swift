@@ -79,9 +79,9 @@ struct Condition: Sendable {
     enum Value: Sendable {
         enum Unit: String {
             case count = "a number"
-            case percent = "a share such as 5%"
+            case percent = "a percentage such as 5%"
             case perSecond = "a rate such as 10/s"
-            case duration = "a time such as 200ms"
+            case duration = "a duration such as 200ms"
             case text
         }
 
@@ -106,7 +106,7 @@ struct Condition: Sendable {
         let right = operatorIndex.map { words[($0 + 1)...].joined(separator: " ") }
 
         if operatorIndex == nil, let unknownOperator = words.first(where: { $0.allSatisfy("<=>!~".contains) }) {
-            throw SettingError("unknown comparison \(unknownOperator); there are " + operators.joined(separator: ", "))
+            throw SettingError("unknown operator \(unknownOperator); use one of " + operators.joined(separator: ", "))
         }
 
         let sign = operatorIndex.flatMap { Comparison(rawValue: words[$0]) }
@@ -137,7 +137,7 @@ struct Condition: Sendable {
         subject = words.count > 2 && words[1] == "of" ? words[2...].joined(separator: " ") : ""
 
         if words.last == "of" {
-            throw SettingError("needs a name after of")
+            throw SettingError("expected a name after \"of\"")
         }
 
         guard words.count == 1 || !subject.isEmpty, (measure.subject != .none) || subject.isEmpty else {
@@ -149,18 +149,18 @@ struct Condition: Sendable {
         }
 
         guard let sign, let right else {
-            throw SettingError("needs a comparison with \(operators.joined(separator: ", ")): \(text) < 5")
+            throw SettingError("expected a comparison such as \(text) < 5")
         }
 
         if right.isEmpty {
-            throw SettingError("needs a value after \(sign.rawValue)")
+            throw SettingError("expected a value after \(sign.rawValue)")
         }
 
         comparison = sign
         bound = try Self.value(right, for: measure)
 
         if subject.hasPrefix("/"), case .number(_, .perSecond) = bound {
-            throw SettingError("needs a load, not a path; for paths there is journal { at_most_per_second }")
+            throw SettingError("a rate needs a load, not a path; for paths, use journal { at_most_per_second }")
         }
     }
 
@@ -178,7 +178,7 @@ struct Condition: Sendable {
 
         return SettingError(
             "unknown condition; "
-                + (suggestion.map { "did you mean \($0)?" } ?? "conditions begin with " + words.joined(separator: ", "))
+                + (suggestion.map { "did you mean \($0)?" } ?? "conditions start with " + words.joined(separator: ", "))
         )
     }
 

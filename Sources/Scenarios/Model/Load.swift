@@ -172,31 +172,31 @@ extension Load: CodecRepresentable {
                 .duration(
                     "at",
                     in: .zero...Scenario.durationRange.upperBound,
-                    "When they begin, since the story began. Default: before it."
+                    "The clients' start time, relative to the scenario's. Default: before it starts."
                 )
             ),
-            .text("after", else: "", "They begin once a step is over, or a condition holds."),
+            .text("after", else: "", "Start once this step finishes or this condition is true."),
             Field.optional(
                 .selector(
                     "via",
-                    "The agents that they use in turn. Default: the client agents."
+                    "The agents that the clients are distributed across. Default: the client agents."
                 )
             ),
             Field.optional(
                 .text(
                     "datacenter",
-                    "The datacenter that they use. Default: that of the agents."
+                    "The datacenter that the clients query. Default: their agent's."
                 )
             ),
-            Field.optional(.text("token", "Their ACL token. Default: the scenario's.")),
-            Field.optional(.choice("habit", "A bad habit. Default: none.")),
+            Field.optional(.text("token", "The clients' ACL token. Default: the scenario's.")),
+            Field.optional(.choice("misbehavior", "A common client bug to simulate. Default: none.")),
             Field<Clients>.inlined,
             make: { name, at, after, via, datacenter, token, misbehavior, clients in
                 if at != nil, !after.isEmpty {
                     throw SettingError("cannot be combined with at", field: "after")
                 }
                 if case .like = clients, misbehavior != nil {
-                    throw SettingError("cannot be combined with like", field: "habit")
+                    throw SettingError("cannot be combined with like", field: "misbehavior")
                 }
 
                 return Load(
@@ -217,7 +217,7 @@ extension Load: CodecRepresentable {
 
 extension Clients: CodecRepresentable {
     private static func count(_ name: String) -> Field<Int> {
-        .integer(name, in: 1...100_000, "How many clients.")
+        .integer(name, in: 1...100_000, "The number of clients.")
     }
 
     private static let service = Field<String>.text("service", "The service.")
@@ -226,14 +226,14 @@ extension Clients: CodecRepresentable {
         "rate",
         as: Rate.expectedFormat,
         else: .perSecond(1),
-        "How often each of them does it: 2/s, 10/m."
+        "The request rate of each client: 2/s, 10/m."
     )
 
     private static let watchRate = Field<Rate>.stringEncoded(
         "rate",
         as: Rate.expectedFormat,
         else: .perSecond(10),
-        "How often each of them asks at most: 2/s, 10/m."
+        "The maximum query rate of each client: 2/s, 10/m."
     )
 
     package static let codecs = keyCodecs + serviceCodecs
@@ -241,9 +241,9 @@ extension Clients: CodecRepresentable {
     private static let keyCodecs: [Codec<Clients>] = [
         Codec(
             "writers",
-            "Write to keys in a folder",
+            "Write to keys under a prefix",
             count("writers"),
-            .text("keys", "The folder: orders/."),
+            .text("keys", "The key prefix: orders/."),
             rate,
             make: { .writers($0, keys: $1, rate: $2) }
         ) {
@@ -257,9 +257,9 @@ extension Clients: CodecRepresentable {
             "readers",
             "Read the keys that writers write",
             count("readers"),
-            .text("keys", "The folder: orders/."),
+            .text("keys", "The key prefix: orders/."),
             rate,
-            .choice("consistency", else: .default, "How fresh the answers have to be."),
+            .choice("consistency", else: .default, "The consistency mode."),
             make: { .readers($0, keys: $1, rate: $2, $3) }
         ) {
             if case .readers(let count, let keys, let rate, let consistency) = $0 {
@@ -270,7 +270,7 @@ extension Clients: CodecRepresentable {
         },
         Codec(
             "watchers",
-            "Follow a key",
+            "Watch a key",
             count("watchers"),
             .text("key", "The key."),
             watchRate,
@@ -284,14 +284,14 @@ extension Clients: CodecRepresentable {
         },
         Codec(
             "lockers",
-            "Take a lock, work under it, release it, and begin again",
+            "Acquire a lock, hold it, release it, and repeat",
             count("lockers"),
             .text("lock", "The lock's key."),
             .duration(
-                "holds",
+                "hold_time",
                 in: Field<Duration>.positive,
                 else: .seconds(10),
-                "How long the work takes."
+                "How long a client holds the lock."
             ),
             .duration("ttl", in: sessionTTLRange, else: .seconds(15), "The TTL of the session."),
             make: { .lockers($0, lock: $1, holdTime: $2, ttl: $3) }
@@ -307,7 +307,7 @@ extension Clients: CodecRepresentable {
     private static let serviceCodecs: [Codec<Clients>] = [
         Codec(
             "watchers",
-            "Follow the instances of a service",
+            "Watch the instances of a service",
             count("watchers"),
             service,
             watchRate,
@@ -341,7 +341,7 @@ extension Clients: CodecRepresentable {
         },
         Codec(
             "resolvers",
-            "Look a service up in DNS",
+            "Look up a service in DNS",
             count("resolvers"),
             service,
             rate,
@@ -359,9 +359,9 @@ extension Clients: CodecRepresentable {
             count("callers"),
             service,
             Field<String>.text(
-                "finds",
+                "discovery",
                 else: "dns",
-                "How they find them: dns, dns once, blocking query, or as a well-known client."
+                "How callers discover instances: dns, dns once, blocking query, or a well-known client's name."
             )
             .converted {
                 try Discovery($0)
@@ -373,7 +373,7 @@ extension Clients: CodecRepresentable {
                 "timeout",
                 in: Field<Duration>.positive,
                 else: .seconds(1),
-                "How long they wait for an answer."
+                "The timeout of each call."
             ),
             make: { .callers($0, service: $1, discovery: $2, rate: $3, timeout: $4) }
         ) {
@@ -386,12 +386,12 @@ extension Clients: CodecRepresentable {
         Codec(
             "like",
             "Behave as a well-known client",
-            Field<String>.text("like", "Its name: traefik.").converted {
+            Field<String>.text("like", "The client's name: traefik.").converted {
                 try ClientKind(named: $0)
             } back: {
                 $0.name
             },
-            .integer("count", in: 1...10_000, else: 1, "How many clients."),
+            .integer("count", in: 1...10_000, else: 1, "The number of clients."),
             service,
             make: { .like($0, $1, service: $2) }
         ) {
@@ -437,7 +437,7 @@ extension Clients: CodecRepresentable {
 }
 
 extension Clients.Discovery {
-    private static let names: [(name: String, finder: Self)] = [
+    private static let names: [(name: String, discovery: Self)] = [
         ("dns", .dns),
         ("dns once", .dnsOnce),
         ("blocking query", .blockingQuery),
@@ -445,7 +445,7 @@ extension Clients.Discovery {
 
     fileprivate init(_ name: String) throws(SettingError) {
         if let known = Self.names.first(where: { $0.name == name }) {
-            self = known.finder
+            self = known.discovery
             return
         }
 
@@ -453,7 +453,7 @@ extension Clients.Discovery {
             self = .like(try ClientKind(named: name))
         } catch {
             let all = (Self.names.map(\.name) + ClientKind.names).joined(separator: ", ")
-            throw SettingError("must be one of \(all), not \(GoQuote.quote(name))", field: "finds")
+            throw SettingError("must be one of \(all), not \(GoQuote.quote(name))", field: "discovery")
         }
     }
 

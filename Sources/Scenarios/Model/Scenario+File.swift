@@ -228,7 +228,7 @@ extension Scenario {
     public init(named name: String) throws(SettingError) {
         guard let text = Self.file(named: name) else {
             let suggestion = SpellingSuggestion.hint(for: name, among: Self.names + Self.examCaseNames) ?? ""
-            throw SettingError("there is no scenario \(GoQuote.quote(name))\(suggestion)")
+            throw SettingError("unknown scenario \(GoQuote.quote(name))\(suggestion)")
         }
         try self.init(parsing: text, name: name)
     }

@@ -60,7 +60,7 @@ extension Given: CodecRepresentable {
     package static let codecs: [Codec<Self>] = [
         Codec(
             "given",
-            "State at the start",
+            "A setup action",
             Field<Action>.inlined,
             make: { Given($0) },
             parts: { $0.action }
@@ -72,24 +72,24 @@ extension Step: CodecRepresentable {
     package static let codecs: [Codec<Self>] = [
         Codec(
             "step",
-            "Something that happens",
-            .text("name", else: "", "A name, for after and heal of other steps."),
+            "An action during the scenario",
+            .text("name", else: "", "A name that after and heal can refer to."),
             Field.optional(
                 .duration(
                     "at",
                     in: .zero...Scenario.durationRange.upperBound,
-                    "The time since the story began."
+                    "The start time, relative to the scenario's."
                 )
             ),
-            .text("after", else: "", "A step that has to be over, or a condition that has to hold."),
-            .duration("wait", else: .zero, "The time to wait on top."),
-            .integer("times", in: 1...10_000, else: 1, "How often it happens."),
-            .duration("every", else: .zero, "The time from one repetition to the next."),
+            .text("after", else: "", "Start once this step finishes or this condition is true."),
+            .duration("wait", else: .zero, "An additional delay before the step starts."),
+            .integer("times", in: 1...10_000, else: 1, "The number of times that the step runs."),
+            .duration("every", else: .zero, "The interval between repetitions."),
             Field.optional(
                 .duration(
                     "for",
                     in: Field<Duration>.positive,
-                    "The time after which it is undone."
+                    "The time after which the action is reverted."
                 )
             ),
             Field<Action>.inlined,
@@ -100,14 +100,14 @@ extension Step: CodecRepresentable {
 
                 if (times > 1) != (every > .zero) {
                     throw SettingError(
-                        "times and every belong together",
+                        "times and every must be used together",
                         field: times > 1 ? "times" : "every"
                     )
                 }
 
                 if duration != nil, !action.isReversible {
                     throw SettingError(
-                        "\(action.kindName) is over at once and cannot be undone",
+                        "\(action.kindName) is instantaneous and cannot be reverted",
                         field: "for"
                     )
                 }
@@ -191,15 +191,15 @@ extension Expect: CodecRepresentable {
     package static let codecs: [Codec<Self>] = [
         Codec(
             "expect",
-            "Something that must hold",
+            "An expectation",
             Field.optional(
                 .duration(
                     "at",
                     in: .zero...Scenario.durationRange.upperBound,
-                    "Count from this time of the story."
+                    "The time from which the expectation applies."
                 )
             ),
-            .text("after", else: "", "Count once a step is over, or a condition holds."),
+            .text("after", else: "", "Apply once this step finishes or this condition is true."),
             Field<Assertion>.inlined,
             make: { at, after, assertion in
                 if at != nil, !after.isEmpty {
@@ -216,13 +216,13 @@ extension Expect.Assertion: CodecRepresentable {
     package static let codecs: [Codec<Self>] = [
         Codec(
             "that",
-            "Holds at the end; with a time, is never false for longer",
+            "True at the end; with within, never false for longer than that",
             .text("that", "The condition."),
             Field.optional(
                 .duration(
                     "within",
                     in: Field<Duration>.positive,
-                    "How long it may be false at a stretch."
+                    "The longest time for which the condition may be false."
                 )
             ),
             make: { .that($0, within: $1) }
@@ -233,14 +233,14 @@ extension Expect.Assertion: CodecRepresentable {
                 nil
             }
         },
-        Codec("always", "Holds all the time", .text("always", "The condition."), make: { .always($0) }) {
+        Codec("always", "Always true", .text("always", "The condition."), make: { .always($0) }) {
             if case .always(let text) = $0 {
                 text
             } else {
                 nil
             }
         },
-        Codec("never", "Never holds", .text("never", "The condition."), make: { .never($0) }) {
+        Codec("never", "Never true", .text("never", "The condition."), make: { .never($0) }) {
             if case .never(let text) = $0 {
                 text
             } else {
@@ -249,8 +249,8 @@ extension Expect.Assertion: CodecRepresentable {
         },
         Codec(
             "journal",
-            "Holds for the requests in the journal",
-            .journalCheck("journal", "The check."),
+            "An assertion on the request journal",
+            .journalCheck("journal", "The assertion."),
             make: { .journal($0.match, $0.expectation) }
         ) {
             if case .journal(let match, let expectation) = $0 {

@@ -89,7 +89,7 @@ extension Scenario: CodecRepresentable {
         Codec(
             "scenario",
             "A scenario",
-            .text("about", else: "", "The story in a sentence or two."),
+            .text("summary", else: "", "A description in a sentence or two."),
             .integer("servers", in: 1...9, else: 3, "The number of servers."),
             .integer("clients", in: 0...10_000, else: 0, "The number of client agents."),
             .text(
@@ -101,40 +101,40 @@ extension Scenario: CodecRepresentable {
                 .stringEncoded(
                     "consul_version",
                     as: ConsulRelease.expectedFormat,
-                    "The Consul release that the agents behave as."
+                    "The Consul release that the agents simulate."
                 )
             ),
             .configuration("config", "Settings of the agents, as in Consul's configuration files."),
             .value(
                 "instances",
                 else: .null,
-                "Simulated programs of services, as in Consul's stanza simulation { instances }."
+                "Simulated service instances, as in the configuration's simulation { instances }."
             ),
             .text("token", else: "", "The ACL token of the steps, and of loads without their own."),
-            Field.optional(.duration("lasts", in: Self.durationRange, "The length of the story.")),
+            Field.optional(.duration("duration", in: Self.durationRange, "The duration of the scenario.")),
             .duration(
-                "settles",
+                "convergence_timeout",
                 in: Self.durationRange,
                 else: .seconds(120),
-                "The time in which the cluster has to come to rest after everything was healed."
+                "The time within which the cluster must converge after all faults are healed."
             ),
             Field.optional(
                 .choice(
-                    "concerns",
-                    "Exams leave the situation out for programs that don't use this."
+                    "required_feature",
+                    "Exams skip the test case for programs that don't use this feature."
                 )
             ),
             Field.optional(
                 .duration(
-                    "starts_program",
+                    "program_start_time",
                     in: Self.durationRange,
-                    "When an exam starts the program."
+                    "The time at which an exam starts the program."
                 )
             ),
-            Field.list("given", upTo: 1_000, "The cluster's state at the start, in order."),
+            Field.list("given", upTo: 1_000, "Setup actions, in order."),
             Field.list("load", upTo: 100, "Simulated clients."),
-            Field.list("step", upTo: 10_000, "What happens."),
-            Field.list("expect", upTo: 100, "What must hold."),
+            Field.list("step", upTo: 10_000, "The steps."),
+            Field.list("expect", upTo: 100, "The expectations."),
             make: {
                 summary,
                 servers,
@@ -168,7 +168,7 @@ extension Scenario: CodecRepresentable {
                 scenario.programStartTime = programStartTime
 
                 if instances != .null, !config.isEmpty, JSONValue.reading(Array(config.utf8)) == nil {
-                    throw SettingError("must be a block, as there are instances", field: "config")
+                    throw SettingError("must be a block if the scenario has instances", field: "config")
                 }
 
                 scenario.instances = instances

@@ -87,13 +87,14 @@ extension ScenarioRun {
     public var junit: String {
         let expected = zip(scenario.expectations, checks).map { expectation, check in
             (
-                name: expectation.text, found: check.failedAt == nil ? nil : "found " + check.measuredValue,
+                name: expectation.text,
+                found: check.failedAt == nil ? nil : check.failureDescription,
                 gap: check.untestedReason
             )
         }
         let others =
             findings.map { (name: $0, found: Optional($0), gap: String?.none) } + [
-                ("comes to rest", problem?.reason, nil)
+                ("the cluster converges", problem?.reason, nil)
             ]
         return JUnit.xml(
             title,
@@ -108,7 +109,7 @@ extension ScenarioRun {
     private func value(with others: [JSONValue]) -> JSONValue {
         var members: [(name: String, value: JSONValue)] = [
             ("scenario", .string(title)),
-            ("about", .string(scenario.summary)),
+            ("summary", .string(scenario.summary)),
             ("seed", .number("\(seed)")),
             ("result", .string(outcome.rawValue)),
             ("seconds", .seconds(duration)),
@@ -189,7 +190,7 @@ extension ScenarioRun {
             (at: $0.at, what: scenario.steps[$0.step].what, part: "step[\($0.step)]")
         }
         let loads = lateLoads.map { late in
-            (at: late.at, what: "\(scenario.loads[late.load].name) begins", part: "load[\(late.load)]")
+            (at: late.at, what: "\(scenario.loads[late.load].name) started", part: "load[\(late.load)]")
         }
         let all = loads.isEmpty ? steps : (steps + loads).sorted { ($0.at, $0.part) < ($1.at, $1.part) }
         return all.map { at, what, part in
@@ -201,7 +202,7 @@ extension ScenarioRun {
         let check = checks[number]
         return [
             "what": .string(scenario.expectations[number].text),
-            "holds": .bool(check.failedAt == nil),
+            "passed": .bool(check.failedAt == nil),
             "found": .string(check.resultDescription),
             "at": check.failedAt.map { .seconds($0) } ?? .null,
             "line": .number(scenario.source.line(of: "expect[\(number)]")),
@@ -212,7 +213,7 @@ extension ScenarioRun {
         findings.map {
             [
                 "what": .string($0),
-                "holds": .bool(false),
+                "passed": .bool(false),
                 "found": "",
                 "at": .seconds(duration),
                 "line": .number(0),

@@ -11,19 +11,19 @@ extension ScenarioRun: CustomStringConvertible {
         }
 
         for (_, text, at) in violations {
-            lines.append("  broken at \(Self.time(at)): \(text)")
+            lines.append("  failed at \(Self.time(at)): \(text)")
         }
 
         if case (.notConverged, let reason)? = problem {
-            lines.append("  \(reason)")
+            lines.append("  did not converge: \(reason)")
         }
 
         if passed {
-            lines += zip(scenario.expectations, checks).map { "  \($0.text): \($1.resultDescription)" }
+            lines += expectationLines + ["  " + statistics]
         } else {
-            lines.append("  What happened before:")
+            lines += ["  " + statistics, "  Events before the failure:"]
             lines += events(before: violations.first?.at ?? duration).map { "    \(Self.time($0.at))  \($0.text)" }
-            lines.append("  Repeat it: " + command)
+            lines.append("  To reproduce: " + command)
         }
 
         return lines.joined(separator: "\n")
@@ -31,24 +31,47 @@ extension ScenarioRun: CustomStringConvertible {
 
     private static let maxBufferedEvents = 12
 
+    private static let maxColumnWidth = 50
+
+    /// The first line of the report: `PASS leader-loss (seed 1, 45.0s simulated)`.
     var summary: String {
-        let count = requests.count { $0.response == nil }
-        let errors = requests.count { $0.response?.isError ?? false }
         let status =
             switch outcome {
-            case .passed: "held"
-            case .failed: "did not hold"
-            case .notConverged: "did not come to rest"
-            case .aborted: "cannot be played"
+            case .passed: "PASS"
+            case .failed, .notConverged: "FAIL"
+            case .aborted: "ERROR"
             }
+        return "\(status) \(title) (seed \(seed), \(Self.time(duration)) simulated)"
+    }
 
-        let load = count == 0 ? "" : ", \(count) requests, \(errors) errors"
-        let missing = scenario.steps.count - Set(timeline.steps.map(\.step)).count
-        let steps = missing == 0 ? "" : ", \(missing) of \(scenario.steps.count) steps did not happen"
+    /// A line for each expectation of a run that passed, with the measured values in a column.
+    private var expectationLines: [String] {
+        let texts = scenario.expectations.map(\.text)
+        let width = texts.map(\.count).filter { $0 <= Self.maxColumnWidth }.max() ?? 0
+        return zip(texts, checks).map { "  ok  \(pad($0, to: width))  \($1.resultDescription)" }
+    }
+
+    /// The totals of the run: `495 requests, 21 errors, raft_multiplier 5`.
+    private var statistics: String {
+        var parts: [String] = []
+
+        let requestCount = requests.count { $0.response == nil }
+        if requestCount > 0 {
+            let errorCount = requests.count { $0.response?.isError ?? false }
+            parts += [pluralize(requestCount, "request"), pluralize(errorCount, "error")]
+        }
+
+        let skippedCount = scenario.steps.count - Set(timeline.steps.map(\.step)).count
+        if skippedCount > 0 {
+            parts.append("\(skippedCount) of \(pluralize(scenario.steps.count, "step")) not run")
+        }
+
         let untestedCount = passed ? checks.count { $0.untestedReason != nil } : 0
-        let untested = untestedCount == 0 ? "" : ", \(untestedCount) of \(checks.count) expectations not tested"
-        let conditions = "seed \(seed), \(Self.time(duration)) of virtual time, \(Self.timing([raftMultiplier]))"
-        return "\(title) \(status): \(conditions)\(load)\(steps)\(untested)"
+        if untestedCount > 0 {
+            parts.append("\(untestedCount) of \(pluralize(checks.count, "expectation")) not tested")
+        }
+
+        return (parts + [Self.timing([raftMultiplier])]).joined(separator: ", ")
     }
 
     /// Formats the multipliers of one or more runs: `raft_multiplier 1 and 5`.
@@ -80,9 +103,9 @@ extension ScenarioRun: CustomStringConvertible {
     }
 
     private func events(before end: Duration) -> [(at: Duration, text: String)] {
-        var events = [(at: Duration.zero, text: "the story begins")]
+        var events = [(at: Duration.zero, text: "scenario started")]
         events += timeline.steps.map { (at: $0.at, text: "step \($0.step + 1): \(scenario.steps[$0.step].what)") }
-        events += lateLoads.map { (at: $0.at, text: "\(scenario.loads[$0.load].name) begins") }
+        events += lateLoads.map { (at: $0.at, text: "\(scenario.loads[$0.load].name) started") }
 
         for (agent, states) in timeline.states.enumerated() {
             for (last, state) in zip(states, states.dropFirst()) where state.phase != last.phase {
@@ -93,7 +116,7 @@ extension ScenarioRun: CustomStringConvertible {
 
         for fault in timeline.faults {
             if let to = fault.to, to > fault.from {
-                events.append((to, "\(fault.name) is over"))
+                events.append((to, fault.endDescription))
             }
         }
 
@@ -143,6 +166,17 @@ extension ScenarioRun {
 extension ExpectationCheck {
     /// The measured value, plus the reason if the run did not exercise the expectation.
     var resultDescription: String { measuredValue + (untestedReason.map { " (not tested: \($0))" } ?? "") }
+}
+
+extension Timeline.Span {
+    /// The event at the end of the span. Operations finish by themselves, whereas faults are healed.
+    fileprivate var endDescription: String {
+        switch what {
+        case "deploy": "deployment finished"
+        case "upgrade", "restart": "\(what) finished"
+        default: "\(name) healed"
+        }
+    }
 }
 
 extension Step {

@@ -43,7 +43,7 @@ final class ActionRunner {
         self.run = run
     }
 
-    typealias Completion = (_ refusal: String?) -> Void
+    typealias Completion = (_ errorMessage: String?) -> Void
 
     /// Performs an action.
     ///
@@ -163,6 +163,15 @@ final class ActionRunner {
 
         var shown: (id: String, end: () -> Void) = ("", {})
         start("/sim/v1/faults", Injection(fault, lifetime: time).json, of: step) { [self] errorMessage in
+            // The step does not wait for a deployment, but the report shows when it finished.
+            if case .deploy = fault, errorMessage == nil {
+                awaitEnd(of: fault.kind, shown.id, until: testbed.now + .seconds(3600)) { timeout in
+                    if timeout == nil {
+                        shown.end()
+                    }
+                }
+            }
+
             guard let limit = fault.longestWait, errorMessage == nil, time == nil else {
                 return done(errorMessage.map(fault.inScenario))
             }
@@ -196,7 +205,7 @@ final class ActionRunner {
 
     private func awaitEnd(of kind: String, _ id: String, until limit: Instant, _ done: @escaping Completion) {
         guard testbed.isActive(fault: id) else { return done(nil) }
-        guard testbed.now < limit else { return done("the \(kind) is not over after an hour") }
+        guard testbed.now < limit else { return done("the \(kind) did not finish within an hour") }
         testbed.after(.milliseconds(100)) { [self] in awaitEnd(of: kind, id, until: limit, done) }
     }
 
@@ -233,7 +242,7 @@ final class ActionRunner {
 
     private func restore(_ name: String, _ done: @escaping Completion) {
         guard let snapshot = snapshots[name] ?? (try? Files.read(name)) else {
-            return done("there is no snapshot \(GoQuote.quote(name)): save it in an earlier step, or name a file")
+            return done("unknown snapshot \(GoQuote.quote(name)): save it in an earlier step, or name a file")
         }
         // The restore discards all writes after the snapshot.
         run.kvHistory.forgetAll()
@@ -426,7 +435,7 @@ extension ConsulResponse {
     /// The reason why the request failed; nil if it succeeded.
     fileprivate var errorMessage: String? {
         switch status {
-        case 0: "no answer"
+        case 0: "no response"
         case 200..<300: nil
         default: text.isEmpty ? "status \(status)" : text
         }

@@ -59,14 +59,14 @@ extension Client {
     }
 
     private func call(_ target: String?, of service: String, _ sent: Duration, _ limit: Duration) {
-        guard let target else { return end(sent, 0, "finds no instance") }
+        guard let target else { return end(sent, 0, "no instance found") }
 
         run.testbed.call(target, of: service, by: name, within: limit) { [self] response in
             let isSuccess = (1..<500).contains(response.status)
             end(
                 sent,
                 response.status,
-                isSuccess ? "" : "GET \(target): \(response.status == 0 ? "no answer" : response.text)"
+                isSuccess ? "" : "GET \(target): \(response.status == 0 ? "no response" : response.text)"
             )
         }
     }

@@ -134,14 +134,14 @@ final class Client {
             if case .like(let kind, _, let service) = run.scenario.loads[load].clients,
                 !kind.lock(of: number, for: service).isEmpty
             {
-                holdsLock ? "with its lock" : "without its lock"
+                holdsLock ? "lock acquired" : "no lock"
             } else {
                 ""
             }
         case .instances(let found):
-            "\(found.count) instances"
+            pluralize(found.count, "instance")
         case .addresses(let count):
-            "\(count) addresses"
+            pluralize(count, "address", plural: "addresses")
         case .value(let value):
             value ?? "no value"
         }
@@ -193,7 +193,7 @@ final class Client {
         _ body: String = "",
         within limit: Duration = .seconds(10),
         expectedStatuses: [Int] = [200],
-        then: @escaping (ConsulResponse, _ isFine: Bool) -> Void
+        then: @escaping (ConsulResponse, _ isSuccess: Bool) -> Void
     ) {
         let sent = record(nil)
         let target = isRemote ? target + (target.contains("?") ? "&" : "?") + "dc=" + datacenter : target
@@ -209,7 +209,7 @@ final class Client {
             runUnlessStopped { [self] in
                 let isSuccess = expectedStatuses.contains(response.status)
                 let message =
-                    isSuccess ? "" : "\(method) \(target): " + (response.status == 0 ? "no answer" : response.text)
+                    isSuccess ? "" : "\(method) \(target): " + (response.status == 0 ? "no response" : response.text)
                 end(sent, status: response.status, isSuccess: isSuccess, message.truncated)
                 then(response, isSuccess)
             }

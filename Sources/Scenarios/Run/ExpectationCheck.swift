@@ -124,10 +124,13 @@ struct ExpectationCheck {
         }
     }
 
+    /// The reason for a failure, such as `got 12%`.
+    var failureDescription: String { stats == nil ? measuredValue : "got \(measuredValue)" }
+
     /// A description of the condition if it is false but still within its time limit; nil otherwise.
     var pending: String? {
         guard falseSince != nil, failedAt == nil else { return nil }
-        return expected.map { "\($0.condition.text) does not hold" }
+        return expected.map { "\($0.condition.text) is still false" }
     }
 
     /// Evaluates the expectation at the end of the run.
@@ -139,14 +142,16 @@ struct ExpectationCheck {
 
         if let expected {
             if stats == nil {
-                measuredValue = "never began to count"
+                measuredValue = "never evaluated"
                 if !isCutShort {
                     failedAt = run.now
                 }
             } else if case .end = expected.mode {
                 check(expected, run, hasToHold: true)
             } else if case .within = expected.mode, !wasAlwaysTrue {
-                measuredValue += ", false for at most \(GoDuration.format(.milliseconds(longest.milliseconds)))"
+                let needsLeader = expected.condition.measure == .leaders && expected.condition.comparison == .atLeast
+                let label = needsLeader ? "longest time without a leader" : "longest time to recover"
+                measuredValue = "\(label): \(GoDuration.format(.milliseconds(longest.milliseconds)))"
             }
 
             untestedReason = untestedReason(expected, in: run.scenario)
@@ -164,10 +169,10 @@ struct ExpectationCheck {
 
         let condition = expected.condition
         if condition.isTrivial(toHold: expected.mode.hasToHold, in: scenario) {
-            return "this can never be false"
+            return "it can never fail"
         }
         if wasAlwaysTrue {
-            return "this was true before the story began, and ever since"
+            return "it was true from the start"
         }
 
         let isAboutRequests = condition.measure.isCumulative && condition.measure != .elections
@@ -185,7 +190,7 @@ struct ConditionState {
 
 /// Evaluation of conditions against the current state of the run.
 extension RunningScenario {
-    /// - Parameter tally: the requests that count for this condition.
+    /// - Parameter stats: the requests that count for this condition.
     func check(_ condition: Condition, _ stats: inout RequestStats) -> ConditionState {
         let load = condition.load(in: scenario)
         let datacenter = condition.datacenter ?? testbed.agents[0].datacenter

@@ -96,7 +96,7 @@ struct ResolvedScenario {
 
         self.triggers = triggers
         if let step = Self.stepInCycle(triggers) {
-            throw SettingError("the steps wait for each other", field: "step[\(step)].after")
+            throw SettingError("circular dependency between steps", field: "step[\(step)].after")
         }
 
         for (index, given) in scenario.given.enumerated() {
@@ -121,7 +121,7 @@ struct ResolvedScenario {
             guard let duplicate = names.firstIndex(where: { !$0.isEmpty && !known.insert($0).inserted }) else {
                 continue
             }
-            throw SettingError("there is another \(kind) of this name", field: "\(kind)[\(duplicate)].name")
+            throw SettingError("duplicate \(kind) name", field: "\(kind)[\(duplicate)].name")
         }
     }
 
@@ -157,7 +157,8 @@ struct ResolvedScenario {
 
         for (index, load) in scenario.loads.enumerated() {
             if case .callers(_, let service, _, _, _) = load.clients, !testbed.hasInstances(of: service) {
-                let message = "nobody answers there: add instances \(GoQuote.quote(service)) { count = 3 }"
+                let message =
+                    "the service has no instances to call; add instances \(GoQuote.quote(service)) { count = 3 }"
                 throw SettingError(message, field: "load[\(index)].service")
             }
             guard let via = load.via else { continue }
@@ -205,7 +206,7 @@ struct ResolvedScenario {
             else {
                 continue
             }
-            throw SettingError("there is no datacenter \(GoQuote.quote(name))", field: path)
+            throw SettingError("unknown datacenter \(GoQuote.quote(name))", field: path)
         }
     }
 
@@ -306,9 +307,9 @@ private struct Names {
 
         if !text.contains(" ") {
             let names = steps.filter { !$0.isEmpty }
-            let others = names.isEmpty ? "" : "; the steps with names are " + names.joined(separator: ", ")
+            let others = names.isEmpty ? "" : "; the named steps are " + names.joined(separator: ", ")
             let suggestion = SpellingSuggestion.hint(for: text, among: names)
-            throw SettingError("there is no step \(text)\(suggestion ?? others)", field: path)
+            throw SettingError("unknown step \(GoQuote.quote(text))\(suggestion ?? others)", field: path)
         }
 
         return .when(try condition(text, at: path))
@@ -375,7 +376,7 @@ private struct Names {
 
         let condition = try condition(text, at: path + "." + name)
         if case .end = mode, expectation.at != nil, !condition.measure.isCumulative {
-            let message = "has no effect on what holds at the end: add within, or use always or never"
+            let message = "has no effect on a final check; add within, or use always or never"
             throw SettingError(message, field: path + ".at")
         }
 
@@ -391,7 +392,7 @@ private struct Names {
                 return
             }
             let hint = SpellingSuggestion.hint(for: service, among: services.sorted()) ?? ""
-            let message = "no given and no step registers \(GoQuote.quote(service))"
+            let message = "no given or step registers \(GoQuote.quote(service))"
             throw SettingError(message + hint, field: "\(path).\(action.kindName)")
         case .stop(let name, _):
             try find(name, "load", among: loads, at: path + ".stop")
@@ -425,6 +426,6 @@ private struct Names {
             return
         }
         let suggestion = SpellingSuggestion.hint(for: name, among: names) ?? ""
-        throw SettingError("there is no \(kind) \(GoQuote.quote(name))\(suggestion)", field: path)
+        throw SettingError("unknown \(kind) \(GoQuote.quote(name))\(suggestion)", field: path)
     }
 }

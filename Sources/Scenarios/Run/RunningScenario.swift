@@ -345,10 +345,10 @@ package final class RunningScenario {
     package func commandExited(with status: Int32) {
         isCommandOver = true
         if status != 0 {
-            findings.append(("the command ended with status \(status)", now))
+            findings.append(("the command exited with status \(status)", now))
         }
         if status == 0, !isOver, let missing = missingEvent {
-            return end(with: (.aborted, "the command ended after \(ScenarioRun.time(now)), before \(missing)"))
+            return end(with: (.aborted, "the command exited after \(ScenarioRun.time(now)), before \(missing)"))
         }
         if healedAt == nil {
             isCutShort = true
@@ -380,11 +380,11 @@ package final class RunningScenario {
 
         healedAt = now
         for step in progress.indices where progress[step] == .waiting && !isEarly {
-            findings.append(("step \(step + 1) never happened" + explain(condition(for: step)), now))
+            findings.append(("step \(step + 1) never ran" + explain(condition(for: step)), now))
         }
 
         for (load, start) in resolved.starts.enumerated() where timeline.loads[load] == nil && !isEarly {
-            findings.append(("\(scenario.loads[load].name) never began" + explain(start?.condition), now))
+            findings.append(("\(scenario.loads[load].name) never started" + explain(start?.condition), now))
         }
 
         actions.healAll()
@@ -398,10 +398,10 @@ package final class RunningScenario {
         var stats = RequestStats(from: 0)
         let state = check(condition, &stats)
         if state.holds, condition.measure == .leaders {
-            return ": \(condition.text) needs an election, and none came"
+            return ": \(condition.text) requires an election, but none took place"
         }
 
-        return ": \(condition.text) did not hold, found \(state.measuredValue)"
+        return ": \(condition.text) was false (got \(state.measuredValue))"
     }
 
     /// Waits until the cluster has converged and the command has exited.
@@ -455,12 +455,12 @@ package final class RunningScenario {
 
             let violation = kvHistory.findViolation()
             if let violation {
-                findings.append(("writes are not lost, reads are not outdated: \(violation)", now))
+                findings.append(("lost write or stale read: \(violation)", now))
             }
         }
 
         if let violation = timeline.safetyViolation {
-            findings.append(("one leader a term: \(violation)", now))
+            findings.append(("election safety violated: \(violation)", now))
         }
 
         finish(ScenarioRun(self, problem))

@@ -79,7 +79,7 @@ extension Scenario {
 extension ScenarioRun {
     /// The first failure, without the measured value; nil if the run passed.
     fileprivate var firstFailure: String? {
-        violations.first?.what ?? (outcome == .notConverged ? "unsettled" : nil)
+        violations.first?.what ?? (outcome == .notConverged ? outcome.rawValue : nil)
     }
 }
 

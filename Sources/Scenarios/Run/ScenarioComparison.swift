@@ -78,7 +78,7 @@ package struct ScenarioComparison: Sendable {
             variations.reduce(1.0) { $0 * Double($1.values.count) } * (Double(seeds.upperBound - seeds.lowerBound) + 1)
         guard count <= Self.maxRuns else {
             throw SettingError(
-                "these are \(Int(exactly: count.rounded()) ?? .max) runs; the most are \(Int(Self.maxRuns))"
+                "too many runs: \(Int(exactly: count.rounded()) ?? .max); the maximum is \(Int(Self.maxRuns))"
             )
         }
 
@@ -145,7 +145,7 @@ package struct ScenarioComparison: Sendable {
                 }
 
                 let passCount = runs.count { $0.firstFailure == nil }
-                let result = runs.count == 1 ? runs[0].firstFailure ?? "held" : "\(passCount) of \(runs.count) held"
+                let result = runs.count == 1 ? runs[0].firstFailure ?? "passed" : "\(passCount) of \(runs.count) passed"
                 return values + cells + [result]
             }
     }
@@ -181,7 +181,7 @@ package struct ScenarioComparison: Sendable {
             return [
                 "values": .object(zip(names, values).map { ($0, .string($1)) }),
                 "runs": .number(runs.count),
-                "held": .number(runs.count { $0.firstFailure == nil }),
+                "passed": .number(runs.count { $0.firstFailure == nil }),
                 "median": numbers(summaries.map(\.median)),
                 "worst": numbers(summaries.map(\.worst)),
                 "cut_off": .array(cutOff.map(JSONValue.string)),

@@ -6,13 +6,13 @@ import FakeConsul
 public struct ScenarioRun: Sendable {
     /// The overall result of a run.
     public enum Outcome: String, Sendable {
-        case passed = "held"
+        case passed
         /// An expectation failed, or an invariant was violated.
-        case failed = "broken"
+        case failed
         /// The cluster did not converge after all faults were healed.
-        case notConverged = "unsettled"
+        case notConverged = "not_converged"
         /// A step could not be executed, or the scenario is too large.
-        case aborted = "impossible"
+        case aborted
     }
 
     /// The scenario that was run.
@@ -26,7 +26,7 @@ public struct ScenarioRun: Sendable {
     public var failures: [String] {
         switch problem {
         case (.aborted, let reason)?: [reason]
-        case (_, let reason)?: violations.map(\.text) + ["did not come to rest in time: \(reason)"]
+        case (_, let reason)?: violations.map(\.text) + ["did not converge: \(reason)"]
         case nil: violations.map(\.text)
         }
     }
@@ -67,7 +67,7 @@ public struct ScenarioRun: Sendable {
         self.problem = problem
         let texts = zip(running.scenario.expectations, running.checks).compactMap { expectation, check in
             let what = expectation.text
-            return check.failedAt.map { (what: what, text: "\(what): found \(check.measuredValue)", at: $0) }
+            return check.failedAt.map { (what: what, text: "\(what) (\(check.failureDescription))", at: $0) }
         }
 
         findings = running.findings.map(\.text)
@@ -100,17 +100,21 @@ public struct ScenarioRun: Sendable {
 }
 
 extension Expect {
-    /// The expectation in file syntax: `never = "holders of jobs > 1"` and its `at` or `after`.
+    /// The expectation as reports show it: `leader elected within 20s, after outage`.
     var text: String {
-        guard case .object(let members) = json else { return "" }
+        let text =
+            switch assertion {
+            case .that(let condition, within: nil): condition
+            case .that(let condition, within: let limit?): "\(condition) within \(GoDuration.format(limit))"
+            case .always(let condition): "always \(condition)"
+            case .never(let condition): "never \(condition)"
+            case .journal: assertion.json.memberText
+            }
 
-        let starts = members.filter {
-            ["at", "after"].contains($0.name) && $0.value != .string("") && $0.value != .null
+        if let at {
+            return "\(text), from \(GoDuration.format(at))"
         }
-        return ([assertion.json] + [.object(starts)])
-            .map(\.memberText)
-            .filter { !$0.isEmpty }
-            .joined(separator: "  ")
+        return after.isEmpty ? text : "\(text), after \(after)"
     }
 }
 
@@ -144,7 +148,7 @@ extension Scenario {
         _ = testbed.advance(within: Self.durationRange.upperBound * 2) { isOver }
         testbed.endRecording()
         testbed.cancelTimers()
-        guard let run else { throw SettingError("the story does not end") }
+        guard let run else { throw SettingError("the scenario did not finish") }
 
         withExtendedLifetime(running) {}
         return run
@@ -305,7 +309,7 @@ struct Timeline {
 
             let datacenter = agents[agent].datacenter
             if let other = leaders[datacenter]?[term], other != agent {
-                safetyViolation = "\(agents[other].name) and \(agents[agent].name) both lead in term \(term)"
+                safetyViolation = "\(agents[other].name) and \(agents[agent].name) were both leader in term \(term)"
             }
             if leaders[datacenter]?[term] == nil {
                 electionCounts[datacenter, default: -1] += 1

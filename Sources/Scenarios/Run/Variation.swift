@@ -29,9 +29,7 @@ package struct Variation: Sendable {
         if matches.isEmpty {
             // Fields with default values are not in the file, so try each object and keep those that accept the field.
             let value = self.values[0]
-            let accepts = { (path: [String]) in
-                (try? Scenario(file.setting(path, to: value), at: "").check()) != nil
-            }
+            let accepts = { (path: [String]) in Self.validate(file.setting(path, to: value)) == nil }
             matches = file.candidatePaths(for: components).filter(accepts)
 
             if matches.isEmpty {
@@ -45,7 +43,7 @@ package struct Variation: Sendable {
 
         path = matches.first ?? []
         if path.count > 1, path[0] == "config", case .string? = file["config"] {
-            throw SettingError("must be a block to vary \(name), not a text", field: "config")
+            throw SettingError("must be a block to vary \(name), not a string", field: "config")
         }
         if matches.count == 1 {
             return
@@ -53,13 +51,42 @@ package struct Variation: Sendable {
 
         if matches.isEmpty {
             try scenario.check()
-            // There are many paths, so only the last component gets a spelling suggestion.
-            let suggestion = SpellingSuggestion.closest(components.last ?? "", among: fields.compactMap(\.last))
-            let names = Self.list(suggestion == nil ? fields : fields.filter { $0.last == suggestion })
-            throw SettingError("no field \(name) can be \(self.values[0]); there are \(names); and Consul's settings")
+            throw Self.invalidValue(self.values[0], for: components, in: file)
+                ?? Self.unknownField(components, among: fields)
         }
 
-        throw SettingError("\(name) can be \(Self.list(matches))")
+        throw SettingError("ambiguous field \(GoQuote.quote(name)); use one of \(Self.list(matches))")
+    }
+
+    /// Returns the first error in a scenario file, or nil if it is valid.
+    private static func validate(_ file: JSONValue) -> SettingError? {
+        do throws(SettingError) {
+            try Scenario(file, at: "").check()
+            return nil
+        } catch {
+            return error
+        }
+    }
+
+    /// Returns the error for a value that an existing field rejects; nil if there is no such field.
+    private static func invalidValue(_ value: String, for components: [String], in file: JSONValue) -> SettingError? {
+        let scenarioFields = file.candidatePaths(for: components).filter { $0.first != "config" }
+        let error = scenarioFields.lazy
+            .compactMap { validate(file.setting($0, to: value)) }
+            .first { $0.field.hasSuffix(components.last ?? "") && !$0.reason.hasPrefix("unknown field") }
+
+        return error ?? settings(matching: components).first.flatMap { validate(file.setting($0, to: value)) }
+    }
+
+    private static func unknownField(_ components: [String], among fields: [[String]]) -> SettingError {
+        let message = "unknown field \(GoQuote.quote(components.joined(separator: ".")))"
+
+        // There are many paths, so only the last component gets a spelling suggestion.
+        let known = fields + Scenario.codecs[0].members.map { [$0.name] }.filter { !fields.contains($0) }
+        guard let suggestion = SpellingSuggestion.closest(components.last ?? "", among: known.compactMap(\.last)) else {
+            return SettingError("\(message); use a Consul setting or one of \(list(fields))")
+        }
+        return SettingError("\(message); did you mean \(list(known.filter { $0.last == suggestion }))?")
     }
 
     /// Returns the paths of the Consul settings that match the components.

@@ -13,7 +13,7 @@ extension Subcommand {
     private static let testAlerts: Subcommand = Subcommand("alerts test", action: test)
 
     private static func lint(_ call: CommandCall) throws {
-        guard !call.arguments.isEmpty else { throw CommandError("This command takes rule files") }
+        guard !call.arguments.isEmpty else { throw CommandError("Expected at least one rule file") }
 
         let scraping = try scraping(of: call)
         var count = 0
@@ -30,7 +30,7 @@ extension Subcommand {
             throw CommandError(assumptions(of: call), status: 2)
         }
 
-        Terminal.print("All metrics and labels exist.")
+        Terminal.print("No problems found.")
     }
 
     private static func test(_ call: CommandCall) throws {
@@ -71,21 +71,21 @@ extension Subcommand {
     private static func assumptions(of call: CommandCall) -> String {
         var lines: [String] = []
         if call.values["prometheus"] == nil, call.values["job"] == nil {
-            lines.append("If the job that scrapes Consul has another name than consul, add -job or -prometheus.")
+            lines.append("If the job that scrapes Consul is not named consul, add -job or -prometheus.")
         }
         if call.values["prometheus"] == nil {
-            lines.append("If Prometheus adds labels of your own to what it scrapes, add -prometheus.")
+            lines.append("If Prometheus adds custom target labels, add -prometheus.")
         }
         if call.values["prometheus"] == nil, !call.isOn("exporter") {
             lines.append("If Prometheus also scrapes consul_exporter, add -exporter.")
         }
         if !call.isOn("disable-hostname") {
-            lines.append("If the agents have telemetry.disable_hostname, add -disable-hostname.")
+            lines.append("If the agents set telemetry.disable_hostname, add -disable-hostname.")
         }
 
         if call.values["sim-consul-version"] == nil, Environment[ConsulRelease.environmentVariable] == nil {
             lines.append(
-                "If your servers began with another Consul than \(ConsulRelease.defaultRelease), add -sim-consul-version."
+                "If your servers did not start out on Consul \(ConsulRelease.defaultRelease), add -sim-consul-version."
             )
         }
 
@@ -96,7 +96,7 @@ extension Subcommand {
         var scraping: Scraping
         if let name = call.values["prometheus"] {
             for flag in ["job", "exporter", "clients"] where call.values[flag] != nil {
-                throw CommandError("-\(flag): \(name) already says what is scraped")
+                throw CommandError("-\(flag): cannot be combined with -prometheus")
             }
             scraping = try Scraping(parsing: try read(name), name: name)
         } else {

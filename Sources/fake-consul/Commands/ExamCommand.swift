@@ -18,7 +18,7 @@ private enum ExamRunner {
 
         let knownClient = try call.values["like"].map { try ClientKind(named: $0) }
         guard knownClient != nil || call.command?.isEmpty == false else {
-            throw call.usageError("No program to examine")
+            throw call.usageError("No program to test")
         }
 
         if knownClient != nil, let flag = programFlags.first(where: { call.values[$0] != nil }) {
@@ -30,11 +30,11 @@ private enum ExamRunner {
         exam.jobs = try call.integer("jobs") ?? 15 * Threads.processors
         guard exam.jobs > 0 else { throw CommandError("-jobs: must be at least 1") }
 
-        if let text = call.values["peace"] {
+        if let text = call.values["baseline-duration"] {
             guard let baselineDuration = try? GoDuration.parse(text),
                 (.seconds(1)...Duration.seconds(3_600)).contains(baselineDuration)
             else {
-                throw CommandError("-peace: must be a duration from 1s to 1h, not \(text)")
+                throw CommandError("-baseline-duration: must be a duration from 1s to 1h, not \(text)")
             }
             exam.baselineDuration = baselineDuration
         }
@@ -96,8 +96,8 @@ private enum ExamRunner {
         let failures = report.testCases.filter { $0.failure != nil }
         if !failures.isEmpty {
             let hint =
-                "If copies of the program disturb each other, for example by a fixed port, use $EXAM_PORT, or -jobs 1"
-            throw CommandError("Some situations could not be examined. \(hint)")
+                "If copies of the program conflict, for example over a fixed port, use $EXAM_PORT or -jobs 1."
+            throw CommandError("Some test cases could not run. \(hint)")
         }
 
         let weak = report.testCases.filter { $0.verdict > .good }.map(\.name).joined(separator: ",")
@@ -105,17 +105,17 @@ private enum ExamRunner {
             let flags = programFlags.compactMap { flag in
                 call.values[flag].map { "-\(flag) \(ScenarioRun.quoted($0)) " }
             }
-            Terminal.print("Again, only these: fake-consul exam -only \(weak) \(flags.joined())-- \(report.program)")
+            Terminal.print("To rerun these: fake-consul exam -only \(weak) \(flags.joined())-- \(report.program)")
         }
 
         if knownClient == nil, exam.stateCommand.isEmpty {
             Terminal.print(
-                "Consul does not see what the program makes of the answers. To see that, add: -state COMMAND"
+                "To also check the program's own state, add: -state COMMAND"
             )
         }
 
         if reports.isEmpty {
-            Terminal.print("For a page with a picture of each situation, add: -report exam.html")
+            Terminal.print("For an HTML report with a diagram of each test case, add: -report exam.html")
         }
 
         guard let baseline else {
@@ -127,14 +127,16 @@ private enum ExamRunner {
 
         let worse = try report.regressions(since: baseline).map(\.name).joined(separator: ", ")
         if !worse.isEmpty {
-            throw CommandError("Worse than in the baseline: \(worse)", status: 2)
+            throw CommandError("Regressions since the baseline report: \(worse)", status: 2)
         }
 
-        Terminal.print("Nothing is worse than in the baseline.")
+        Terminal.print("No regressions since the baseline report.")
     }
 
     /// The flags that apply only to a real program, not to a simulated client.
-    private static let programFlags = ["setup", "state", "config-file", "sim-consul-version", "jobs", "peace"]
+    private static let programFlags = [
+        "setup", "state", "config-file", "sim-consul-version", "jobs", "baseline-duration",
+    ]
 
     private static func read(_ file: String) throws -> String {
         String(decoding: try Subcommand.read(file), as: UTF8.self)
@@ -156,7 +158,7 @@ private enum ExamRunner {
         let result = Locked<Result<ExamReport, any Error>?>(nil)
         let done = Locked((count: 0, progress: Progress()))
         let count = exam.testCases.count
-        Terminal.printError("\(count) situations, each with a simulated Consul. This takes one to three minutes.")
+        Terminal.printError("Running \(count) test case\(count == 1 ? "" : "s"). This takes one to three minutes.")
         let task = Task {
             do {
                 let report = try await exam.run { testCase in

@@ -29,7 +29,7 @@ extension Subcommand {
     }
 
     private static let validateScenarios: Subcommand = Subcommand("scenario validate") { call in
-        guard !call.arguments.isEmpty else { throw CommandError("This command takes files") }
+        guard !call.arguments.isEmpty else { throw CommandError("Expected at least one scenario file") }
 
         var errors: [String] = []
         for file in call.arguments {
@@ -48,7 +48,7 @@ extension Subcommand {
     }
 
     private static let recordScenario: Subcommand = Subcommand("scenario record") { call in
-        let recording = try Recording(path: call.requiredArgument("the file of a recording"))
+        let recording = try Recording(path: call.requiredArgument("a recording file"))
         Terminal.print(String(try Scenario(recording).text.dropLast()))
     }
 
@@ -87,7 +87,7 @@ enum ScenarioCommand {
         let run: ScenarioRun
         if let command = call.command {
             for flag in ["seeds", "shard", "shrink"] where call.values[flag] != nil {
-                throw CommandError("-\(flag): only in virtual time, without a command")
+                throw CommandError("-\(flag): cannot be combined with a command")
             }
             run = try execute(scenario, for: command, seed: seed ?? 1, recording: recording)
         } else if let text = call.values["seeds"] {
@@ -98,7 +98,7 @@ enum ScenarioCommand {
             run = recording == nil ? found : try scenario.run(seed: found.seed, recording: recording)
         } else {
             if call.values["shard"] != nil {
-                throw CommandError("-shard: needs -seeds")
+                throw CommandError("-shard: requires -seeds")
             }
             run = try scenario.run(seed: seed ?? 1, recording: recording)
         }
@@ -114,13 +114,13 @@ enum ScenarioCommand {
         if call.values["shrink"] == nil ? call.values["seeds"] != nil : call.isOn("shrink"),
             run.outcome != .aborted
         {
-            Terminal.printError("\(run)\n\nLooking for the shortest story that still breaks ...\n")
+            Terminal.printError("\(run)\n\nShrinking to the smallest scenario that still fails...\n")
             scenario = scenario.minimized(seed: run.seed)
-            Terminal.print("# Breaks with: -seed \(run.seed)\n" + scenario.text)
+            Terminal.print("# Fails with: -seed \(run.seed)\n" + scenario.text)
             throw CommandError("", status: status(of: run))
         }
 
-        let replay = recording.map { "\n  Look at it again: fake-consul replay \($0)" } ?? ""
+        let replay = recording.map { "\n  To replay: fake-consul replay \($0)" } ?? ""
         throw CommandError("\(run)\(replay)", status: status(of: run))
     }
 
@@ -148,12 +148,12 @@ enum ScenarioCommand {
         }
 
         if call.command != nil {
-            throw CommandError("-vary: only in virtual time, without a command")
+            throw CommandError("-vary: cannot be combined with a command")
         }
 
         let files = call.values["report"]?.split(separator: ",").map(String.init) ?? []
         if let file = files.first(where: { !$0.hasSuffix(".json") }) {
-            throw CommandError("-report: \(file) must end with .json, because of -vary")
+            throw CommandError("-report: \(file) must end with .json when used with -vary")
         }
 
         let seeds = try call.values["seeds"].map(range).map { UInt64($0.0)...UInt64($0.1) } ?? seed...seed
@@ -176,7 +176,7 @@ enum ScenarioCommand {
         }
 
         if seeds.count > 1 {
-            Terminal.print("The median of all seeds, and the worst in brackets:")
+            Terminal.print("Median (worst) of \(seeds.count) seeds:")
         }
 
         Terminal.table(comparison.table).forEach(Terminal.print)
@@ -198,12 +198,12 @@ enum ScenarioCommand {
         let bounds = try range(text)
         let part = shard.map { numbers($0, around: "/") } ?? (1, 1)
         guard let part, (1...part.1).contains(part.0) else {
-            throw CommandError("-shard: must be a part such as 3/20, not \(shard ?? "")")
+            throw CommandError("-shard: must be INDEX/COUNT, such as 3/20, not \(shard ?? "")")
         }
 
         let seeds = stride(from: bounds.0 + part.0 - 1, through: bounds.1, by: part.1)
         let count = (bounds.1 - bounds.0 + part.1 - part.0 + 1) / part.1
-        guard count > 0 else { throw CommandError("-shard: has no seeds") }
+        guard count > 0 else { throw CommandError("-shard: this shard has no seeds") }
 
         var progress = Progress()
         var tenths = 0
@@ -215,8 +215,8 @@ enum ScenarioCommand {
             tenths = done * 10 / count
         }
 
-        if run.passed {
-            Terminal.print("All \(count) seeds held. The last one:")
+        if run.passed, count > 1 {
+            Terminal.print("All \(count) seeds passed. Last run:")
         }
 
         return run

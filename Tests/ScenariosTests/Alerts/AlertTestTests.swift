@@ -7,9 +7,9 @@ import Testing
 @testable import Scenarios
 
 struct AlertTestTests {
-    private static func rules(_ alerts: (name: String, expression: String, holds: String)...) throws -> RuleFile {
+    private static func rules(_ alerts: (name: String, expression: String, forDuration: String)...) throws -> RuleFile {
         let rules = alerts.map { alert -> JSONValue in
-            ["alert": .string(alert.name), "expr": .string(alert.expression), "for": .string(alert.holds)]
+            ["alert": .string(alert.name), "expr": .string(alert.expression), "for": .string(alert.forDuration)]
         }
         let file: JSONValue = ["groups": .array([["name": "a", "rules": .array(rules)]])]
         return try RuleFile(parsing: file.json, name: "a.yml")
@@ -156,7 +156,7 @@ struct AlertTestTests {
 
     private static let hasPromtool = (try? Promtool.require()) != nil
 
-    private static func play(
+    private static func run(
         _ file: RuleFile,
         in scenario: String,
         seeds: Int,
@@ -185,7 +185,7 @@ struct AlertTestTests {
             ("NewLog", "sum(increase(consul_raft_wal_log_appends[1m])) > 1e6", "0s")
         )
 
-        let report = try Self.play(file, in: "leader-loss", seeds: 1)
+        let report = try Self.run(file, in: "leader-loss", seeds: 1)
         let down = report.alerts[0]
         let missing = report.alerts[3]
         let after = try require(down.scenarios[0].firesAfter)
@@ -202,7 +202,7 @@ struct AlertTestTests {
             [
                 "",
                 "never fires",
-                "fires before the fault, when nothing is wrong",
+                "fires before the fault, in a healthy cluster",
                 "",
                 "never fires",
                 "",
@@ -236,15 +236,15 @@ struct AlertTestTests {
     @Test(.enabled(if: hasPromtool, "needs promtool"))
     func silentSeeds_failTheAlert() throws {
         let file = try Self.rules(("NoLeader", "max(consul_raft_state_leader) == 0", "0s"))
-        let report = try Self.play(file, in: "quorum-loss", seeds: 10)
+        let report = try Self.run(file, in: "quorum-loss", seeds: 10)
         let summary = report.alerts[0].scenarios[0]
         expect(summary.fired, isIn: 1...9)
         expectEqual(report.alerts[0].problem, "fires in only \(summary.fired) of 10 runs of quorum-loss")
         expect(!report.passed)
         expect(report.junit, contains: #"failures="1""#)
-        expect(report.description, contains: "such as seed \(summary.silentSeeds[0])")
+        expect(report.description, contains: "e.g. with seed \(summary.silentSeeds[0])")
 
-        let lenient = try Self.play(file, in: "quorum-loss", seeds: 10, share: summary.fired * 10)
+        let lenient = try Self.run(file, in: "quorum-loss", seeds: 10, share: summary.fired * 10)
         expect(lenient.passed)
         expect(lenient.description, contains: "may not work")
     }
@@ -273,7 +273,7 @@ struct AlertTestTests {
             ("NodeDown", #"up{job="node"} == 0"#, "0s")
         )
 
-        let report = try Self.play(file, in: "leader-loss", seeds: 1, scraping)
+        let report = try Self.run(file, in: "leader-loss", seeds: 1, scraping)
         expectEqual(report.alerts.map { $0.problem ?? "" }, ["", "", ""], "\(report)")
         expectEqual(report.test.others, ["NodeDown"])
     }

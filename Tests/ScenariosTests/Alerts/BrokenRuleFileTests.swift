@@ -39,10 +39,10 @@ struct BrokenRuleFileTests {
     /// The files, and the prefixes of their error messages. `RULE` stands for a file with this rule, and `EXPR` for one
     /// with this expression.
     private static let table = #"""
-        groups ⇒ 1:1: a rule file begins with groups:
+        groups ⇒ 1:1: a rule file must start with groups:
         groups: 3 ⇒ 1:1: groups: must be a list, not 3
         groups: x ⇒ 1:1: groups: must be a list, not "x"
-        - a ⇒ 1:1: a rule file begins with groups:
+        - a ⇒ 1:1: a rule file must start with groups:
         group: [] ⇒ 1:1: group: unknown field; did you mean groups?
         Groups: [] ⇒ 1:1: Groups: unknown field; did you mean groups?
         groups: []\ngroups: [] ⇒ 2:1: groups is given twice
@@ -71,21 +71,21 @@ struct BrokenRuleFileTests {
         RULE alert: A, expr: x, for: [5m] ⇒ 4:30: for: must be a duration such as 5m
         RULE alert: A, expr: x, For: 5m ⇒ 4:30: For: unknown field; did you mean for?
         RULE alert: A, expr: x, keep_firing_for: x ⇒ 4:42: keep_firing_for: must be a duration such as 5m, not x
-        RULE record: a, expr: x, for: 5m ⇒ 4:31: for: only alerts can wait
-        RULE record: a, expr: x, keep_firing_for: 5m ⇒ 4:43: keep_firing_for: only alerts can wait
-        RULE alert: A, expr: x, labels: critical ⇒ 4:33: labels: must be names with texts
-        RULE alert: A, expr: x, labels: [critical] ⇒ 4:33: labels: must be names with texts
-        RULE alert: A, expr: x, labels: {severity: {a: b}} ⇒ 4:44: severity: must be a text
+        RULE record: a, expr: x, for: 5m ⇒ 4:31: for: only allowed in alerting rules
+        RULE record: a, expr: x, keep_firing_for: 5m ⇒ 4:43: keep_firing_for: only allowed in alerting rules
+        RULE alert: A, expr: x, labels: critical ⇒ 4:33: labels: must be a map of strings
+        RULE alert: A, expr: x, labels: [critical] ⇒ 4:33: labels: must be a map of strings
+        RULE alert: A, expr: x, labels: {severity: {a: b}} ⇒ 4:44: severity: must be a string
         RULE alert: A, expr: x, label: {a: b} ⇒ 4:32: label: unknown field; did you mean labels?
         RULE alert: A, expr: x, annotation: {a: b} ⇒ 4:37: annotation: unknown field; did you mean annotations?
-        RULE alert: A, expr: x, annotations: {summary: [a]} ⇒ 4:48: summary: must be a text
+        RULE alert: A, expr: x, annotations: {summary: [a]} ⇒ 4:48: summary: must be a string
         RULE alert: A, expr: x, annotations: {summary: {{ $value }}} ⇒ 4:49: a text that begins with {{ needs quotes
         RULE alert: A, alert: B, expr: x ⇒ 4:16: alert is given twice
         RULE alert: [A], expr: x ⇒ 4:13: alert: must be a string, not a list
         EXPR sum(x ⇒ 5:5: expr: expected a comma or ), not the end, after "sum(x"
         EXPR sum(x)) ⇒ 5:5: expr: unexpected ), after "sum(x)"
         EXPR x > ⇒ 5:5: expr: expected a metric or a number, not the end, after "x >"
-        EXPR > 3 ⇒ 5:5: expr: expected a metric or a number, not >, at its start
+        EXPR > 3 ⇒ 5:5: expr: expected a metric or a number, not >, at the start
         EXPR x > > 3 ⇒ 5:5: expr: expected a metric or a number, not >, after "x > "
         EXPR x = 3 ⇒ 5:5: expr: unexpected =, after "x "
         EXPR x === 3 ⇒ 5:5: expr: expected a metric or a number, not =, after "x =="
@@ -93,13 +93,13 @@ struct BrokenRuleFileTests {
         EXPR x y ⇒ 5:5: expr: unexpected y, after "x "
         EXPR x{ ⇒ 5:5: expr: expected a label, not the end, after "x{"
         EXPR x{a} ⇒ 5:5: expr: expected =, !=, =~ or !~, not }, after "x{a"
-        EXPR x{a=} ⇒ 5:5: expr: expected a text in quotes, not }, after "x{a="
-        EXPR x{a=b} ⇒ 5:5: expr: expected a text in quotes, not b, after "x{a="
+        EXPR x{a=} ⇒ 5:5: expr: expected a quoted string, not }, after "x{a="
+        EXPR x{a=b} ⇒ 5:5: expr: expected a quoted string, not b, after "x{a="
         EXPR x{a="b" ⇒ 5:5: expr: expected a comma or }, not the end, after "x{a=\"b\""
         EXPR x{a="b" b="c"} ⇒ 5:5: expr: expected a comma or }, not b, after "x{a=\"b\" "
         EXPR x{"a"="b"} ⇒ 5:5: expr: expected a label, not "a", after "x{"
         EXPR x{a=="b"} ⇒ 5:5: expr: expected =, !=, =~ or !~, not ==, after "x{a"
-        EXPR x{a="b} ⇒ 5:5: expr: the quote that begins here does not end, after "x{a="
+        EXPR x{a="b} ⇒ 5:5: expr: unterminated string, after "x{a="
         EXPR x{a="\d"} ⇒ 5:5: expr: "\d" has an unknown escape, after "x{a="
         EXPR x[5m ⇒ 5:5: expr: expected ], not the end, after "x[5m"
         EXPR x[5] ⇒ 5:5: expr: expected a duration such as 5m, not 5, after "x["
@@ -116,12 +116,12 @@ struct BrokenRuleFileTests {
         EXPR x and ⇒ 5:5: expr: expected a metric or a number, not the end, after "x and"
         EXPR x && y ⇒ 5:5: expr: unexpected &, after "x "
         EXPR x || y ⇒ 5:5: expr: unexpected |, after "x "
-        EXPR !x ⇒ 5:5: expr: unexpected !, at its start
+        EXPR !x ⇒ 5:5: expr: unexpected !, at the start
         EXPR x ? 1 : 0 ⇒ 5:5: expr: unexpected ?, after "x "
         EXPR x > 5% ⇒ 5:5: expr: expected a metric or a number, not the end, after "x > 5%"
         EXPR x > 5ms10 ⇒ 5:5: expr: 5ms10 is neither a number nor a duration, after "x > "
-        EXPR 3x > 1 ⇒ 5:5: expr: 3x is neither a number nor a duration, at its start
-        EXPR $x > 1 ⇒ 5:5: expr: unexpected $, at its start
+        EXPR 3x > 1 ⇒ 5:5: expr: 3x is neither a number nor a duration, at the start
+        EXPR $x > 1 ⇒ 5:5: expr: unexpected $, at the start
         EXPR x; y ⇒ 5:5: expr: unexpected ;, after "x"
         EXPR () ⇒ 5:5: expr: expected a metric or a number, not ), after "("
         EXPR {}} ⇒ 5:5: expr: unexpected }, after "{}"
@@ -138,7 +138,7 @@ struct BrokenRuleFileTests {
         groups:\n- name: a\n  rules:\n  alert: A\n  expr: x ⇒ 4:3: alert: unknown field
         groups:\n  name: a\n  rules:\n  - alert: A\n     expr: x ⇒ 5:10: this line is indented too far
         {groups: [{name: a, rules: [{alert: A, expr: x}]} ⇒ 1:50: expected a comma or ], not the end of the file
-        [groups] ⇒ 1:1: a rule file begins with groups:
+        [groups] ⇒ 1:1: a rule file must start with groups:
         scrape_configs:\n- job_name: consul ⇒ 1:1: scrape_configs: unknown field
         """#
 }

@@ -35,9 +35,9 @@ struct RuleLabelsTests {
                 "it has service_id, node and service_name",
                 "add by (node)",
                 "use datacenter",
-                "it has only those of its target, such as instance",
+                "it only has target labels, such as instance",
                 "use network",
-                "it has those with a value in its selector",
+                "it only has the labels that its selector matches with =",
             ]
         )
     }
@@ -70,7 +70,7 @@ struct RuleLabelsTests {
         expectEqual(findings.map(\.line), [8, 8])
         expectEqual(
             findings.first?.text,
-            "has a gap in its text: consul_serf_lan_member_status has no label node; use member"
+            "has an empty label in a template: consul_serf_lan_member_status has no label node; use member"
         )
     }
 

@@ -18,17 +18,17 @@ struct RuleLintTests {
     @Test(arguments: [
         (
             "consul:leader:sum < 1",
-            "may not work: no rule here records consul:leader:sum; did you mean consul:leaders:sum?"
+            "may not work: no rule in these files records consul:leader:sum; did you mean consul:leaders:sum?"
         ),
         ("consul:leaders:sum < 1", ""),
         ("consul:applied:rate1m > 1", ""),
         ("other:metric > 1", ""),
-        ("consul:applies:max > 9", "may not work: consul_raft_apply counts since the agent's start"),
+        ("consul:applies:max > 9", "may not work: consul_raft_apply is a counter"),
         ("increase(consul:applies:max[5m]) > 9", ""),
         ("consul:applied:rate5m > 9", ""),
-        ("consul:servers < 3", "always fires: besides its values, consul_members_servers has a series"),
+        ("consul:servers < 3", "always fires: consul_members_servers has an extra series"),
         (#"consul:servers{datacenter="dc1"} < 3"#, ""),
-        ("consul:nope > 1", "never fires: consul_nope exists nowhere"),
+        ("consul:nope > 1", "never fires: consul_nope does not exist"),
     ])
     func alertsOnRecordedMetrics(_ expression: String, _ finding: String) throws {
         let records = [
@@ -55,7 +55,10 @@ struct RuleLintTests {
         ("(consul_agent_tls_cert_expiry > 0) < 604800", ""),
         ("consul_leader_replication_acl_tokens_status == 0", "always fires: consul_leader_replication_acl_tokens_st"),
         (#"max(consul_leader_replication_acl_tokens_status{dc="dc2"}) == 0"#, ""),
-        ("consul_session_ttl_active < 1", "always fires: consul_session_ttl_active is 0 on agents that have never led"),
+        (
+            "consul_session_ttl_active < 1",
+            "always fires: consul_session_ttl_active is 0 on agents that have never been leader"
+        ),
         (#"consul_agent_tls_cert_expiry{instance="a:8500"} < 604800"#, ""),
     ])
     func gaugesThatSomeAgentsNeverSet(_ expression: String, _ finding: String) throws {
@@ -81,10 +84,10 @@ struct RuleLintTests {
             findings,
             [
                 "6:5 ConsulServiceDown never fires: consul_up comes from consul_exporter, not from the scraped agents",
-                "15:5 ConsulNodeHealthCritical never fires: consul_node_health_critical exists nowhere; "
-                    + "use consul_health_node_status{status=\"critical\"} of consul_exporter",
+                "15:5 ConsulNodeHealthCritical never fires: consul_node_health_critical does not exist; "
+                    + "use consul_health_node_status{status=\"critical\"} from consul_exporter",
                 "24:5 ConsulLeaderElectionTimeout always fires: consul_autopilot_healthy is always 0 "
-                    + "without telemetry.disable_hostname: agents put their host name into the names of gauges",
+                    + "without telemetry.disable_hostname: agents add their hostname to gauge names",
             ]
         )
     }
@@ -102,7 +105,7 @@ struct RuleLintTests {
         (#"consul_health_node_status{cluster="x", job="y"} == 1"#, ""),
         (
             "histogram_quantile(0.99, consul_rpc_request_time) > 1",
-            "never fires: consul_rpc_request_time exists nowhere"
+            "never fires: consul_rpc_request_time does not exist"
         ),
         ("histogram_quantile(0.99, rate(consul_api_http[5m])) > 1", "never fires: histogram_quantile needs buckets"),
         (
@@ -111,27 +114,27 @@ struct RuleLintTests {
         ),
         (
             "rate(consul_http_request_count[5m]) > 1",
-            "never fires: consul_http_request_count exists nowhere; use consul_api_http"
+            "never fires: consul_http_request_count does not exist; use consul_api_http"
         ),
-        ("consul_raft_leadr == 0", "never fires: consul_raft_leadr exists nowhere; use consul_raft_leader of"),
-        ("absent(consul_node_health_critical)", "always fires: consul_node_health_critical exists nowhere"),
+        ("consul_raft_leadr == 0", "never fires: consul_raft_leadr does not exist; use consul_raft_leader from"),
+        ("absent(consul_node_health_critical)", "always fires: consul_node_health_critical does not exist"),
         ("absent(consul_up)", ""),
-        ("consul_nope > 0 or consul_up == 0", "may not work: consul_nope exists"),
+        ("consul_nope > 0 or consul_up == 0", "may not work: consul_nope does not exist"),
         ("consul_nope > 0 and consul_up == 0", "never fires: consul_nope"),
         ("up unless consul_nope", "may not work"),
-        ("1", "always fires: it compares no metric"),
+        ("1", "always fires: the expression uses no metric"),
         ("node_load1 > 3", ""),
         ("consul_server_isLeader == 0", ""),
         ("rate(consul_raft_apply[5m]) == 0", ""),
-        ("max(consul_raft_state_leader) == 0", "may not work: consul_raft_state_leader counts since the agent's start"),
-        ("3 < consul_kvs_apply_count", "may not work: consul_kvs_apply_count counts"),
+        ("max(consul_raft_state_leader) == 0", "may not work: consul_raft_state_leader is a counter"),
+        ("3 < consul_kvs_apply_count", "may not work: consul_kvs_apply_count is a counter"),
         ("consul_raft_apply - consul_raft_apply offset 5m > 0", ""),
         ("count(consul_raft_apply) < 3", ""),
         (
             "consul_members_servers < 3",
-            "always fires: besides its values, consul_members_servers has a series without the"
+            "always fires: consul_members_servers has an extra series without the"
         ),
-        ("3 > min(consul_state_nodes)", "always fires: besides its values, consul_state_nodes"),
+        ("3 > min(consul_state_nodes)", "always fires: consul_state_nodes has an extra series"),
         (#"consul_members_servers{datacenter!=""} < 3"#, ""),
         (#"consul_members_servers{datacenter="dc1"} < 3"#, ""),
         ("sum(consul_members_servers) < 3", ""),

@@ -21,7 +21,7 @@ struct ScrapingTests {
         ("{job_name: x, static_configs: [{targets: ['c:9107']}]}", "1m: consul_exporter as job=\"x\""),
         (
             "\(agents), relabel_configs: []}",
-            "1m: the servers as job=\"a\"\nWithout effect here: relabel_configs of the job a"
+            "1m: the servers as job=\"a\"\nIgnored: relabel_configs of job a"
         ),
     ])
     func configuration_saysWhatIsScraped(_ jobs: String, _ description: String) throws {
@@ -38,7 +38,7 @@ struct ScrapingTests {
         ),
         (
             "scrape_configs: [\(agents), static_configs: [{targets: [x], labels: {a-b: c}}]}]",
-            "p.yml:1:111: a-b: not a name for a label"
+            "p.yml:1:111: a-b: invalid label name"
         ),
         ("scrape_configs: [", "p.yml:1:17: the bracket that begins here does not end"),
     ])

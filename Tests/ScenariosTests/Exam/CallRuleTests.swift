@@ -9,7 +9,7 @@ import Testing
 /// Exams of a program that calls service instances, in virtual time.
 struct CallRuleTests {
     private static let testCases = [
-        "peace", "dead-instance", "returned-instance", "silent-instance", "refusing-instance", "deployment",
+        "baseline", "dead-instance", "returned-instance", "silent-instance", "refusing-instance", "deployment",
     ]
 
     private func findings(of misbehavior: Caller.Misbehavior?, seed: UInt64) throws -> [String] {
@@ -42,7 +42,7 @@ struct CallRuleTests {
     @Test(
         arguments: [
             (.keepsDead, "calls dead instances (dead-instance, silent-instance)"),
-            (.callsOne, "calls one instance only (peace)"),
+            (.callsOne, "calls one instance only (baseline)"),
             (.neverReturns, "forgets instances that return (returned-instance)"),
             (.waitsForever, "waits for a silent instance (silent-instance)"),
             (.givesUp, "tries no other instance (refusing-instance)"),

@@ -83,17 +83,17 @@ struct ExamTests {
 struct ExamRuleTests {
     @Test func file_changesLimits() throws {
         let rules = try ExamRule.rules(
-            overriddenBy: #"rule "no timeout" { weak = 5  bad = 10 } rule "asks too often" { off = true }"#
+            overriddenBy: #"rule "no timeout" { weak = 5  bad = 10 } rule "sends too many requests" { off = true }"#
         )
-        let patience = try require(rules.first { $0.name == "no timeout" })
-        expectEqual(patience.weakThreshold, 5)
-        expectEqual(patience.badThreshold, 10)
-        expectEqual([4, 7, 11].map(patience.verdict), [.good, .weak, .bad])
-        expectEqual(rules.first { $0.name == "asks too often" }?.verdict(on: 1e9), .good)
+        let timeout = try require(rules.first { $0.name == "no timeout" })
+        expectEqual(timeout.weakThreshold, 5)
+        expectEqual(timeout.badThreshold, 10)
+        expectEqual([4, 7, 11].map(timeout.verdict), [.good, .weak, .bad])
+        expectEqual(rules.first { $0.name == "sends too many requests" }?.verdict(on: 1e9), .good)
     }
 
     @Test(arguments: [
-        (#"rule "no timeouts" {}"#, "1:6: name: no such rule; did you mean no timeout?"),
+        (#"rule "no timeouts" {}"#, "1:6: name: unknown rule; did you mean no timeout?"),
         (#"rule "no timeout" { weak = "5s" }"#, "1:21: weak: must be a number, not \"5s\""),
     ])
     func error_isReported_withItsLocation(text: String, reason: String) {
@@ -116,8 +116,8 @@ struct ExamDocTests {
         )
 
         let old = try String(contentsOfFile: path, encoding: .utf8)
-        var page = String(old[..<(try require(old.range(of: "\n## Situations\n")).lowerBound)])
-        page += "\n## Situations\n\n| | What happens | Only for programs that use |\n|---|---|---|\n"
+        var page = String(old[..<(try require(old.range(of: "\n## Test cases\n")).lowerBound)])
+        page += "\n## Test cases\n\n| Name | Description | Required feature |\n|---|---|---|\n"
 
         for name in Scenario.examCaseNames {
             let testCase = try Scenario(named: name)
@@ -130,7 +130,8 @@ struct ExamDocTests {
 
                 ### \(rule.name)
 
-                Weak above \(GoFloat.json(rule.weakThreshold)), bad above \(GoFloat.json(rule.badThreshold)): \(rule.metric).
+                Metric: \(rule.metric). \
+                Weak above \(GoFloat.json(rule.weakThreshold)), bad above \(GoFloat.json(rule.badThreshold)).
 
                 \(rule.impact)
 
@@ -143,14 +144,14 @@ struct ExamDocTests {
             try page.write(toFile: path, atomically: true, encoding: .utf8)
         }
 
-        expectEqual(page, old, "docs/exam.md is old: UPDATE_DOCUMENTS=1 swift test --filter examPage")
+        expectEqual(page, old, "docs/exam.md is out of date: UPDATE_DOCUMENTS=1 swift test --filter examDoc")
     }
 }
 
 struct ExamReportTests {
     private func report(_ name: String) throws -> ExamReport {
         let load = try Load(name, .like(ClientKind(named: name), service: "web"))
-        let testCases = try ["peace", "no-leader", "lost-session"].map { try Scenario(named: $0) }
+        let testCases = try ["baseline", "no-leader", "lost-session"].map { try Scenario(named: $0) }
         return try ExamReport(examining: load, in: testCases)
     }
 
@@ -165,6 +166,6 @@ struct ExamReportTests {
     @Test func junit_hasFailures_andSkippedTestCases() throws {
         let junit = try report("go-watch").junit
         expect(junit, contains: #"tests="3" failures="1""#, junit)
-        expect(junit, contains: #"<skipped message="it holds no locks"/>"#, junit)
+        expect(junit, contains: #"<skipped message="the program uses no locks"/>"#, junit)
     }
 }

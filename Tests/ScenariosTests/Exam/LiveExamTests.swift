@@ -12,7 +12,7 @@ import FoundationNetworking
 
 /// Exams of code in this process and of commands, in real time.
 struct LiveExamTests {
-    private let short = try! Scenario(parsing: "servers = 1\nlasts = \"1s\"", name: "short.hcl")
+    private let short = try! Scenario(parsing: "servers = 1\nduration = \"1s\"", name: "short.hcl")
 
     @Test func exam_judgesCodeInThisProcess() async throws {
         var exam = Exam(of: "poller") { agent in
@@ -25,11 +25,11 @@ struct LiveExamTests {
 
         exam.testCases = [short]
         // A busy machine slows the program down, so the limits are far below its pace.
-        let rule = try require(exam.rules.firstIndex { $0.name == "asks too often" })
+        let rule = try require(exam.rules.firstIndex { $0.name == "sends too many requests" })
         exam.rules[rule].weakThreshold = 10
         exam.rules[rule].badThreshold = 20
         let report = try await exam.run()
-        expectEqual(report.findings.map(\.rule.name), ["asks too often"], "\(report)")
+        expectEqual(report.findings.map(\.rule.name), ["sends too many requests"], "\(report)")
         expect(!report.passed)
         expectEqual(report.testCases[0].skipReason, nil, "\(report)")
     }
@@ -40,7 +40,7 @@ struct LiveExamTests {
         let report = try await exam.run()
         expectEqual(
             report.testCases[0].failure,
-            "the program ended with status 3 before anything happened: no such port"
+            "the program exited with status 3 before the first fault: no such port"
         )
     }
 }

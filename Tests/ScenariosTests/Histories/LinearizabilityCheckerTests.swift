@@ -164,7 +164,7 @@ struct LinearizabilityCheckerTests {
     @Test func violation_saysWhere() {
         expectEqual(
             verdict("1 put a", "1 ok", "2 get", "2 nothing"),
-            .violated("key k, 2 operations; no order explains client 2, 2.0 seconds to 3.0 seconds: get k: nothing")
+            .violated("key k, 2 operations; no order explains client 2, 2.0 seconds to 3.0 seconds: get k: not found")
         )
     }
 

@@ -40,7 +40,7 @@ struct Mutation: Sendable {
         .replacing(
             #"service = "web" }"#,
             in: "busy-loop",
-            with: #"service = "web"  habit = "no back-off" }"#
+            with: #"service = "web"  misbehavior = "no back-off" }"#
         ),
         .replacing(#"drain = "5s""#, in: "careful-deployment", with: "deregister = false"),
         .replacing("deregister = false", in: "careless-deployment", with: "deregister = true"),
@@ -48,7 +48,7 @@ struct Mutation: Sendable {
         .replacing(
             #"deregisters_after = "1m" }"#,
             in: "deregister-critical",
-            with: #"deregisters_after = "1m"  habit = "registers once" }"#
+            with: #"deregisters_after = "1m"  misbehavior = "registers once" }"#
         ),
         .adding(#"config { dns_config { allow_stale = false } }"#, to: "dns-during-election"),
         .replacing(#"timeout = "200ms""#, in: "eager-check", with: #"timeout = "1s""#),
@@ -59,13 +59,13 @@ struct Mutation: Sendable {
         .replacing(
             #"service = "web" }"#,
             in: "forgetful-agent",
-            with: #"service = "web"  habit = "registers once" }"#
+            with: #"service = "web"  misbehavior = "registers once" }"#
         ),
         .replacing(#"fill_disk = "leader""#, in: "full-disk", with: #"fill_disk = "servers""#),
         .replacing(
             #"service = "web" }"#,
             in: "gossip-storm",
-            with: #"service = "web"  habit = "trusts an empty list" }"#
+            with: #"service = "web"  misbehavior = "trusts an empty list" }"#
         ),
         .adding("config { leave_on_terminate = false }", to: "graceful-restart"),
         .replacing(
@@ -76,7 +76,7 @@ struct Mutation: Sendable {
         .replacing(
             #"service = "web" }"#,
             in: "instances-vanish",
-            with: #"service = "web"  habit = "trusts an empty list" }"#
+            with: #"service = "web"  misbehavior = "trusts an empty list" }"#
         ),
         .adding(
             #"step { wire = { match = { method = "PUT" }  "#
@@ -88,19 +88,19 @@ struct Mutation: Sendable {
         .replacing(
             #"keys  = "orders/" }"#,
             in: "leader-flapping",
-            with: #"keys  = "orders/"  habit = "no back-off" }"#
+            with: #"keys  = "orders/"  misbehavior = "no back-off" }"#
         ),
         .replacing(#"crash    = "leader""#, in: "leader-loss", with: #"crash    = "majority""#),
         .replacing(
             #"ttl = "10s" }"#,
             in: "lock-holder-dies",
-            with: #"ttl = "10s"  habit = "keeps a lost lock" }"#
+            with: #"ttl = "10s"  misbehavior = "keeps a lost lock" }"#
         ),
         .replacing(#"extend-cache"#, in: "lost-datacenter-link", with: #"deny"#),
         .replacing(
             #"ttl = "30s" }"#,
             in: "mass-registration",
-            with: #"ttl = "30s"  habit = "registers once" }  lasts = "6m""#
+            with: #"ttl = "30s"  misbehavior = "registers once" }  duration = "6m""#
         ),
         .replacing(#"for = "30s""#, in: "mass-restart", with: #"for = "3m""#),
         .adding(#"step { at = "5s"  crash = "follower"  for = "40s" }"#, to: "one-way-partition"),
@@ -115,7 +115,7 @@ struct Mutation: Sendable {
         .replacing(
             #"service = "web" }"#,
             in: "replaced-machine",
-            with: #"service = "web"  habit = "registers once" }"#
+            with: #"service = "web"  misbehavior = "registers once" }"#
         ),
         .replacing(#"consul_version = "1.16""#, in: "rollback", with: #"consul_version = "1.21""#),
         .replacing(
@@ -129,9 +129,9 @@ struct Mutation: Sendable {
             with: #"wait = "1s"  crash = "s2""#
         ),
         .replacing(
-            #"holds = "2m" }"#,
+            #"hold_time = "2m" }"#,
             in: "session-expiry-storm",
-            with: #"holds = "2m"  habit = "keeps a lost lock" }"#
+            with: #"hold_time = "2m"  misbehavior = "keeps a lost lock" }"#
         ),
         .replacing(#"{ delay = { from = "2s"  to = "4s" } }"#, in: "slow-catalog", with: #""hang""#),
         .replacing(#"latency = "200ms""#, in: "slow-deployment", with: #"latency = "2s""#),
@@ -139,17 +139,17 @@ struct Mutation: Sendable {
         .replacing(
             #"key = "color" }"#,
             in: "snapshot-restore",
-            with: #"key = "color"  habit = "ignores an index that goes back" }"#
+            with: #"key = "color"  misbehavior = "ignores an index that goes back" }"#
         ),
         .replacing(#"servers = 5"#, in: "split-brain", with: #"servers = 4"#),
         .adding(
-            #"load "rude" { watchers = 3  key = "color"  habit = "no back-off" }"#,
+            #"load "rude" { watchers = 3  key = "color"  misbehavior = "no back-off" }"#,
             to: "thundering-herd"
         ),
         .replacing(
             #"key     = "color""#,
             in: "token-revoked",
-            with: #"key     = "color"  habit = "no back-off""#
+            with: #"key     = "color"  misbehavior = "no back-off""#
         ),
         .replacing(#"upgrade = "all""#, in: "upgrade", with: #"waits = false  upgrade = "all""#),
         .replacing("waits = false", in: "upgrade-in-a-hurry", with: "waits = true"),

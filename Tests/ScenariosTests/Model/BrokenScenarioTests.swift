@@ -63,9 +63,9 @@ struct BrokenScenarioTests {
         servers = ⇒ 1:10: expected a value, not the end of the file
         servers 3 ⇒ 1:9: expected = or {, not 3
         = 3 ⇒ 1:1: expected a name, not =
-        about = 3 ⇒ 1:1: about: must be a string, not 3
-        about = "x ⇒ 1:9: literal not terminated
-        about = "a" about = "b" ⇒ 1:13: about is given twice
+        summary = 3 ⇒ 1:1: summary: must be a string, not 3
+        summary = "x ⇒ 1:11: literal not terminated
+        summary = "a" summary = "b" ⇒ 1:15: summary is given twice
         clients = 10001 ⇒ 1:1: clients: must be a whole number from 0 to 10000, not 10001
         datacenters = "dc1=3+" ⇒ 1:1: datacenters: simulation.datacenters must name each datacenter with its
         datacenters = "dc1" ⇒ 1:1: datacenters: simulation.datacenters must name each datacenter with its
@@ -75,12 +75,12 @@ struct BrokenScenarioTests {
         config { ports { http = "x" } } ⇒ 1:1: config: failed to parse configuration: decoding failed due to the following error(s):
         config { no_such = 1 } ⇒ 1:1: config: failed to parse configuration: 1 error occurred:
         config = 3 ⇒ 1:1: config: failed to parse configuration: At 1:1: expected: IDENT | STRING | ASSIGN |
-        lasts = "soon" ⇒ 1:1: lasts: must be a duration such as "30s", not "soon"
-        lasts = 5 ⇒ 1:1: lasts: must be a duration such as "30s", not 5
-        lasts = "0s" ⇒ 1:1: lasts: must be from 1s to 168h0m0s, not 0s
-        lasts = "-1s" ⇒ 1:1: lasts: must be from 1s to 168h0m0s, not -1s
-        lasts = "99999h" ⇒ 1:1: lasts: must be from 1s to 168h0m0s, not 99999h0m0s
-        settles = "1ms" ⇒ 1:1: settles: must be from 1s to 168h0m0s, not 1ms
+        duration = "soon" ⇒ 1:1: duration: must be a duration such as "30s", not "soon"
+        duration = 5 ⇒ 1:1: duration: must be a duration such as "30s", not 5
+        duration = "0s" ⇒ 1:1: duration: must be from 1s to 168h0m0s, not 0s
+        duration = "-1s" ⇒ 1:1: duration: must be from 1s to 168h0m0s, not -1s
+        duration = "99999h" ⇒ 1:1: duration: must be from 1s to 168h0m0s, not 99999h0m0s
+        convergence_timeout = "1ms" ⇒ 1:1: convergence_timeout: must be from 1s to 168h0m0s, not 1ms
         step {} ⇒ 1:1: step: needs one of crash, restart, pause, resume, leave, upgrade, partition, slow,
         step { crash = "leader" crash = "s1" } ⇒ 1:25: crash is given twice
         step { crash = "leader" slow = "s1" } ⇒ 1:1: step: has both crash and slow
@@ -92,15 +92,15 @@ struct BrokenScenarioTests {
         step { crash = "leader" at = "5" } ⇒ 1:25: at: must be a duration such as "30s", not "5"
         step { crash = "leader" at = "5s" after = "leader elected" } ⇒ 1:35: after: cannot be combined with at
         step { crash = "leader" after = "leader electd" } ⇒ 1:25: after: unknown condition; did you mean
-        step { crash = "leader" after = "the end" } ⇒ 1:25: after: unknown condition; conditions begin with
-        step { crash = "leader" after = "errors of web < 5%" } ⇒ 1:25: after: there is no load "web"
-        step "a" { crash = "leader" } step { heal = "b" } ⇒ 1:38: heal: there is no step "b"; did you mean a?
-        step { heal = "later" } step "later" { crash = "leader" } ⇒ 1:8: heal: there is no step "later"
-        step { crash = "leader" times = 3 } ⇒ 1:25: times: times and every belong together
-        step { crash = "leader" every = "3s" } ⇒ 1:25: every: times and every belong together
+        step { crash = "leader" after = "the end" } ⇒ 1:25: after: unknown condition; conditions start with
+        step { crash = "leader" after = "errors of web < 5%" } ⇒ 1:25: after: unknown load "web"
+        step "a" { crash = "leader" } step { heal = "b" } ⇒ 1:38: heal: unknown step "b"; did you mean a?
+        step { heal = "later" } step "later" { crash = "leader" } ⇒ 1:8: heal: unknown step "later"
+        step { crash = "leader" times = 3 } ⇒ 1:25: times: times and every must be used together
+        step { crash = "leader" every = "3s" } ⇒ 1:25: every: times and every must be used together
         step { crash = "leader" times = 0 every = "3s" } ⇒ 1:25: times: must be a whole number from 1 to
-        step { restart = "leader" for = "3s" } ⇒ 1:27: for: restart is over at once and cannot be undone
-        step { put = "a" for = "3s" } ⇒ 1:18: for: put is over at once and cannot be undone
+        step { restart = "leader" for = "3s" } ⇒ 1:27: for: restart is instantaneous and cannot be reverted
+        step { put = "a" for = "3s" } ⇒ 1:18: for: put is instantaneous and cannot be reverted
         step { crash = "leader" four = "3s" } ⇒ 1:25: four: unknown field
         step { crash = "leader" for = "3 s" } ⇒ 1:25: for: must be a duration such as "30s", not "3 s"
         step { slow = "followers" } ⇒ 1:8: slow: needs a latency or a jitter above zero
@@ -114,18 +114,18 @@ struct BrokenScenarioTests {
         expect { journal = { match = { agent = "s9" } at_most = 1 } } ⇒ 1:10: journal: there is no agent "s9"; the agents are
         step { wire {} } ⇒ 1:8: actions: must have at least one action
         step { wire = "reset" } ⇒ 1:8: wire: must be an object, not "reset"
-        step { stop = "orders" } ⇒ 1:8: stop: there is no load "orders"
-        given { register = "web" } step { mark = "wbe" status = "critical" } ⇒ 1:35: mark: no given and no step registers "wbe"; did you mean web?
-        step { deregister = "web" } ⇒ 1:8: deregister: no given and no step registers "web"
-        step "a" { crash = "leader" } step "a" { heal = "a" } ⇒ 1:36: name: there is another step of this name
-        step "a" { crash = "leader" after = "b" } step "b" { crash = "s1" after = "a" } ⇒ 1:29: after: the steps wait for each other
+        step { stop = "orders" } ⇒ 1:8: stop: unknown load "orders"
+        given { register = "web" } step { mark = "wbe" status = "critical" } ⇒ 1:35: mark: no given or step registers "wbe"; did you mean web?
+        step { deregister = "web" } ⇒ 1:8: deregister: no given or step registers "web"
+        step "a" { crash = "leader" } step "a" { heal = "a" } ⇒ 1:36: name: duplicate step name
+        step "a" { crash = "leader" after = "b" } step "b" { crash = "s1" after = "a" } ⇒ 1:29: after: circular dependency between steps
         step { mark = "web" } ⇒ 1:1: status: is required
         step { mark = "web" status = "bad" } ⇒ 1:21: status: must be one of passing, warning, critical, not
         step { register = "web" instances = 0 } ⇒ 1:25: instances: must be a whole number from 1 to 100000, not
         step { request = "GET" } ⇒ 1:8: request: must be a method and a path, such as PUT /v1/session/create
         step { request = "" } ⇒ 1:8: request: must be a method and a path, such as PUT /v1/session/create
         step { request = "GET /v1/kv/a" to = "nobody" } ⇒ 1:33: to: no agent matches "nobody"; the agents are
-        step { restore = "mine" } ⇒ 1:8: restore: there is no snapshot "mine"
+        step { restore = "mine" } ⇒ 1:8: restore: unknown snapshot "mine"
         step { advance = "-3s" } ⇒ 1:8: advance: must be from 1ns to 87600h0m0s, not -3s
         step { partition = "leader" } ⇒ 1:8: partition: must be a list of lists of selectors, not "leader"
         step { lose = "s1" ratio = 2 } ⇒ 1:20: ratio: must be from 0 to 1, as a number or as a string such as
@@ -140,38 +140,38 @@ struct BrokenScenarioTests {
         load "a" { writers = 5 keys = "a/" watchers = 3 } ⇒ 1:1: load: has both writers and watchers
         load "a" { keys = "a/" } ⇒ 1:1: load: needs one of writers, readers, watchers, lockers, registrars,
         load { writers = 5 keys = "a/" } ⇒ 1:1: name: is required
-        load "a" { writers = 5 keys = "a/" } load "a" { writers = 5 keys = "b/" } ⇒ 1:43: name: there is
+        load "a" { writers = 5 keys = "a/" } load "a" { writers = 5 keys = "b/" } ⇒ 1:43: name: duplicate load name
         load "a" { watchers = 5 } ⇒ 1:1: load: pass either key or service
         load "a" { watchers = 5 service = "web" key = "b" } ⇒ 1:1: load: pass either key or service
         load "a" { lockers = 5 lock = "a" ttl = "1s" } ⇒ 1:35: ttl: must be from 10s to 24h0m0s, not 1s
         load "a" { readers = 5 keys = "a/" consistency = "strong" } ⇒ 1:36: consistency: must be one of
-        load "a" { writers = 5 keys = "a/" habit = "no backoff" } ⇒ 1:36: habit: must be one of no back-off,
+        load "a" { writers = 5 keys = "a/" misbehavior = "no backoff" } ⇒ 1:36: misbehavior: must be one of no back-off,
         load "a" { writers = 5 keys = "a/" via = "c1" } ⇒ 1:36: via: no agent matches "c1"; the agents are s1
         load "a" "b" { writers = 5 keys = "a/" } ⇒ 1:10: expected = or {, not "b"
         expect {} ⇒ 1:1: expect: needs one of that, always, never, journal
-        expect { that = "" } ⇒ 1:10: that: unknown condition; conditions begin with leader elected, no leader,
+        expect { that = "" } ⇒ 1:10: that: unknown condition; conditions start with leader elected, no leader,
         expect { that = "leader" } ⇒ 1:10: that: unknown condition; did you mean leader elected?
         expect { that = "leader elected" always = "no leader" } ⇒ 1:1: expect: has both that and always
         expect { that = "error < 5" } ⇒ 1:10: that: unknown condition; did you mean errors?
-        expect { that = "errors == 0" } ⇒ 1:10: that: unknown comparison ==; there are <, <=, =, !=, >=, >
+        expect { that = "errors == 0" } ⇒ 1:10: that: unknown operator ==; use one of <, <=, =, !=, >=, >
         expect { that = "orders errors < 5%" } ⇒ 1:10: that: unknown condition; did you mean errors of orders?
         load "a" { writers = 5 keys = "a/" } expect { never = "holders of a > 1" } ⇒ 1:47: never: holders needs lockers or like, but a has writers
-        expect { that = "errors < 5s" } ⇒ 1:10: that: errors must be compared with a number or a share
-        expect { that = "errors of" } ⇒ 1:10: that: needs a name after of
-        expect { that = "errors < " } ⇒ 1:10: that: needs a value after <
-        expect { that = "errors of orders" } ⇒ 1:10: that: needs a comparison with <, <=, =, !=, >=, >: errors
-        expect { that = "errors of orders < 5%" } ⇒ 1:10: that: there is no load "orders"
+        expect { that = "errors < 5s" } ⇒ 1:10: that: errors must be compared with a number or a percentage
+        expect { that = "errors of" } ⇒ 1:10: that: expected a name after "of"
+        expect { that = "errors < " } ⇒ 1:10: that: expected a value after <
+        expect { that = "errors of orders" } ⇒ 1:10: that: expected a comparison such as errors of orders < 5
+        expect { that = "errors of orders < 5%" } ⇒ 1:10: that: unknown load "orders"
         expect { that = "instances >= 2" } ⇒ 1:10: that: instances needs a service: instances of NAME
         expect { that = "instances of web > many" } ⇒ 1:10: that: instances must be compared with a number,
-        expect { that = "value of a < " } ⇒ 1:10: that: needs a value after <
-        expect { that = "requests of /v1/kv/* < 5/s" } ⇒ 1:10: that: needs a load, not a path; for paths there
-        expect { that = "leader elected in dc7" } ⇒ 1:1: expect: there is no datacenter "dc7"
+        expect { that = "value of a < " } ⇒ 1:10: that: expected a value after <
+        expect { that = "requests of /v1/kv/* < 5/s" } ⇒ 1:10: that: a rate needs a load, not a path; for paths, use
+        expect { that = "leader elected in dc7" } ⇒ 1:1: expect: unknown datacenter "dc7"
         expect { that = "leader elected" within = 10 } ⇒ 1:34: within: must be a duration such as "30s", not
         expect { never = "errors > 5" within = "10s" } ⇒ 1:31: within: unknown field
         expect { journal { method = "GET" } } ⇒ 1:20: method: unknown field
         expect { journal { match { method = "GET" } at_lest = 1 } } ⇒ 1:45: at_lest: unknown field; did you
         expect { journal { match { status = "6xx" } exactly = 1 } } ⇒ 1:28: status: must be a status such as
-        expect { that = "leader elected" at = "5s" } ⇒ 1:34: at: has no effect on what holds at the end: add within,
+        expect { that = "leader elected" at = "5s" } ⇒ 1:34: at: has no effect on a final check; add within,
         step { partition = ["leader"] } ⇒ 1:8: partition: must be a list of selectors, not "leader": put it in [ ]
         expect "a" { that = "leader elected" } ⇒ 1:8: name: unknown field
         given { at = "3s" put = "a" } ⇒ 1:9: at: unknown field
@@ -195,7 +195,7 @@ struct BrokenScenarioTests {
         load "a" { watchers = 3 service = "wbe" } given { register = "web" } ⇒ 1:25: service: nothing registers "wbe"; did you mean web?
         load "a" { registrars = 3 service = "web" } expect { that = "instances of wbe >= 1" } ⇒ 1:45: expect: nothing registers "wbe"; did you mean web?
         load "a" { writers = 3 keys = "a/" at = "3s" after = "leader elected" } ⇒ 1:46: after: cannot be combined with at
-        load "a" { writers = 3 keys = "a/" after = "loss" } ⇒ 1:36: after: there is no step loss
+        load "a" { writers = 3 keys = "a/" after = "loss" } ⇒ 1:36: after: unknown step "loss"
         clients = 1 step { transfer_leadership = "c1" } ⇒ 1:20: transfer_leadership: c1 is not a server
         clients = 1 step { slow_disk = "c1" latency = "1s" } ⇒ 1:20: slow_disk: only works on servers, not on c1
         step { partition = [["s1"],["s1"]] } ⇒ 1:8: partition: s1 is in two groups

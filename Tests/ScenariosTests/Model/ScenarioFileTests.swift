@@ -71,7 +71,7 @@ struct ScenarioFileTests {
     }
 
     @Test func unknownBuiltInScenario_isRejectedWithTheNearestName() {
-        #expect(throws: SettingError(#"there is no scenario "leader-lost"; did you mean leader-loss?"#)) {
+        #expect(throws: SettingError(#"unknown scenario "leader-lost"; did you mean leader-loss?"#)) {
             try Scenario(named: "leader-lost")
         }
     }

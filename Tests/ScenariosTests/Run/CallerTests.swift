@@ -20,8 +20,8 @@ struct CallerTests {
 
     /// Only callers that never refresh their instances keep calling a dead one.
     @Test func calls_failAsLongAsTheCallerKnowsTheDeadInstance() throws {
-        let scenario = try Self.scenario(#"finds = "dns""#)
-        let variation = try Variation("finds=dns,blocking query,haproxy,dns once", in: scenario)
+        let scenario = try Self.scenario(#"discovery = "dns""#)
+        let variation = try Variation("discovery=dns,blocking query,haproxy,dns once", in: scenario)
         let table = try ScenarioComparison(scenario, [variation], seeds: 1...1) { _ in }.table
         let shares = try table.dropFirst().map { try require(Double($0[1].dropLast())) }
         expect(shares.dropLast().allSatisfy { $0 > 0 && $0 < 5 }, "\(table)")
@@ -29,7 +29,7 @@ struct CallerTests {
     }
 
     @Test func report_showsTheInstances_andCallsToDeadOnes() throws {
-        let run = try Self.scenario(#"finds = "dns once""#).run()
+        let run = try Self.scenario(#"discovery = "dns once""#).run()
         let report = try require(JSONValue.reading(Array(run.json.utf8)))
         let instances = report["instances"]?.elements ?? []
         expectEqual(
@@ -57,11 +57,11 @@ struct CallerTests {
         let error = #expect(throws: SettingError.self) {
             try Scenario(parsing: #"load "shop" { callers = 1  service = "web" }"#).run()
         }
-        expectEqual(error?.reason.contains(#"nobody answers there: add instances "web""#), true)
+        expectEqual(error?.reason.contains(#"has no instances to call; add instances "web""#), true)
     }
 
     @Test func file_keepsItsInstances() throws {
-        let scenario = try Self.scenario(#"finds = "dns once"  timeout = "2s""#, count: 7)
+        let scenario = try Self.scenario(#"discovery = "dns once"  timeout = "2s""#, count: 7)
         let again = try Scenario(parsing: scenario.text)
         expectEqual(again.text, scenario.text)
         expect(again.text, contains: #"instances "web" { count = 7 }"#, again.text)

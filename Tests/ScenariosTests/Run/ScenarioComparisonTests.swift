@@ -97,7 +97,7 @@ struct ScenarioComparisonTests {
     @Test func manySeeds_haveAMedianAndAWorst() throws {
         let table = try Self.table("writers=1,3", seeds: 1...3)
         expectEqual(table.count, 3)
-        expectEqual(table[1].last, "0 of 3 held")
+        expectEqual(table[1].last, "0 of 3 passed")
         expect(table[1][1], hasSuffix: "%)", "\(table)")
     }
 
@@ -130,10 +130,12 @@ struct ScenarioComparisonTests {
     @Test func ambiguousField_isRejectedWithTheCandidates() throws {
         let scenario = try Self.scenario()
         for (text, reason) in [
-            ("keys=a/", "keys can be load.orders.keys, load.audit.keys"),
-            ("at=1s", "at can be step.1.at, step.2.at"),
-            ("wait=1s", "wait can be step.1.wait, step.2.wait"),
-            ("rat=1/s", "no field rat can be 1/s; there are load.orders.rate;"),
+            ("keys=a/", #"ambiguous field "keys"; use one of load.orders.keys, load.audit.keys"#),
+            ("at=1s", #"ambiguous field "at"; use one of step.1.at, step.2.at"#),
+            ("wait=1s", #"ambiguous field "wait"; use one of step.1.wait, step.2.wait"#),
+            ("rat=1/s", #"unknown field "rat"; did you mean load.orders.rate?"#),
+            ("consul_verson=1.16", #"unknown field "consul_verson"; did you mean consul_version?"#),
+            ("wait=soon", #"must be a duration such as "30s", not "soon""#),
             ("rate", "must be a field and its values, such as load.rate=1/s,10/s, not rate"),
         ] {
             let error = #expect(throws: SettingError.self) { try Variation(text, in: scenario) }
@@ -148,7 +150,7 @@ struct ScenarioComparisonTests {
                 field: "step[0].for"
             )
         ) { try Self.table("for=1s,soon") }
-        #expect(throws: SettingError("these are 200000 runs; the most are 100000")) {
+        #expect(throws: SettingError("too many runs: 200000; the maximum is 100000")) {
             try Self.table("for=1s,2s", seeds: 1...100_000)
         }
     }

@@ -39,6 +39,16 @@ struct ScenarioRunTests {
         expectEqual(runs[0].json, runs[1].json)
     }
 
+    @Test func passedRun_reportsEachExpectation() throws {
+        let lines = try Self.loss(errors: "50%").run(seed: 1).description.split(separator: "\n").map(String.init)
+
+        expectEqual(lines.count, 4)
+        expect(lines[0], hasPrefix: "PASS Scenario (seed 1, ")
+        expect(lines[1], hasPrefix: "  ok  leader elected within 20s  longest time without a leader: ")
+        expect(lines[2], hasPrefix: "  ok  errors of orders < 50%     ")
+        expect(lines[3], hasSuffix: " errors, raft_multiplier 5")
+    }
+
     @Test func run_isTheSameForASeed() throws {
         let runs = try [1, 1, 2].map { try Self.loss(errors: "50%").run(seed: $0) }
         expect(runs[0].passed, "\(runs[0])")
@@ -58,7 +68,8 @@ struct ScenarioRunTests {
         let run = try scenario.run(seed: 1)
         expectEqual(run.outcome, .failed)
         expectEqual(run.failures.count, 1)
-        expect(run.description, contains: #"that = "errors of orders < 1": found "#)
+        expect(run.description, hasPrefix: "FAIL Scenario (seed 1, ")
+        expect(run.description, contains: "errors of orders < 1 (got ")
         expect(run.description, contains: #"step 1: crash = "leader""#)
         expect(run.description, contains: "fake-consul scenario run FILE -seed 1")
 
@@ -140,21 +151,21 @@ struct ScenarioRunTests {
         expect(run.passed, "\(run)")
 
         let steps = try require(JSONValue.reading(Array(run.json.utf8))?["steps"]).elements
-        let events = [#"crash = "leader""#, "late begins", "news begins", "web begins"]
+        let events = [#"crash = "leader""#, "late started", "news started", "web started"]
         expectEqual(steps.map { $0.text("what") }.sorted(), events)
-        expectEqual(steps.first { $0.text("what") == "late begins" }?.text("at"), "10")
+        expectEqual(steps.first { $0.text("what") == "late started" }?.text("at"), "10")
     }
 
     @Test func scenario_fails_whenALoadNeverStarts() throws {
         let run = try Scenario("Nobody registers web.") {
             Load("shop", .writers(1, keys: "a/"), after: "instances of web >= 1")
         }.run()
-        expectEqual(run.failures, ["shop never began: instances of web >= 1 did not hold, found 0"])
+        expectEqual(run.failures, ["shop never started: instances of web >= 1 was false (got 0)"])
 
-        let calm = try Scenario("Nobody loses the leader.", duration: .seconds(5)) {
+        let stable = try Scenario("Nobody loses the leader.", duration: .seconds(5)) {
             Load("news", .writers(1, keys: "a/"), after: "leader elected")
         }.run()
-        expectEqual(calm.failures, ["news never began: leader elected needs an election, and none came"])
+        expectEqual(stable.failures, ["news never started: leader elected requires an election, but none took place"])
     }
 
     @Test func repeatedRegistration_bringsNewInstances() throws {
@@ -181,10 +192,10 @@ struct ScenarioRunTests {
 
     @Test func untestedExpectations_areNamed() throws {
         let gaps = [
-            (Expect("instances of web = 2"), "this was true before the story began, and ever since"),
-            (Expect("leader elected", within: .seconds(5)), "this was true before the story began, and ever since"),
-            (Expect("errors <= 100%"), "this can never be false"),
-            (Expect(never: "holders of jobs > 2"), "this can never be false"),
+            (Expect("instances of web = 2"), "it was true from the start"),
+            (Expect("leader elected", within: .seconds(5)), "it was true from the start"),
+            (Expect("errors <= 100%"), "it can never fail"),
+            (Expect(never: "holders of jobs > 2"), "it can never fail"),
             (Expect("errors of late < 5%"), "there were no requests"),
             (Expect(always: "holders of jobs <= 1"), nil),
             (Expect("value of color = red"), nil),
@@ -213,7 +224,7 @@ struct ScenarioRunTests {
 
     @Test func report_hasABarForEachFault() throws {
         let rule = WireRule("", RequestMatch(path: "/v1/kv/*"), .delay(.fixed(.seconds(1))))
-        let run = try Scenario("All kinds of trouble.") {
+        let run = try Scenario("All kinds of faults.") {
             Load("orders", .writers(2, keys: "a/"))
             Step(at: .seconds(2), .wire(rule), for: .seconds(3))
             Step(at: .seconds(2), .fail(.slowResponses), for: .seconds(4))
@@ -239,7 +250,20 @@ struct ScenarioRunTests {
         )
     }
 
-    @Test func impossibleStep_isReported() throws {
+    @Test func deployment_isReportedAsFinished_whenItsLastInstanceIsReplaced() throws {
+        let file = #"""
+            duration = "60s"
+            instances "web" { count = 2 }
+            step { at = "5s"  deploy = "web" }
+            expect { that = "no leader" }
+            """#
+        let run = try Scenario(parsing: file).run()
+
+        expect(run.description, contains: "deployment finished")
+        try expectLessThan(require(run.timeline.faults.first?.to), .seconds(60))
+    }
+
+    @Test func stepThatCannotRun_abortsTheRun() throws {
         let run = try Scenario("No real time.") { Step(.run("true")) }.run()
         expectEqual(run.outcome, .aborted)
         expectEqual(run.failures, ["step 1: commands need real time: run the scenario with -- COMMAND"])
@@ -248,7 +272,7 @@ struct ScenarioRunTests {
     @Test func scenario_fails_whenAStepNeverHappens() throws {
         let run = try Scenario("Nobody registers web.") { Step(after: "instances of web >= 1", .put("a", value: "b")) }
             .run()
-        expectEqual(run.failures, ["step 1 never happened: instances of web >= 1 did not hold, found 0"])
+        expectEqual(run.failures, ["step 1 never ran: instances of web >= 1 was false (got 0)"])
     }
 
     @Test func lostWrite_isFound() throws {
@@ -267,7 +291,7 @@ struct ScenarioRunTests {
         }.run()
         expectEqual(run.outcome, .failed)
         expectEqual(
-            run.failures.first?.hasPrefix("writes are not lost, reads are not outdated: "),
+            run.failures.first?.hasPrefix("lost write or stale read: "),
             true,
             "\(run)"
         )
@@ -278,7 +302,7 @@ struct ScenarioRunTests {
         expectEqual(run.outcome, .failed)
         expect(!run.html.contains("</script><b>"))
         expect(run.html, contains: #"\u003c/script\u003e"#)
-        expect(run.junit, contains: "&lt;k> = \\&quot;&amp;\\&quot;", "\(run.junit)")
+        expect(run.junit, contains: "&lt;k> = &quot;&amp;&quot;", "\(run.junit)")
         expect(!run.junit.contains("\u{0}"), "\(run.junit)")
     }
 }

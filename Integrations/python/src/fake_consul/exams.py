@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Exams: how a program behaves on Consul's bad day."""
+"""Exams: tests of how a program behaves when Consul fails."""
 
 from __future__ import annotations
 
@@ -16,17 +16,17 @@ from .errors import FakeConsulError
 
 @dataclass(frozen=True)
 class ExamReport:
-    """What an exam found. As text, it has a line for each situation, and says what to change."""
+    """The results of an exam. As a string, it has a line for each test case, followed by advice."""
 
-    #: For each situation `good`, `weak` or `bad`. Those that don't concern the program are missing.
+    #: The verdict of each test case: `good`, `weak` or `bad`. Skipped test cases are omitted.
     verdicts: dict[str, str]
-    #: The rules that the program breaks, such as `no back-off`, the worst first.
-    flaws: list[str]
+    #: The rules that the program violates, such as `no back-off`, worst first.
+    findings: list[str]
     text: str
 
     @property
     def passed(self) -> bool:
-        """True if nothing is bad."""
+        """True if no verdict is `bad`."""
         return "bad" not in self.verdicts.values()
 
     def __str__(self) -> str:
@@ -40,10 +40,10 @@ def exam(
     state: str = "",
     options: Sequence[str] = (),
 ) -> ExamReport:
-    """Starts a program in about twenty situations, each with a simulated Consul of its own. Takes one to three minutes.
+    """Runs a program in about 25 test cases, each against its own simulated Consul. Takes one to three minutes.
 
-    The program finds Consul through `CONSUL_HTTP_ADDR`. `only` names situations or scenario files. `state` is a shell
-    command that prints what the program knows. `options` are further options of `fake-consul exam`.
+    The program finds Consul through `CONSUL_HTTP_ADDR`. `only` names test cases or scenario files. `state` is a shell
+    command that prints the program's state. `options` are additional flags for `fake-consul exam`.
     """
     with tempfile.TemporaryDirectory() as folder:
         report = os.path.join(folder, "exam.json")
@@ -59,5 +59,6 @@ def exam(
             raise FakeConsulError(run.stderr.strip())
         with open(report, encoding="utf-8") as file:
             found = json.load(file)
-    verdicts = {one["name"]: one["verdict"] for one in found["situations"] if one["verdict"]}
-    return ExamReport(verdicts, [flaw["rule"] for flaw in found["flaws"]], run.stdout.strip())
+    verdicts = {case["name"]: case["verdict"] for case in found["test_cases"] if case["verdict"]}
+    findings = [finding["rule"] for finding in found["findings"]]
+    return ExamReport(verdicts, findings, run.stdout.strip())

@@ -49,12 +49,12 @@ export const stepsOf = ({ steps = [] }) =>
   );
 
 export const expectationsOf = ({ expectations = [], seconds }) =>
-  expectations.map(({ holds, what, found, at }) =>
+  expectations.map(({ passed, what, found, at }) =>
     moment(
       at ?? seconds,
-      holds ? "held" : "broken",
-      holds ? "✓" : "✗",
-      plain(what) + (found && `, found ${found}`),
+      passed ? "held" : "broken",
+      passed ? "✓" : "✗",
+      what + (found && `: ${found}`),
     ),
   );
 

@@ -1,6 +1,6 @@
-about    = "The connection breaks in the middle of each answer, for 30 seconds."
-servers  = 1
-concerns = "HTTP"
+summary          = "For 30 seconds, the connection is reset in the middle of each response."
+servers          = 1
+required_feature = "HTTP"
 
 step {
   at  = "5s"

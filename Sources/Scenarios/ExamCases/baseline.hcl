@@ -1,0 +1,3 @@
+summary  = "The program runs without faults."
+servers  = 1
+duration = "25s"

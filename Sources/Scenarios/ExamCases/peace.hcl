@@ -1,3 +1,0 @@
-about   = "Nothing goes wrong."
-servers = 1
-lasts   = "25s"
