@@ -1,4 +1,4 @@
-# Keeps alerts without telling anybody, for a first look.
+# Receives alerts without sending notifications, for local experiments.
 route:
   receiver: nobody
   group_wait: 1s

@@ -2,7 +2,7 @@
 #
 #   telemetry { prometheus_retention_time = "1h"  disable_hostname = true }
 #
-# Test them, and yours: fake-consul alerts test consul-alerts.yml -disable-hostname -exporter
+# To test them: fake-consul alerts test consul-alerts.yml -disable-hostname -exporter
 groups:
   - name: consul
     rules:
@@ -11,21 +11,21 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "The Consul agent {{ $labels.instance }} does not answer"
+          summary: "The Consul agent {{ $labels.instance }} is not responding"
 
       - alert: ConsulNoLeader
         expr: (sum(consul_server_isLeader) or vector(0)) != 1
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "Consul has no leader: nobody can write"
+          summary: "Consul has no leader: all writes fail"
 
       - alert: ConsulNoRedundancy
         expr: max(consul_autopilot_failure_tolerance) < 1
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "Consul stops if one more server fails"
+          summary: "Consul loses quorum if one more server fails"
 
       - alert: ConsulLeaderFlaps
         expr: sum(increase(consul_raft_state_leader[10m])) > 2

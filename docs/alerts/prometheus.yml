@@ -19,7 +19,7 @@ scrape_configs:
     static_configs:
       - targets: ["127.0.0.1:8500", "127.0.0.1:9500", "127.0.0.1:10500"]
 
-  # The simulation in place of a consul_exporter.
+  # The simulation also serves consul_exporter's metrics.
   - job_name: consul_exporter
     metrics_path: /sim/v1/exporter/metrics
     static_configs:
