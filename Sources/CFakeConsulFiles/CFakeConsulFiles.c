@@ -114,17 +114,17 @@
     EACH(upgrade_in_a_hurry_hcl, "Library/upgrade-in-a-hurry.hcl") \
     EACH(upgrade_leader_first_hcl, "Library/upgrade-leader-first.hcl") \
     EACH(rules_hcl, "rules.hcl") \
-    EACH(peace_hcl, "ExamCases/peace.hcl") \
+    EACH(baseline_hcl, "ExamCases/baseline.hcl") \
     EACH(no_leader_hcl, "ExamCases/no-leader.hcl") \
     EACH(lost_quorum_hcl, "ExamCases/lost-quorum.hcl") \
     EACH(rate_limit_hcl, "ExamCases/rate-limit.hcl") \
-    EACH(one_refusal_hcl, "ExamCases/one-refusal.hcl") \
+    EACH(one_rejection_hcl, "ExamCases/one-rejection.hcl") \
     EACH(lost_token_hcl, "ExamCases/lost-token.hcl") \
     EACH(refused_hcl, "ExamCases/refused.hcl") \
     EACH(agent_restarts_hcl, "ExamCases/agent-restarts.hcl") \
     EACH(frozen_hcl, "ExamCases/frozen.hcl") \
     EACH(slow_hcl, "ExamCases/slow.hcl") \
-    EACH(cut_answers_hcl, "ExamCases/cut-answers.hcl") \
+    EACH(cut_responses_hcl, "ExamCases/cut-responses.hcl") \
     EACH(index_back_hcl, "ExamCases/index-back.hcl") \
     EACH(starts_empty_hcl, "ExamCases/starts-empty.hcl") \
     EACH(empty_list_hcl, "ExamCases/empty-list.hcl") \

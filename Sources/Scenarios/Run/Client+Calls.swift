@@ -59,14 +59,14 @@ extension Client {
     }
 
     private func call(_ target: String?, of service: String, _ sent: Duration, _ limit: Duration) {
-        guard let target else { return end(sent, 0, "finds no instance") }
+        guard let target else { return end(sent, 0, "no instance found") }
 
         let completion = run.ifAlive { [self] (response: ConsulResponse) in
             let isSuccess = (1..<500).contains(response.status)
             end(
                 sent,
                 response.status,
-                isSuccess ? "" : "GET \(target): \(response.status == 0 ? "no answer" : response.text)"
+                isSuccess ? "" : "GET \(target): \(response.status == 0 ? "no response" : response.text)"
             )
         }
 
