@@ -31,7 +31,7 @@ extension Subcommand {
         do throws(IOError) {
             try Files.replace(file, with: Array(text.utf8), syncs: false, mode: 0o644)
         } catch {
-            throw CommandError("Cannot write the report: \(error.message)")
+            throw CommandError("Failed to write the report: \(error.message)")
         }
     }
 

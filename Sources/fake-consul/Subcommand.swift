@@ -342,7 +342,7 @@ struct CommandCall {
     func integer(_ flag: String) throws -> Int? {
         guard let text = values[flag] else { return nil }
         guard let number = Int(text) else {
-            throw CommandError("-\(flag): must be a whole number, not \(text)")
+            throw CommandError("-\(flag): must be an integer, not \(text)")
         }
         return number
     }

@@ -76,7 +76,7 @@ with tempfile.TemporaryDirectory() as folder:
         for binary in sys.argv[1:]:
             begin = time.monotonic()
             done = subprocess.run([binary, "replay", file], capture_output=True, text=True)
-            if done.returncode != 0 or "The same happened" not in done.stdout:
+            if done.returncode != 0 or "Replay matches the recording" not in done.stdout:
                 sys.exit(
                     "recorded run: %s recorded, %s replays:\n%s%s"
                     % (recorder, binary, done.stdout, done.stderr)

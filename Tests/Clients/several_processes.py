@@ -494,7 +494,7 @@ def replays(server):
     server.kill()
     server.process.wait()
     result = subprocess.run([BINARY, "replay", server.recording], capture_output=True, text=True)
-    if result.returncode != 0 or "The same happened" not in result.stdout:
+    if result.returncode != 0 or "Replay matches the recording" not in result.stdout:
         raise Failure("the replay failed: %s" % (result.stdout + result.stderr)[-2000:])
 
 

@@ -46,7 +46,7 @@ def test_agents_of_a_large_cluster_get_ports_when_asked(consul_cluster):
     url = consul_cluster.agents["c60"].url
     assert json.load(urlopen(f"{url}/v1/agent/self", timeout=10))["Config"]["NodeName"] == "c60"
     assert consul_cluster.agents["c60"].url == url
-    with pytest.raises(KeyError, match="there is no agent"):
+    with pytest.raises(KeyError, match="unknown agent"):
         consul_cluster.agents["c61"]
 
 
@@ -59,10 +59,10 @@ def test_instances_answer_and_count_calls_after_their_death(consul_cluster):
         assert crash.agents == ["web-2"]
         with pytest.raises(URLError):
             urlopen(second.url, timeout=10)
-        consul_cluster.wait_until(lambda: consul_cluster.instances["web-2"].note)
+        consul_cluster.wait_until(lambda: consul_cluster.instances["web-2"].diagnostic)
         dead = consul_cluster.instances["web-2"]
         assert (dead.process, dead.calls) == ("dead", 1)
-        assert dead.note.startswith("1 call after its death")
+        assert dead.diagnostic.startswith("1 call after it died")
     consul_cluster.faults.scale("web", 3)
     consul_cluster.wait_until(
         lambda: all(one.process == "running" for one in consul_cluster.instances.values())
@@ -185,11 +185,11 @@ def test_a_wait_says_what_is_in_its_way(consul):
 
 def test_rules_break_what_clients_see(consul):
     with consul.wire.add(
-        actions.delay("1ms"), actions.answer(500, "boom"), path="/v1/kv/*", count=1
+        actions.delay("1ms"), actions.respond(500, "boom"), path="/v1/kv/*", count=1
     ) as rule:
         assert ask(consul, "GET", "/v1/kv/color") == 500
         assert ask(consul, "GET", "/v1/kv/color") == 404
-        assert rule.acted() == 1
+        assert rule.applied() == 1
     consul.wire.add(actions.hang(), lifetime="1h", also_waiting=True).undo()
     assert consul.wire.rules() == []
 
@@ -247,7 +247,7 @@ def test_every_action_is_accepted(consul):
         actions.normal_delay: ("2ms", "1ms"),
         actions.delay: (1,),
         actions.drip: (10, 0.001),
-        actions.answer: (500,),
+        actions.respond: (500,),
         actions.drop_headers: ("X-Consul-Index",),
         actions.set_headers: ({"X-Consul-Index": "0"},),
         actions.wrong_length: (5,),

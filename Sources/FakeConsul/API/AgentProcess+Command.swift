@@ -72,11 +72,11 @@ extension AgentProcess {
         let status = run(until: signals)
         if status != 0 && !configuration.simulation.recording.isEmpty {
             printError(
-                "the command ended with status \(status); to see what happened: "
+                "the command exited with status \(status); replay with: "
                     + "fake-consul replay \(configuration.simulation.recording)"
             )
         } else if status != 0 && configuration.simulation.seed == nil {
-            printError("the command ended with status \(status); -sim-seed \(seed) starts the same simulation again")
+            printError("the command exited with status \(status); reproduce with -sim-seed \(seed)")
         }
 
         return status
@@ -96,7 +96,7 @@ extension AgentProcess {
             }
 
             shell.collect(on: loop) { [host] status in
-                host.after(.zero) { done(status == 0 ? nil : "the command ended with status \(status)") }
+                host.after(.zero) { done(status == 0 ? nil : "the command exited with status \(status)") }
             }
         }
 

@@ -19,7 +19,7 @@ extension AgentProcess {
     func announceReady() {
         isReady = true
         // The startup log may have pushed the banner off the screen.
-        writeLog(.info, "Watch and break this simulation", ["page": "http://\(host.simAddress)"])
+        writeLog(.info, "Web UI started", ["url": "http://\(host.simAddress)"])
         notifier?.notify(.ready)
         writeReadyFile()
     }
@@ -51,7 +51,7 @@ extension AgentProcess {
     }
 
     private static func errorMessage(ofReadyFile error: IOError) -> String {
-        "Cannot write the ready file: \(error.message)"
+        "Failed to write the ready file: \(error.message)"
     }
 }
 
@@ -115,7 +115,7 @@ extension Host {
             let first = group.agents.prefix { !" ,".contains($0) }
             let hint =
                 group.http.isEmpty ? "no ports yet: `fake-consul sim listen \(first)`" : "HTTP: \(group.http) ..."
-            lines.append((group.agents, "\(group.count) clients in '\(group.datacenter)' (\(hint))"))
+            lines.append((group.agents, "\(counted(group.count, "client")) in '\(group.datacenter)' (\(hint))"))
         }
 
         let body =
@@ -133,7 +133,7 @@ extension Host {
             .map { group in
                 let own = instances.of(group.service).map(\.location)
                 let locations = own.count > 1 ? "\(own[0]) to \(own[own.count - 1])" : own[0]
-                let message = "\(own.count) instance\(own.count > 1 ? "s" : ""), \(locations)"
+                let message = "\(counted(own.count, "instance")), \(locations)"
                 return "    " + AgentConfiguration.aligned(group.service) + ": " + message + "\n"
             }
             .joined()
@@ -154,13 +154,13 @@ extension Host {
         let port = RunningSimulation.ports.lowerBound
         let shell =
             isSimPortTaken
-            ? "Port \(port) is taken, perhaps by another simulation. "
-                + "So in another shell, tell `fake-consul sim` to use this one:"
-            : "Or use `fake-consul sim` in another shell:"
+            ? "Port \(port) is in use, possibly by another simulation. "
+                + "To use `fake-consul sim` with this one, set:"
+            : "To use `fake-consul sim` from another shell, set:"
 
         return timingLine + instanceLines + """
             ==>\u{20}
-            ==> Watch and break this simulation at http://\(simAddress)
+            ==> Web UI (inspect the cluster, inject faults): http://\(simAddress)
             ==> \(shell)
             export CONSUL_SIM_ADDR=\(simAddress)
             ==> Log data will now stream in as it occurs:

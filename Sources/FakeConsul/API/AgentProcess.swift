@@ -132,7 +132,7 @@ package final class AgentProcess {
             if files.isEmpty {
                 continue
             }
-            let message = "The data directory has the state of a real Consul. It is neither read nor changed"
+            let message = "Ignoring state from a real Consul agent in the data directory; it is left unchanged"
             writeLog(.warn, message, ["files": files.joined(separator: " ")], at: agent)
         }
     }

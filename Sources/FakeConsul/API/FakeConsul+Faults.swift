@@ -147,7 +147,7 @@ extension FakeConsul {
             /// The number of requests that matched, including those that were let through.
             public let matched: Int
             /// The number of requests that the rule was applied to.
-            public let acted: Int
+            public let applied: Int
         }
 
         /// Adds a rule after the existing ones.
@@ -186,7 +186,7 @@ extension FakeConsul {
             get async {
                 await consul.run { consul in
                     (consul.host?.world.wire.ruleTable.entries ?? []).map {
-                        State(rule: $0.rule, matched: $0.matched, acted: $0.applied)
+                        State(rule: $0.rule, matched: $0.matched, applied: $0.applied)
                     }
                 }
             }

@@ -17,7 +17,7 @@ extension FakeConsul {
             let launcher = ProgramLauncher(host)
             testbed.run = { command, done in
                 launcher.start(["/bin/sh", "-c", command]) { status, _ in
-                    done(status == 0 ? nil : "the command ended with status \(status)")
+                    done(status == 0 ? nil : "the command exited with status \(status)")
                 }
             }
 

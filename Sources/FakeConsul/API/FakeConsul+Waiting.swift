@@ -184,7 +184,7 @@ extension FakeConsul {
             "healthy instances of \(service)",
             count,
             found: instances.count(where: \.isPassing),
-            actual: found.isEmpty ? "none is registered" : found.joined(separator: "; ")
+            actual: found.isEmpty ? "no instances are registered" : found.joined(separator: "; ")
         )
     }
 

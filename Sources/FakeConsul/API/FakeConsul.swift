@@ -312,7 +312,7 @@ extension FakeConsul {
     package nonisolated func markTestFailed() -> String {
         hasFailed { $0 = true }
         let message = "FakeConsul ran with seed: \(seed)"
-        return recording.isEmpty ? message : message + "; to see what happened: fake-consul replay \(recording)"
+        return recording.isEmpty ? message : message + "; replay with: fake-consul replay \(recording)"
     }
 
     /// Removes the recording of a finished test, unless the test has failed.

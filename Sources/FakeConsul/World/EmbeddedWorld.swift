@@ -146,7 +146,7 @@ final class EmbeddedWorld: WorldDriver {
                     perform(.respond(pending.id, $0))
                 }
             case .watch, .play, .listen:
-                throw FaultError("only a running process can do that")
+                throw FaultError("this operation requires a running agent process")
             case .forward(let request, let agent):
                 send(request, to: agent) { [unowned self] in
                     perform(.respond(pending.id, $1 ?? .badGateway))
@@ -194,7 +194,7 @@ final class EmbeddedWorld: WorldDriver {
     /// - Parameter configuration: HCL.
     public init(_ configuration: String = "") {
         guard let configuration = try? AgentConfiguration.development(configuration) else {
-            preconditionFailure("the configuration is refused")
+            preconditionFailure("invalid configuration")
         }
         embedded = EmbeddedWorld(WorldPlan(configuration, seed: 1), now: Self.startTime)
         cluster.agents[0].configuration.isDevMode = false
@@ -259,7 +259,7 @@ final class EmbeddedWorld: WorldDriver {
 
     private func send(_ method: String, _ target: String, _ body: String = "") {
         guard let request = Request(method: method, target: target, headers: [], body: Array(body.utf8)) else {
-            preconditionFailure("\(method) \(target) is no request")
+            preconditionFailure("\(method) \(target) is not a valid request")
         }
         embedded.send(request, to: 0) { _, _ in }
     }

@@ -90,7 +90,7 @@ extension Testbed {
     /// Queries an agent's DNS server for the addresses of a name, such as `web.service.consul`.
     ///
     /// - Parameter completion: receives the addresses (with ports for SRV), or nil if the server fails or times out. It
-    ///   also receives the response code, such as `SERVFAIL`, or `no answer`.
+    ///   also receives the response code, such as `SERVFAIL`, or `no response`.
     package func lookUp(
         _ name: String,
         type: String = "A",
@@ -109,7 +109,7 @@ extension Testbed {
             isDone = true
             let reply = message.flatMap { try? DNSDecoder.decode($0) }
             let isFailure = reply.map { $0.responseCode != 0 && $0.responseCode != 3 } ?? true
-            let code = reply.map { DNSResponseCode.name(of: $0.responseCode) } ?? "no answer"
+            let code = reply.map { DNSResponseCode.name(of: $0.responseCode) } ?? "no response"
             completion(isFailure ? nil : reply?.addresses, code)
         }
 

@@ -43,7 +43,7 @@ package final class Testbed {
 
     /// Runs a command for a step. `done` gets the error, or nil if the command succeeded.
     package var run: (_ command: String, _ done: @escaping (String?) -> Void) -> Void = { _, done in
-        done("commands need real time: run the scenario with -- COMMAND")
+        done("commands require real time: run the scenario with -- COMMAND")
     }
 
     let driver: any WorldDriver
@@ -361,7 +361,7 @@ extension Testbed {
 
     /// Writes out the rest of the recording, if there is one.
     package func endRecording() {
-        driver.world.recorder?.end(because: "the scenario is over")
+        driver.world.recorder?.end(because: "the scenario finished")
     }
 
     /// Cancels all timers. They hold the scenario, which holds the testbed, so neither would be freed.

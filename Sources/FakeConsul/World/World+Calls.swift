@@ -21,7 +21,8 @@ extension World {
             instance.staleCalls.add(at: cluster.now)
         }
 
-        let message = isCurrentAddress ? "nobody answers at \(location)" : "\(instance.name) has left \(location)"
+        let message =
+            isCurrentAddress ? "nothing is listening at \(location)" : "\(instance.name) has moved from \(location)"
         cluster.journal.recordFailedConnection(message, from: client, at: instance.number, now: cluster.now)
     }
 

@@ -98,7 +98,7 @@ extension World {
 
         guard let steps = failure.singleAgent else {
             throw SettingError(
-                failure.servers == nil ? failure.summary : "\(failure.name) needs a cluster with several servers"
+                failure.servers == nil ? failure.summary : "\(failure.name) requires a cluster with multiple servers"
             )
         }
 
@@ -199,7 +199,7 @@ extension World {
             }
 
             if let errorMessage {
-                throw SettingError("\(failure.name) needs a cluster that accepts writes: \(errorMessage)")
+                throw SettingError("\(failure.name) requires a cluster that accepts writes: \(errorMessage)")
             }
         }
     }

@@ -209,7 +209,7 @@ struct PendingControlCommand {
 }
 
 extension FaultError {
-    static let noNextEvent = FaultError("there is no next event")
+    static let noNextEvent = FaultError("no event is scheduled")
 }
 
 extension World {

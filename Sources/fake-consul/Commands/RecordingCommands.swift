@@ -7,7 +7,7 @@ extension Subcommand {
     static let replay: Subcommand = Subcommand("replay", action: replay)
 
     private static func replay(_ call: CommandCall) throws {
-        let path = try call.requiredArgument("the file of a recording")
+        let path = try call.requiredArgument("a recording file")
         let limit = try call.values["until"].map { text in
             guard let limit = Duration(goText: text), limit >= .zero else {
                 throw CommandError("-until: must be a duration such as 12.3s, not \(text)")
@@ -17,7 +17,7 @@ extension Subcommand {
 
         let rate = try call.number("rate")
         if let rate, rate <= 0 {
-            throw CommandError("-rate: must be more than 0")
+            throw CommandError("-rate: must be greater than 0")
         }
 
         let port = try call.integer("http-port") ?? 8500
@@ -35,20 +35,22 @@ extension Subcommand {
         }
 
         let time = GoDuration.format(replay.elapsed)
-        Terminal.print("\(replay.requestCount) requests and \(replay.eventCount) events in \(time)")
+        Terminal.print(
+            "\(counted(replay.requestCount, "request")) and \(counted(replay.eventCount, "event")) in \(time)"
+        )
 
         if let ending = replay.endReason {
-            Terminal.print("The recording ends here: \(ending)")
+            Terminal.print("End of recording: \(ending)")
         }
         if replay.difference == nil {
-            Terminal.print("The same happened as in the recording. Hash: \(replay.traceHash)")
+            Terminal.print("Replay matches the recording (trace hash \(replay.traceHash))")
         }
 
         if call.isOn("serve") {
             let token = try recording.managementToken()
             try replay.serve(port: port) { agents, simAddress in
                 for agent in agents where !agent.address.isEmpty {
-                    Terminal.print("\(agent.name): \(replay.isDown(agent.name) ? "is down" : agent.url)")
+                    Terminal.print("\(agent.name): \(replay.isDown(agent.name) ? "down" : agent.url)")
                 }
 
                 if !token.isEmpty {
@@ -60,7 +62,7 @@ extension Subcommand {
         }
 
         if let difference = replay.difference {
-            throw CommandError("The replay differs from the recording: \(difference)")
+            throw CommandError("Replay diverged from the recording \(difference)")
         }
     }
 
@@ -92,7 +94,7 @@ extension Subcommand {
         }
 
         if let text {
-            throw CommandError("No event has the text '\(text)'")
+            throw CommandError("No event contains '\(text)'")
         }
     }
 
@@ -103,16 +105,16 @@ extension Subcommand {
     }
 
     static let upgrade: Subcommand = Subcommand("upgrade") { call in
-        let path = try call.requiredArgument("the file of a recording")
+        let path = try call.requiredArgument("a recording file")
         guard let target = call.values["to"] else {
-            throw CommandError("-to: name the release to upgrade to, such as 1.22")
+            throw CommandError("-to is required: the release to upgrade to, such as 1.22")
         }
 
         let to = try release(target, of: "to")
         let recording = try Recording(path: path)
         let from = try call.values["from"].map { try release($0, of: "from") } ?? recording.release()
         if from == to {
-            throw CommandError("The recording was made with Consul \(to). Add -from, the release before the upgrade")
+            throw CommandError("The recording was made with Consul \(to). Use -from to set the release to compare with")
         }
 
         let report = try UpgradeReport(recording, from: from, to: to)

@@ -116,7 +116,7 @@ extension Subcommand {
         },
         sim("faults") { call in
             try call.report("GET", "/sim/v1/faults") { response in
-                response.elements.isEmpty ? ["No fault is active"] : response.elements.map(fault)
+                response.elements.isEmpty ? ["No active faults"] : response.elements.map(fault)
             }
         },
         sim("seed") { call in try call.report("GET", "/sim/v1/seed") { [$0.text("seed")] } },
@@ -124,7 +124,7 @@ extension Subcommand {
             let count = try call.integer("lines") ?? 20
             try call.report("GET", "/sim/v1/trace?lines=\(count)") { trace in
                 let lines = trace.list("lines").map(\.text)
-                return lines + ["hash \(trace.text("hash")) of \(trace.text("recorded")) lines"]
+                return lines + ["hash \(trace.text("hash")) of \(trace.count("recorded", of: "line"))"]
             }
         },
         sim("elect") { call in
@@ -169,7 +169,7 @@ extension Subcommand {
                 [
                     group.text("agents"),
                     group.text("datacenter"),
-                    "\(group.text("count")) clients",
+                    group.count("count", of: "client"),
                     group.text("process"),
                 ] + Array(repeating: "-", count: 6) + [http.isEmpty ? "none: sim listen \(first)" : http + " ..."]
             )
@@ -191,7 +191,7 @@ extension Subcommand {
         let services = Dictionary(grouping: programs) { $0.text("service") }
         for (service, group) in services.sorted(by: { $0.key < $1.key }) {
             let running = group.count { $0.text("process") == "running" }
-            lines.append("Service \(service): \(running) of \(group.count) instances are running")
+            lines.append("Service \(service): \(running) of \(counted(group.count, "instance")) running")
         }
 
         for link in cluster.list("links") {
@@ -207,7 +207,7 @@ extension Subcommand {
         }
 
         let rows = all.map { row in
-            ["name", "address", "agent", "process", "calls", "failed", "note"].map { row.text($0) }
+            ["name", "address", "agent", "process", "calls", "failed", "diagnostic"].map { row.text($0) }
         }
         return Terminal.table([["Instance", "Address", "Agent", "Process", "Calls", "Failed", ""]] + rows)
     }
@@ -221,7 +221,7 @@ extension Subcommand {
         let jitter = link["jitter"]?.text ?? "0s"
         let loss = link["loss"]?.text ?? "0/1"
         return ends + "latency \(link.text("latency"))" + (jitter == "0s" ? "" : ", jitter \(jitter)")
-            + (loss.hasPrefix("0/") ? "" : ", loses \(loss)")
+            + (loss.hasPrefix("0/") ? "" : ", loss \(loss)")
     }
 
     /// The subcommands that inject and undo faults. There is one for each kind of fault, derived from its schema.
@@ -229,14 +229,14 @@ extension Subcommand {
         Fault.names.map(inject) + [
             sim("undo") { call in
                 let id = try call.requiredArgument("a fault's ID, such as f1")
-                try call.report("DELETE", "/sim/v1/faults/" + id.escaped) { ["Undone: \(fault($0))"] }
+                try call.report("DELETE", "/sim/v1/faults/" + id.escaped) { [undone($0)] }
             },
             sim("heal") { call in
                 let rules =
                     call.isJSON ? [] : JSONValue.reading(try call.send("GET", "/sim/v1/wire").body)?.elements ?? []
                 try call.report("DELETE", "/sim/v1/faults") { response in
-                    let undone = response.elements.map { "Undone: \(fault($0))" } + rules.map { "Removed: \(rule($0))" }
-                    return undone.isEmpty ? ["No fault is left"] : undone
+                    let lines = response.elements.map(undone) + rules.map { "Removed: \(rule($0))" }
+                    return lines.isEmpty ? ["No active faults"] : lines
                 }
             },
         ]
@@ -322,37 +322,37 @@ extension Subcommand {
         let get = { JSONValue.reading(try call.send("GET", "/sim/v1/" + $0).body) ?? .null }
         while try get("faults").elements.contains(where: { $0.text("id") == restart.text("id") }) {
             if try get("clock").text("mode") == "paused" {
-                return Terminal.print("The clock is paused: `sim advance` continues the restart")
+                return Terminal.print("The clock is paused: run `sim advance` to continue the restart")
             }
             usleep(50_000)
         }
     }
 
-    /// Prints the notes and the progress of an upgrade until it finishes. Returns early if the clock is paused.
+    /// Prints the advisories and the progress of an upgrade until it finishes. Returns early if the clock is paused.
     private static func follow(_ response: ConsulResponse, _ call: CommandCall) throws {
         guard var upgrade = JSONValue.reading(response.body) else { return }
 
         let id = upgrade.text("id")
         let get = { JSONValue.reading(try call.send("GET", "/sim/v1/" + $0).body) ?? .null }
         Terminal.print(fault(.object(upgrade.members.filter { $0.name != "waits_for" })))
-        var notes = 0
+        var printedAdvisories = 0
         var blocker = ""
 
         while true {
-            for note in upgrade.list("notes").dropFirst(notes) {
-                Terminal.print("! " + note.text)
+            for advisory in upgrade.list("advisories").dropFirst(printedAdvisories) {
+                Terminal.print("! " + advisory.text)
             }
 
             if let new = upgrade["waits_for"]?.text, new != blocker {
                 Terminal.print("Waiting for " + new)
             }
 
-            notes = upgrade.list("notes").count
+            printedAdvisories = upgrade.list("advisories").count
             blocker = upgrade.text("waits_for")
 
             if try get("clock").text("mode") == "paused" {
                 return Terminal.print(
-                    "The clock is paused: `sim advance` moves the upgrade on, and `sim faults` shows it"
+                    "The clock is paused: continue the upgrade with `sim advance`, and check it with `sim faults`"
                 )
             }
 
@@ -369,10 +369,60 @@ extension Subcommand {
         let rest = try get("cluster").list("agents").filter {
             chosen.contains($0.text("name")) && $0.text("consul_version") != release
         }
-        guard let first = rest.first?.text("name") else { return Terminal.print("\(id) is over") }
+        guard let first = rest.first?.text("name") else {
+            let outage = longestTimeWithoutLeader(during: id, in: try get("history"))
+            let tenths = Int((outage * 10).rounded())
+            return Terminal.print(
+                "upgrade finished: \(counted(chosen.count, "agent")) on \(release), "
+                    + "longest time without a leader \(tenths / 10).\(tenths % 10)s"
+            )
+        }
 
         let others = rest.count > 1 ? " and \(rest.count - 1) more" : ""
-        throw CommandError("\(id) was stopped before \(first)\(others) had \(release)")
+        throw CommandError("upgrade stopped: \(first)\(others) not upgraded to \(release)")
+    }
+
+    /// Returns the longest time, in seconds, for which one of a fault's datacenters had no leader during the fault.
+    private static func longestTimeWithoutLeader(during id: String, in history: JSONValue) -> Double {
+        guard let fault = history.list("faults").last(where: { $0.text("id") == "faults/" + id }),
+            let start = Double(fault.text("from")),
+            let end = Double(fault.text("to"))
+        else {
+            return 0
+        }
+
+        let agents = history.list("agents")
+        let names = Set(fault.list("names").map(\.text))
+        var longest = 0.0
+        for datacenter in Set(agents.filter { names.contains($0.text("name")) }.map { $0.text("datacenter") }) {
+            var leaders: Set<Int> = []
+            var lastChange = start
+
+            // Each state is `[agent, since, phase, term]`, oldest first.
+            for state in history.list("states").map(\.elements) where state.count >= 3 {
+                guard let agent = Int(state[0].text),
+                    agents.indices.contains(agent),
+                    agents[agent].text("datacenter") == datacenter,
+                    let since = Double(state[1].text),
+                    leaders.contains(agent) != (state[2].text == "leader")
+                else {
+                    continue
+                }
+
+                let time = min(max(since, start), end)
+                if leaders.isEmpty {
+                    longest = max(longest, time - lastChange)
+                }
+                leaders.formSymmetricDifference([agent])
+                lastChange = time
+            }
+
+            if leaders.isEmpty {
+                longest = max(longest, end - lastChange)
+            }
+        }
+
+        return longest
     }
 
     /// Returns the flag for a field. An upgrade's `-wait` is the field `waits`, because every scenario step already has
@@ -402,7 +452,7 @@ extension Subcommand {
         }
 
         if argument.name == "service" {
-            return ("SERVICE COUNT", "\(summary), until there are COUNT.")
+            return ("SERVICE COUNT", "\(summary) until COUNT are running.")
         }
         if name == "upgrade" {
             return ("SELECTOR -to RELEASE", CommandHelp(of: "faults of releases").details)
@@ -422,7 +472,7 @@ extension Subcommand {
 
     static func fault(_ value: JSONValue) -> String {
         if value.text("kind") == "scale" {
-            return "\(value.text("service")): \(value.text("count")) instances"
+            return "\(value.text("service")): \(value.count("count", of: "instance"))"
         }
 
         let names = value.list("agents").map(\.text)
@@ -430,8 +480,20 @@ extension Subcommand {
         let agents = names.prefix(maxNames).joined(separator: ", ") + (others > 0 ? " and \(others) more" : "")
         let until = value["until"].map { " until \($0.text)" } ?? ""
         let name = "\(value.text("id")) \(value.text("kind"))"
-        let wait = value["waits_for"].map { ", waits for \($0.text)" } ?? ""
+        let wait = value["waits_for"].map { ", waiting for \($0.text)" } ?? ""
         return name + (agents.isEmpty ? "" : " on \(agents)") + until + wait
+    }
+
+    /// Describes a fault that was undone. A deployment or an upgrade only stops; it is not rolled back.
+    private static func undone(_ value: JSONValue) -> String {
+        (["deploy", "upgrade"].contains(value.text("kind")) ? "Stopped: " : "Undone: ") + fault(value)
+    }
+}
+
+extension JSONValue {
+    /// Returns an integer member followed by a noun, such as `2 instances`.
+    func count(_ name: String, of noun: String) -> String {
+        counted(Int(text(name)) ?? 0, noun)
     }
 }
 
@@ -453,7 +515,7 @@ extension CommandCall {
         guard !found.isEmpty else {
             throw CommandError(
                 """
-                No simulation is running at the ports 8400 to 8409.
+                No simulation is running on ports 8400 to 8409.
                 Start one with `fake-consul agent -dev`, or set CONSUL_SIM_ADDR to the address that the agent printed.
                 """
             )
@@ -466,7 +528,7 @@ extension CommandCall {
             return [
                 simulation.address,
                 simulation.http,
-                names.isEmpty ? "(busy, or needs its token)" : names,
+                names.isEmpty ? "(busy, or requires a token)" : names,
             ]
         }
 
@@ -497,8 +559,8 @@ extension CommandCall {
         } catch {
             throw CommandError(
                 """
-                No simulation answers at \(address): \(error)
-                Set CONSUL_SIM_ADDR to the address that `fake-consul agent` printed at start.
+                Cannot reach a simulation at \(address): \(error)
+                Set CONSUL_SIM_ADDR to the address that `fake-consul agent` printed at startup.
                 """
             )
         }
@@ -511,7 +573,7 @@ extension CommandCall {
         if response.status == 404, response.text.contains("not a recognized HTTP API endpoint") {
             throw CommandError(
                 "\(address) is an agent, not the simulation. Set CONSUL_SIM_ADDR to the address that "
-                    + "`fake-consul agent` printed at start."
+                    + "`fake-consul agent` printed at startup."
             )
         }
 

@@ -12,7 +12,7 @@ extension Subcommand {
     private static func wire(_ call: CommandCall) throws {
         let words = call.arguments
         if call.isOn("also-waiting"), words.first != "add" {
-            throw CommandError("-also-waiting needs `add RULE`")
+            throw CommandError("-also-waiting requires `add RULE`")
         }
 
         switch (words.first, words.count) {
@@ -37,7 +37,7 @@ extension Subcommand {
     }
 
     static func rule(_ value: JSONValue) -> String {
-        "\(value.text("id")): matched \(value.text("matched")), acted \(value.text("acted"))"
+        "\(value.text("id")): matched \(value.text("matched")), applied \(value.text("applied"))"
     }
 
     private static func fail(_ call: CommandCall) throws {
@@ -70,7 +70,7 @@ extension Subcommand {
     private static func journal(_ call: CommandCall) throws {
         if call.arguments == ["clear"] {
             return try call.report("DELETE", "/sim/v1/journal") { response in
-                ["Removed \(response.text("forgotten")) requests"]
+                ["Removed \(response.count("deleted", of: "request"))"]
             }
         }
 
@@ -81,11 +81,11 @@ extension Subcommand {
 
         let response = try call.send("POST", "/sim/v1/journal/verify", check(expectation, call))
         let verdict = JSONValue.reading(response.body) ?? .null
-        let lines = [verdict.text("reason")] + verdict.list("breaking").map(entry)
+        let lines = [verdict.text("reason")] + verdict.list("violations").map(entry)
         Terminal.print(call.isJSON ? response.text : lines.joined(separator: "\n"))
 
-        if verdict["holds"] != .bool(true) {
-            throw CommandError("The requests do not meet the expectation")
+        if verdict["passed"] != .bool(true) {
+            throw CommandError("FAIL: the requests do not meet the expectation")
         }
     }
 
@@ -107,13 +107,13 @@ extension Subcommand {
 
     private static func summarize(_ call: CommandCall, _ query: String) throws {
         try call.report("GET", "/sim/v1/journal/summary" + query) { response in
-            let head = ["Client", "Request", "Status", "Count", "A minute", "Pause afterwards"]
+            let head = ["Client", "Request", "Status", "Count", "Per minute", "Pause"]
             return Terminal.table(
                 [head]
                     + response.elements.map { group in
                         let pauses = ["shortest_pause", "longest_pause", "median_pause"].compactMap { group[$0]?.text }
                         let range =
-                            Set(pauses).count > 1 ? "\(pauses[0]) to \(pauses[1]), mostly \(pauses[2])" : pauses.first
+                            Set(pauses).count > 1 ? "\(pauses[0]) to \(pauses[1]), median \(pauses[2])" : pauses.first
                         return [
                             group.text("client"),
                             "\(group.text("method")) \(group.text("path"))",
@@ -131,8 +131,8 @@ extension Subcommand {
         }
 
         let instances = JSONValue.reading(try call.send("GET", "/sim/v1/instances").body)?.elements ?? []
-        for instance in instances where !instance.text("note").isEmpty {
-            Terminal.print("\(instance.text("name")): \(instance.text("note"))")
+        for instance in instances where !instance.text("diagnostic").isEmpty {
+            Terminal.print("\(instance.text("name")): \(instance.text("diagnostic"))")
         }
     }
 
@@ -153,7 +153,7 @@ extension Subcommand {
         let path = value.text("path") + (query.isEmpty ? "" : "?" + query)
         let status = (value["status"] ?? value["dns_status"])?.text ?? "-"
         let head = ["at", "agent", "method"].map { value[$0]?.text ?? "" }.joined(separator: " ")
-        return "\(head) \(path) \(status)" + (value["took"].map { " \($0.text)" } ?? "")
+        return "\(head) \(path) \(status)" + (value["duration"].map { " \($0.text)" } ?? "")
             + (value["rule"].map { " rule \($0.text)" } ?? "")
     }
 }

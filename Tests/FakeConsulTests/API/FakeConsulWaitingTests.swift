@@ -83,7 +83,7 @@ struct FakeConsulWaitingTests {
             await expectEqual(message(wait), text)
             await expectEqual(
                 message { try await consul.wait(for: .healthy("db"), within: .milliseconds(1)) },
-                "no healthy instance of db within 1ms: none is registered"
+                "no healthy instance of db within 1ms: no instances are registered"
             )
         }
     }

@@ -183,7 +183,7 @@ struct MixedReleasesTests {
         )
         expect(
             notes[1],
-            hasPrefix: "Some configuration entries have fields that Consul 1.16.4 doesn't know",
+            hasPrefix: "Some configuration entries have fields unknown to Consul 1.16.4",
             notes[1]
         )
 
@@ -279,7 +279,7 @@ struct MixedReleasesTests {
         expectEqual(order, ["s1", "s3", "s2", "c1", "c2"])
         expect(
             waits,
-            contains: "s3, which has no vote yet (`Voter` in `operator raft list-peers`)",
+            contains: "s3, which is not a voter yet (`operator raft list-peers`)",
             "\(waits)"
         )
 
@@ -297,7 +297,7 @@ struct MixedReleasesTests {
         expectEqual(
             world.cluster.faults[id]?.advisories,
             [
-                "s1 has no vote yet: wait for `Voter` in `operator raft list-peers` before the next",
+                "s1 is not a voter yet: check `operator raft list-peers` before upgrading the next server",
                 "Without s3, the servers have no quorum",
             ]
         )
@@ -348,7 +348,7 @@ struct MixedReleasesTests {
         )
 
         let id = try world.inject(.upgrade("all", to: .v1_22))
-        expectEqual(world.cluster.faults[id]?.waitsFor, "c1, which starts again as 1.22.0")
+        expectEqual(world.cluster.faults[id]?.waitsFor, "c1, which is restarting as 1.22.0")
     }
 
     @Test func serverWith122_dropsWhatCameWith20() throws {
@@ -369,7 +369,7 @@ struct MixedReleasesTests {
     @Test func impossibleUpgrades_areRejected() throws {
         let json = #"{"raft_prevote_disabled":true,"simulation":{"consul_version":"1.22"}}"#
         let world = try TestWorld(servers: 3, json: json)
-        expectEqual(world.errorMessage(.upgrade("s1", to: .v1_22)), "to: s1 has 1.22.0 already")
+        expectEqual(world.errorMessage(.upgrade("s1", to: .v1_22)), "to: s1 is already on 1.22.0")
         expectEqual(
             world.errorMessage(.upgrade("s1", to: .v1_16))?.contains("invalid config key raft_prevote_disabled"),
             true
@@ -378,7 +378,7 @@ struct MixedReleasesTests {
         try world.inject(.upgrade("all", to: .v2_1))
         expectEqual(
             world.errorMessage(.upgrade("s1", to: .v2_1)),
-            "the upgrade f1 of these agents is not over: wait for it, or undo it"
+            "upgrade f1 of these agents is still in progress: wait for it, or undo it"
         )
         expectNil(try? TestWorld(servers: 3, json: #"{"simulation":{"agent_versions":"s4=1.16"}}"#))
     }

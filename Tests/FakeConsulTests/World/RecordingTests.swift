@@ -74,12 +74,12 @@ struct RecordingTests {
 
         expectLessThan(recorded.bytes.count, 3 << 19)
         let replay = try replay(recorded.bytes)
-        expectEqual(replay.endReason, "it has reached its size limit of 1 MiB")
+        expectEqual(replay.endReason, "size limit of 1 MiB reached")
         expectNil(replay.difference)
         expect(replay.requestCount, isIn: 3...5)
 
         let agent = recorded.world.cluster.agents[0]
-        expect(agent.log.entries(from: 0).contains { $0.line.message == "The recording ends here" })
+        expect(agent.log.entries(from: 0).contains { $0.line.message == "Recording stopped" })
     }
 
     @Test func reset_restartsTheRecording() throws {
@@ -190,11 +190,11 @@ struct RecordingTests {
 
         let bytes = recorded.bytes
         let message = [
-            ([], "not a recording"),
-            (Array("#!/bin/sh".utf8), "not a recording"),
+            ([], "not a fake-consul recording"),
+            (Array("#!/bin/sh".utf8), "not a fake-consul recording"),
             (Recording.magic, "before its first"),
-            (Array("fake-consul recording 999\n".utf8) + bytes[24...], "another format"),
-            (Array(bytes[..<200]) + [0] + bytes[201...], "damaged"),
+            (Array("fake-consul recording 999\n".utf8) + bytes[24...], "unsupported recording format"),
+            (Array(bytes[..<200]) + [0] + bytes[201...], "corrupt"),
         ]
 
         for (bytes, word) in message {
@@ -237,7 +237,7 @@ struct RecordingTests {
                 }
             } catch {
                 refused += 1
-                expect(error.reason, hasPrefix: "the recording is damaged: ")
+                expect(error.reason, hasPrefix: "the recording is corrupt: ")
             }
         }
 

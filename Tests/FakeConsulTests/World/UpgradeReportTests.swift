@@ -90,7 +90,7 @@ struct UpgradeReportTests {
         expect(!report.isHarmful, "\(report)")
         expect(
             "\(report)",
-            hasPrefix: "Consul 1.22.0 answers all 66 requests as 1.16.4 does",
+            hasPrefix: "No differences between Consul 1.16.4 and 1.22.0 in 66 requests",
             "\(report)"
         )
     }
@@ -134,11 +134,11 @@ struct UpgradeReportTests {
 
         recorded.send("GET", "/v1/config/service-defaults/web")
         recorded.send("PUT", "/v1/config", #"{"Kind":"service-defaults","Name":"dns","Protocol":"udp"}"#)
-        let parts = try "\(report(recorded))".components(separatedBy: "During the upgrade, at an agent with ")
+        let parts = try "\(report(recorded))".components(separatedBy: "During the upgrade, with the agent on ")
         guard parts.count == 3 else { return expect(false, "\(parts)") }
 
-        expect(parts[1], hasPrefix: "1.22.0 while the leader has 1.16.4", "\(parts[1])")
-        expect(parts[1], contains: "web: the answer no longer has `MaxRequestHeadersKB`", "\(parts[1])")
+        expect(parts[1], hasPrefix: "1.22.0 and the leader on 1.16.4", "\(parts[1])")
+        expect(parts[1], contains: "web: the response no longer has `MaxRequestHeadersKB`", "\(parts[1])")
         expect(
             parts[2],
             contains: "PUT /v1/config: 200, now 500: invalid value for protocol: udp",

@@ -45,17 +45,17 @@ struct BrokenRuleFileTests {
         - a ⇒ 1:1: a rule file begins with groups:
         group: [] ⇒ 1:1: group: unknown field; did you mean groups?
         Groups: [] ⇒ 1:1: Groups: unknown field; did you mean groups?
-        groups: []\ngroups: [] ⇒ 2:1: groups is given twice
+        groups: []\ngroups: [] ⇒ 2:1: duplicate key groups
         groups:\n- name a ⇒ 2:3: groups: must be an object, not "name a"
         groups:\n- name: a\n rules: [] ⇒ 3:2: this line is indented too far, or the one above too little
         groups:\n- name: a\n   rules: [] ⇒ 3:9: this line is indented too far
-        groups:\n- name: a\n	rules: [] ⇒ 3:1: a tab cannot indent a line: use spaces
+        groups:\n- name: a\n	rules: [] ⇒ 3:1: tabs are not allowed for indentation: use spaces
         groups:\n- rules: [] ⇒ 2:3: name: is required
         groups:\n- {name: a, rules: 3} ⇒ 2:20: rules: must be a list, not 3
         groups:\n- {name: a, rules: [x]} ⇒ 2:21: rules: must be an object, not "x"
         groups:\n- {name: a, rule: []} ⇒ 2:19: rule: unknown field; did you mean rules?
         groups:\n- {name: a, intervall: 1m, rules: []} ⇒ 2:24: intervall: unknown field; did you mean interval?
-        groups:\n- name: a\n  name: b ⇒ 3:3: name is given twice
+        groups:\n- name: a\n  name: b ⇒ 3:3: duplicate key name
         RULE expr: x ⇒ 4:5: rules: needs alert or record
         RULE alert: A ⇒ 4:5: expr: must be a PromQL expression
         RULE alert: A, expr:  ⇒ 4:22: expr: must be a PromQL expression
@@ -79,8 +79,8 @@ struct BrokenRuleFileTests {
         RULE alert: A, expr: x, label: {a: b} ⇒ 4:32: label: unknown field; did you mean labels?
         RULE alert: A, expr: x, annotation: {a: b} ⇒ 4:37: annotation: unknown field; did you mean annotations?
         RULE alert: A, expr: x, annotations: {summary: [a]} ⇒ 4:48: summary: must be a text
-        RULE alert: A, expr: x, annotations: {summary: {{ $value }}} ⇒ 4:49: a text that begins with {{ needs quotes
-        RULE alert: A, alert: B, expr: x ⇒ 4:16: alert is given twice
+        RULE alert: A, expr: x, annotations: {summary: {{ $value }}} ⇒ 4:49: a string that starts with {{ must be quoted
+        RULE alert: A, alert: B, expr: x ⇒ 4:16: duplicate key alert
         RULE alert: [A], expr: x ⇒ 4:13: alert: must be a string, not a list
         EXPR sum(x ⇒ 5:5: expr: expected a comma or ), not the end, after "sum(x"
         EXPR sum(x)) ⇒ 5:5: expr: unexpected ), after "sum(x)"
@@ -130,8 +130,8 @@ struct BrokenRuleFileTests {
         EXPR x == "critical" == ⇒ 5:5: expr: expected a metric or a number, not the end, after "x == \"critical\" =="
         groups:\n- name: a\n  rules:\n  - alert: A\n    expr: x\n   for: 5m ⇒ 6:4: this line is indented too far, or t
         groups:\n- name: a\n  rules:\n  - alert: A\n    expr: x\n      for: 5m ⇒ 6:10: this line is indented too far
-        groups:\n- name: a\n  rules:\n  - alert: A\n    expr: |x\n ⇒ 5:12: unexpected x before a block of text
-        groups:\n- name: a\n  rules:\n  - alert: A\n    expr: "x\n ⇒ 5:11: the quote that begins here does not end
+        groups:\n- name: a\n  rules:\n  - alert: A\n    expr: |x\n ⇒ 5:12: unexpected x in a block scalar header
+        groups:\n- name: a\n  rules:\n  - alert: A\n    expr: "x\n ⇒ 5:11: unterminated string
         groups:\n- name: a\n  rules:\n  - alert: A\n    expr: 'x' > 3 ⇒ 5:15: unexpected > after the value
         groups:\n- name: a\n  rules:\n  - &a\n    alert: A ⇒ 4:5: anchors and aliases are not supported: write the val
         groups:\n- name: a\n  rules:\n  - <<: *a ⇒ 4:5: anchors and aliases are not supported: write the value out

@@ -40,7 +40,7 @@ struct ScrapingTests {
             "scrape_configs: [\(agents), static_configs: [{targets: [x], labels: {a-b: c}}]}]",
             "p.yml:1:111: a-b: not a name for a label"
         ),
-        ("scrape_configs: [", "p.yml:1:17: the bracket that begins here does not end"),
+        ("scrape_configs: [", "p.yml:1:17: missing closing bracket"),
     ])
     func mistake_isExplained(_ file: String, _ explanation: String) {
         let error = #expect(throws: SettingError.self) {

@@ -54,21 +54,21 @@ struct BrokenScenarioTests {
     /// The files, and the prefixes of their error messages.
     private static let table = #"""
         server = 3 ⇒ 1:1: server: unknown field; did you mean servers?
-        servers = 0 ⇒ 1:1: servers: must be a whole number from 1 to 9, not 0
-        servers = 99 ⇒ 1:1: servers: must be a whole number from 1 to 9, not 99
-        servers = "three" ⇒ 1:1: servers: must be a whole number from 1 to 9, not "three"
-        servers = 3.5 ⇒ 1:1: servers: must be a whole number from 1 to 9, not 3.5
-        servers = -1 ⇒ 1:1: servers: must be a whole number from 1 to 9, not -1
-        servers = [3] ⇒ 1:1: servers: must be a whole number from 1 to 9, not a list
+        servers = 0 ⇒ 1:1: servers: must be an integer from 1 to 9, not 0
+        servers = 99 ⇒ 1:1: servers: must be an integer from 1 to 9, not 99
+        servers = "three" ⇒ 1:1: servers: must be an integer from 1 to 9, not "three"
+        servers = 3.5 ⇒ 1:1: servers: must be an integer from 1 to 9, not 3.5
+        servers = -1 ⇒ 1:1: servers: must be an integer from 1 to 9, not -1
+        servers = [3] ⇒ 1:1: servers: must be an integer from 1 to 9, not a list
         servers = ⇒ 1:10: expected a value, not the end of the file
         servers 3 ⇒ 1:9: expected = or {, not 3
         = 3 ⇒ 1:1: expected a name, not =
         about = 3 ⇒ 1:1: about: must be a string, not 3
         about = "x ⇒ 1:9: literal not terminated
-        about = "a" about = "b" ⇒ 1:13: about is given twice
-        clients = 10001 ⇒ 1:1: clients: must be a whole number from 0 to 10000, not 10001
-        datacenters = "dc1=3+" ⇒ 1:1: datacenters: simulation.datacenters must name each datacenter with its
-        datacenters = "dc1" ⇒ 1:1: datacenters: simulation.datacenters must name each datacenter with its
+        about = "a" about = "b" ⇒ 1:13: duplicate key about
+        clients = 10001 ⇒ 1:1: clients: must be an integer from 0 to 10000, not 10001
+        datacenters = "dc1=3+" ⇒ 1:1: datacenters: simulation.datacenters must list each datacenter with its
+        datacenters = "dc1" ⇒ 1:1: datacenters: simulation.datacenters must list each datacenter with its
         datacenters = "dc1=3,dc1=3" ⇒ 1:1: datacenters: simulation.datacenters names "dc1" twice
         datacenters = "dc1=3,DC 2=3" ⇒ 1:1: datacenters: datacenter can only contain lowercase alphanumeric, -
         config = "ports {" ⇒ 1:1: config: failed to parse configuration: At 1:9: object expected closing
@@ -82,7 +82,7 @@ struct BrokenScenarioTests {
         lasts = "99999h" ⇒ 1:1: lasts: must be from 1s to 168h0m0s, not 99999h0m0s
         settles = "1ms" ⇒ 1:1: settles: must be from 1s to 168h0m0s, not 1ms
         step {} ⇒ 1:1: step: needs one of crash, restart, pause, resume, leave, upgrade, partition, slow,
-        step { crash = "leader" crash = "s1" } ⇒ 1:25: crash is given twice
+        step { crash = "leader" crash = "s1" } ⇒ 1:25: duplicate key crash
         step { crash = "leader" slow = "s1" } ⇒ 1:1: step: has both crash and slow
         step { krash = "leader" } ⇒ 1:8: krash: unknown field; did you mean crash?
         step { crash = "s9" } ⇒ 1:8: crash: no agent matches "s9"; the agents are s1 (leader), s2, s3
@@ -98,20 +98,20 @@ struct BrokenScenarioTests {
         step { heal = "later" } step "later" { crash = "leader" } ⇒ 1:8: heal: there is no step "later"
         step { crash = "leader" times = 3 } ⇒ 1:25: times: times and every belong together
         step { crash = "leader" every = "3s" } ⇒ 1:25: every: times and every belong together
-        step { crash = "leader" times = 0 every = "3s" } ⇒ 1:25: times: must be a whole number from 1 to
+        step { crash = "leader" times = 0 every = "3s" } ⇒ 1:25: times: must be an integer from 1 to
         step { restart = "leader" for = "3s" } ⇒ 1:27: for: restart is over at once and cannot be undone
         step { put = "a" for = "3s" } ⇒ 1:18: for: put is over at once and cannot be undone
         step { crash = "leader" four = "3s" } ⇒ 1:25: four: unknown field
         step { crash = "leader" for = "3 s" } ⇒ 1:25: for: must be a duration such as "30s", not "3 s"
-        step { slow = "followers" } ⇒ 1:8: slow: needs a latency or a jitter above zero
+        step { slow = "followers" } ⇒ 1:8: slow: requires a latency or jitter greater than zero
         step { slow = "followers" latency = "fast" } ⇒ 1:27: latency: must be a duration such as "30s", not
         step { slow = "followers" latency = "200ms" bandwith = 3 } ⇒ 1:45: bandwith: unknown field
         step { fail = "no-leder" } ⇒ 1:8: fail: unknown failure "no-leder"; did you mean no-leader, no-servers, no-leader-in-status?
         step { fail = "session-lost" } ⇒ 1:8: fail: unknown failure "session-lost"; did you mean leadership-lost, session-gone,
-        step { wire { action = "explode" } } ⇒ 1:15: action: unknown action "explode"; the actions are delay,
-        step { wire = { match = { path = "v1/kv/a" } action = "hang" } } ⇒ 1:17: match: the path "v1/kv/a" must begin with /
-        step { wire = { match = { agent = "s9" } action = "hang" } } ⇒ 1:8: wire: there is no agent "s9"; the agents are s1,
-        expect { journal = { match = { agent = "s9" } at_most = 1 } } ⇒ 1:10: journal: there is no agent "s9"; the agents are
+        step { wire { action = "explode" } } ⇒ 1:15: action: unknown action "explode"; valid actions are delay,
+        step { wire = { match = { path = "v1/kv/a" } action = "hang" } } ⇒ 1:17: match: the path "v1/kv/a" must start with /
+        step { wire = { match = { agent = "s9" } action = "hang" } } ⇒ 1:8: wire: unknown agent "s9"; the agents are s1,
+        expect { journal = { match = { agent = "s9" } at_most = 1 } } ⇒ 1:10: journal: unknown agent "s9"; the agents are
         step { wire {} } ⇒ 1:8: actions: must have at least one action
         step { wire = "reset" } ⇒ 1:8: wire: must be an object, not "reset"
         step { stop = "orders" } ⇒ 1:8: stop: there is no load "orders"
@@ -121,7 +121,7 @@ struct BrokenScenarioTests {
         step "a" { crash = "leader" after = "b" } step "b" { crash = "s1" after = "a" } ⇒ 1:29: after: the steps wait for each other
         step { mark = "web" } ⇒ 1:1: status: is required
         step { mark = "web" status = "bad" } ⇒ 1:21: status: must be one of passing, warning, critical, not
-        step { register = "web" instances = 0 } ⇒ 1:25: instances: must be a whole number from 1 to 100000, not
+        step { register = "web" instances = 0 } ⇒ 1:25: instances: must be an integer from 1 to 100000, not
         step { request = "GET" } ⇒ 1:8: request: must be a method and a path, such as PUT /v1/session/create
         step { request = "" } ⇒ 1:8: request: must be a method and a path, such as PUT /v1/session/create
         step { request = "GET /v1/kv/a" to = "nobody" } ⇒ 1:33: to: no agent matches "nobody"; the agents are
@@ -133,7 +133,7 @@ struct BrokenScenarioTests {
         step = "crash leader" ⇒ 1:1: step: must be a list, not "crash leader"
         steps { crash = "leader" } ⇒ 1:1: steps: unknown field; did you mean step?
         load "a" { writers = 5 } ⇒ 1:1: keys: is required
-        load "a" { writers = 0 keys = "a/" } ⇒ 1:12: writers: must be a whole number from 1 to 100000, not 0
+        load "a" { writers = 0 keys = "a/" } ⇒ 1:12: writers: must be an integer from 1 to 100000, not 0
         load "a" { writers = 5 keys = "a/" rate = "2" } ⇒ 1:36: rate: must be a rate such as "2/s" or "10/m",
         load "a" { writers = 5 keys = "a/" rate = "2/day" } ⇒ 1:36: rate: must be a rate such as "2/s" or
         load "a" { writers = 5 keys = "a/" rate = 2 } ⇒ 1:36: rate: must be a rate such as "2/s" or "10/m",
@@ -177,7 +177,7 @@ struct BrokenScenarioTests {
         given { at = "3s" put = "a" } ⇒ 1:9: at: unknown field
         given { crash = "leader" for = "3s" } ⇒ 1:26: for: unknown field
         given { put = "a" value = { b = 1 } } ⇒ 1:19: value: must be a string, not an object
-        {"servers": 3 ⇒ 1:1: the } for this { is missing
+        {"servers": 3 ⇒ 1:1: missing closing }
         {"steps": []} ⇒ 1:2: steps: unknown field; did you mean step?
         {"step": [{"crash": "nobody"}]} ⇒ 1:12: crash: no agent matches "nobody"; the agents are s1 (leader),
         {"step": [3]} ⇒ 1:11: step: must be an object, not 3
@@ -187,11 +187,11 @@ struct BrokenScenarioTests {
         "servers" ⇒ 1:10: expected = or {, not the end of the file
         servers = ${n} ⇒ 1:11: illegal char
         servers = 3 } ⇒ 1:13: expected a name, not }
-        step { crash = "leader" ⇒ 1:6: the } for this { is missing
-        step { wire { match { path = "/" } ⇒ 1:13: the } for this { is missing
-        step { partition = [["s1"] ⇒ 1:20: the ] for this [ is missing
+        step { crash = "leader" ⇒ 1:6: missing closing }
+        step { wire { match { path = "/" } ⇒ 1:13: missing closing }
+        step { partition = [["s1"] ⇒ 1:20: missing closing ]
         step { transfer = "s2" } ⇒ 1:8: transfer: unknown field; did you mean transfer_leadership?
-        step { crash = "s1" colour = "red" } ⇒ 1:21: colour: unknown field; the fields are name, at, after, wait, times, every, for, crash
+        step { crash = "s1" colour = "red" } ⇒ 1:21: colour: unknown field; valid fields are name, at, after, wait, times, every, for, crash
         load "a" { watchers = 3 service = "wbe" } given { register = "web" } ⇒ 1:25: service: nothing registers "wbe"; did you mean web?
         load "a" { registrars = 3 service = "web" } expect { that = "instances of wbe >= 1" } ⇒ 1:45: expect: nothing registers "wbe"; did you mean web?
         load "a" { writers = 3 keys = "a/" at = "3s" after = "leader elected" } ⇒ 1:46: after: cannot be combined with at

@@ -106,7 +106,7 @@ struct ScenarioRunTests {
         while try replay.step() {}
         expectEqual(replay.difference, nil)
         expectEqual(replay.traceHash, run.traceHash)
-        expectEqual(replay.endReason, "the scenario is over")
+        expectEqual(replay.endReason, "the scenario finished")
     }
 
     @Test func manySeeds_stopAtTheFirstFailure() throws {
@@ -242,7 +242,7 @@ struct ScenarioRunTests {
     @Test func impossibleStep_isReported() throws {
         let run = try Scenario("No real time.") { Step(.run("true")) }.run()
         expectEqual(run.outcome, .aborted)
-        expectEqual(run.failures, ["step 1: commands need real time: run the scenario with -- COMMAND"])
+        expectEqual(run.failures, ["step 1: commands require real time: run the scenario with -- COMMAND"])
     }
 
     @Test func scenario_fails_whenAStepNeverHappens() throws {

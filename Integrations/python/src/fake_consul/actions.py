@@ -50,7 +50,7 @@ def drip(size: int, every: Duration) -> Action:
 # Answers that do not come from Consul
 
 
-def answer(status: int, body: str = "", headers: dict[str, str] | None = None) -> Action:
+def respond(status: int, body: str = "", headers: dict[str, str] | None = None) -> Action:
     """This answer, with the headers that Consul puts on every one."""
     return _action("answer", status=status, body=body, headers=headers)
 
@@ -73,7 +73,7 @@ def rate_limit(per_second: int = 0, kind: str = "server") -> Action:
 # Blocking queries
 
 
-def answer_early(after: Duration = "1ms") -> Action:
+def respond_early(after: Duration = "1ms") -> Action:
     """Blocking queries are answered after this time even if nothing has changed."""
     return _action("answer_early", after=duration_text(after))
 
@@ -86,7 +86,7 @@ def token_dies(after: Duration = 0, reply: str = "forbidden") -> Action:
 # Consul's answer, changed
 
 
-def stale_answer() -> Action:
+def stale_response() -> Action:
     """Repeats the first answer that the rule saw for each request, whatever has changed since."""
     return _action("stale_answer")
 

@@ -27,9 +27,9 @@ class Request:
     query: str
     status: int | str | None
     """A name such as `NXDOMAIN` for DNS. `None` for a request that got no answer, or none yet."""
-    index_sent: int | None
-    index_got: int | None
-    took: timedelta | None
+    request_index: int | None
+    response_index: int | None
+    duration: timedelta | None
     """Virtual time until the answer."""
     blocked_for: timedelta | None
     """How long a blocking query waited for a change."""
@@ -39,7 +39,7 @@ class Request:
     def __str__(self) -> str:
         target = self.path + ("?" + self.query if self.query else "")
         outcome = "no answer" if self.status is None else str(self.status)
-        took = "" if self.took is None else f" in {self.took.total_seconds():.3f} s"
+        took = "" if self.duration is None else f" in {self.duration.total_seconds():.3f} s"
         return f"{self.at:%H:%M:%S.%f} {self.method} {target} at {self.agent}: {outcome}{took}"
 
 
@@ -56,9 +56,9 @@ def _request(entry: Json) -> Request:
         path=entry["path"],
         query=entry["query"],
         status=entry.get("status", entry.get("dns_status")),
-        index_sent=entry.get("index_sent"),
-        index_got=entry.get("index_got"),
-        took=duration("took"),
+        request_index=entry.get("request_index"),
+        response_index=entry.get("response_index"),
+        duration=duration("duration"),
         blocked_for=duration("blocked_for"),
         rule=entry.get("rule"),
     )
@@ -124,9 +124,9 @@ class Journal:
             "no_index_older_than": duration_text(no_index_older_than),
         }
         verdict = self._control.call("POST", "/journal/verify", check)
-        if not verdict["holds"]:
+        if not verdict["passed"]:
             raise AssertionError(
-                "\n  ".join([verdict["reason"], *(str(_request(e)) for e in verdict["breaking"])])
+                "\n  ".join([verdict["reason"], *(str(_request(e)) for e in verdict["violations"])])
             )
 
     def clear(self) -> None:

@@ -88,7 +88,7 @@ class Instance:
     """The number of calls since then, also of those that found nobody."""
     failed: int
     """The number of calls without an answer or with an error, since the simulation began or the journal was cleared."""
-    note: str
+    diagnostic: str
     """What is odd about the calls, such as `212 calls after its death, for 9s`; empty if nothing is."""
 
     @property

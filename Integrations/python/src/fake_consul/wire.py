@@ -22,9 +22,9 @@ class Rule(Undoable):
         super().__init__(control, "wire", answer["id"])
         self.id: str = answer["id"]
 
-    def acted(self) -> int:
+    def applied(self) -> int:
         """How often the rule has acted."""
-        count: int = self._control.call("GET", self._path)["acted"]
+        count: int = self._control.call("GET", self._path)["applied"]
         return count
 
 
@@ -51,13 +51,13 @@ class Wire:
         after: int | None = None,
         count: int | None = None,
         lifetime: Duration | None = None,
-        carried_out: bool = False,
+        executes_request: bool = False,
         also_waiting: bool = False,
     ) -> Rule:
         """Adds a rule for the requests that match everything given. `*` in a path stands for anything.
 
         The rule acts with a `probability`, lets the first `after` requests pass, acts at most `count` times, and ends
-        after its `lifetime`. If it replaces Consul's answer, the request has no effect unless `carried_out` is true.
+        after its `lifetime`. If it replaces Consul's answer, the request has no effect unless `executes_request` is true.
         It applies to new requests, and with `also_waiting` also to those that already wait, such as blocking queries.
         """
         match = {
@@ -75,7 +75,7 @@ class Wire:
             "after": after,
             "count": count,
             "for": duration_text(lifetime),
-            "carried_out": carried_out,
+            "carried_out": executes_request,
             "also_waiting": also_waiting,
         }
         return Rule(self._control, self._control.call("POST", "/wire", rule))

@@ -98,7 +98,7 @@ struct SelectorResolver {
                 return instances
             }
             if !instances.isEmpty {
-                throw FaultError("\(directory.names(of: instances)): service instances cannot have this fault")
+                throw FaultError("\(directory.names(of: instances)): this fault does not apply to service instances")
             }
         }
 

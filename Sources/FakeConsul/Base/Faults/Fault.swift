@@ -276,7 +276,7 @@ extension Fault: CodecRepresentable {
             "Restarts agents: with kill -9, or gracefully with SIGTERM",
             agents,
             .flag("wipe_data", "Start with an empty data directory."),
-            .flag("new_address", "Give client agents another address, as replaced machines have."),
+            .flag("new_address", "Give client agents a new address, as if their machines were replaced."),
             .flag(
                 "graceful",
                 "Stop with SIGTERM, like systemctl restart, instead of kill -9. Agents with leave_on_terminate leave "
@@ -285,7 +285,7 @@ extension Fault: CodecRepresentable {
             Field.optional(
                 .duration(
                     "down",
-                    "How long each agent is down. Default of restart: 1s if graceful, else 0s."
+                    "How long each agent is down. Default: 1s if graceful, else 0s."
                 )
             ),
             make: { .restart($0, wipingData: $1, atNewAddress: $2, graceful: $3, down: $4) }
@@ -319,18 +319,18 @@ extension Fault: CodecRepresentable {
         },
         Codec(
             "upgrade",
-            "Starts agents again with another Consul release",
+            "Restarts agents one by one with a different Consul release",
             agents,
             .stringEncoded(
                 "to",
                 as: ConsulRelease.expectedFormat,
-                "The release, such as 2.0. An older one makes it a rollback."
+                "The target release, such as 2.0. Use an older one to roll back."
             ),
             .flag("waits", else: true, "Wait until each server is a healthy voter again. Default: true."),
             Field.optional(
                 .duration(
                     "down",
-                    "How long each agent is away. Default: 20s for each of several servers, else 1s."
+                    "How long each agent is down. Default: 20s per server if there are several, else 1s."
                 )
             ),
             make: { .upgrade($0, to: $1, waits: $2, down: $3) }
@@ -347,7 +347,7 @@ extension Fault: CodecRepresentable {
         Codec(
             "partition",
             "Cuts the network between groups of agents",
-            .groups("groups", "The groups to separate. Agents that are in no group form one more."),
+            .groups("groups", "The groups to separate. Unlisted agents form an additional group."),
             make: { .partition($0) }
         ) {
             if case .partition(let groups) = $0 {
@@ -359,8 +359,8 @@ extension Fault: CodecRepresentable {
         Codec(
             "partition",
             "Cuts the network between groups of agents",
-            .selectors("from", "The agents whose messages are lost."),
-            .selectors("to", "The agents that these messages were for."),
+            .selectors("from", "The senders whose messages are dropped."),
+            .selectors("to", "The recipients of the dropped messages."),
             make: { .oneWay(from: $0, to: $1) }
         ) {
             if case .oneWay(let from, let to) = $0 {
@@ -375,10 +375,10 @@ extension Fault: CodecRepresentable {
             agents,
             to,
             .duration("latency", else: .zero, "The latency to add to each message."),
-            .duration("jitter", else: .zero, "The maximum random latency on top."),
+            .duration("jitter", else: .zero, "The maximum additional random latency."),
             make: { agents, to, latency, jitter in
                 guard latency > .zero || jitter > .zero else {
-                    throw SettingError("needs a latency or a jitter above zero", field: "slow")
+                    throw SettingError("requires a latency or jitter greater than zero", field: "slow")
                 }
                 return .slow(agents, to: to, latency: latency, jitter: jitter)
             }
@@ -394,10 +394,10 @@ extension Fault: CodecRepresentable {
             "Drops messages on the links of agents",
             agents,
             to,
-            .ratio("ratio", "The share of messages to drop, such as 0.1 or 1/10."),
+            .ratio("ratio", "The fraction of messages to drop, such as 0.1 or 1/10."),
             make: { agents, to, ratio in
                 if ratio.numerator == 0 {
-                    throw SettingError("must be above zero", field: "ratio")
+                    throw SettingError("must be greater than zero", field: "ratio")
                 }
                 return .lose(agents, to: to, ratio)
             }
@@ -456,7 +456,7 @@ extension Fault: CodecRepresentable {
         },
         Codec(
             "skew_clock",
-            "Makes the clocks of agents wrong",
+            "Skews the clocks of agents",
             agents,
             .duration(
                 "offset",
@@ -468,7 +468,7 @@ extension Fault: CodecRepresentable {
             make: { agents, offset, rate in
                 if offset == .zero && rate == 1 {
                     throw SettingError(
-                        "needs an offset other than 0s, or a rate other than 1",
+                        "requires an offset other than 0s, or a rate other than 1",
                         field: "skew_clock"
                     )
                 }
@@ -491,7 +491,7 @@ extension Fault: CodecRepresentable {
         },
         Codec(
             "slow_disk",
-            "Makes the disks of servers slow",
+            "Slows down the disks of servers",
             agents,
             .duration("latency", in: Field<Duration>.positive, "The time that each write takes."),
             make: { .slowDisk($0, latency: $1) }
@@ -506,7 +506,7 @@ extension Fault: CodecRepresentable {
             "gray",
             "Makes agents accept requests, but fail or stall them",
             agents,
-            .text("error", "The error that answers every request."),
+            .text("error", "The error to return for every request."),
             make: { .gray($0, .error($1)) }
         ) {
             if case .gray(let agents, .error(let text)) = $0 {
@@ -532,7 +532,7 @@ extension Fault: CodecRepresentable {
             "dns",
             "Makes the DNS servers of agents fail",
             agents,
-            .choice("answers", "The answer to every DNS query."),
+            .choice("answers", "The response to every DNS query."),
             make: { .dns($0, $1) }
         ) {
             if case .dns(let agents, let failureMode) = $0 {
@@ -559,8 +559,8 @@ extension Fault: CodecRepresentable {
         Codec(
             "scale",
             "Starts or removes instances of a service",
-            .text("service", upTo: 128, "The service."),
-            .integer("count", in: 0...1_000, "The number of instances that it has then."),
+            .text("service", upTo: 128, "The service name."),
+            .integer("count", in: 0...1_000, "The desired number of instances."),
             make: { .scale($0, to: $1) }
         ) {
             if case .scale(let service, let count) = $0 {
@@ -571,18 +571,22 @@ extension Fault: CodecRepresentable {
         },
         Codec(
             "deploy",
-            "Replaces instances, as an orchestrator does",
+            "Replaces instances in a rolling deploy",
             agents,
             .flag(
                 "deregister",
                 else: true,
-                "The old instances deregister before they end. Default: true."
+                "Deregister the old instances before they exit. Default: true."
             ),
-            .duration("drain", else: .seconds(5), "How long they still answer then. Default: 5s."),
+            .duration(
+                "drain",
+                else: .seconds(5),
+                "How long old instances keep serving after deregistering. Default: 5s."
+            ),
             Field.optional(
                 .duration(
                     "startup",
-                    "The time until a new instance answers. Default: as configured, 2s."
+                    "How long a new instance takes to start serving. Default: as configured, 2s."
                 )
             ),
             .integer(

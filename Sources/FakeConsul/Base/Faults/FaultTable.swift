@@ -43,7 +43,7 @@ extension Injection: JSONWritable {
         let kind = try object.required("kind", object.text("kind"))
         guard let fault = try Fault(kind, reading: &object) else {
             let kinds = Fault.names.joined(separator: ", ")
-            throw SettingError("unknown kind \(GoQuote.quote(kind)); the kinds are \(kinds)")
+            throw SettingError("unknown kind \(GoQuote.quote(kind)); valid kinds are \(kinds)")
         }
 
         self.fault = fault
@@ -56,10 +56,10 @@ extension Injection: JSONWritable {
         }
 
         guard fault.takesLifetime else {
-            throw object.error("for", "cannot be used with \(kind), which is over at once")
+            throw object.error("for", "cannot be used with \(kind), which is instantaneous")
         }
         guard lifetime > .zero else {
-            throw object.error("for", "must be above zero, not \(GoDuration.format(lifetime))")
+            throw object.error("for", "must be greater than zero, not \(GoDuration.format(lifetime))")
         }
     }
 

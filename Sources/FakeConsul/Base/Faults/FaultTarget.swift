@@ -27,7 +27,7 @@ extension Fault {
         let named = try resolver.agents(selector)
         guard let agent = named.first(where: resolver.directory.members.indices.contains) else { return named }
         throw FaultError(
-            "\(kind): only works on instances of services, and \(resolver.directory.name(of: agent)) is an agent"
+            "\(kind): only works on service instances, and \(resolver.directory.name(of: agent)) is an agent"
         )
     }
 
@@ -37,7 +37,7 @@ extension Fault {
         let names = Set(directory.instances.map(\.service)).sorted()
         if !names.contains(service) {
             if let hint = SpellingSuggestion.hint(for: service, among: names) {
-                throw FaultError("service: there is no \(GoQuote.quote(service))\(hint)")
+                throw FaultError("service: unknown service \(GoQuote.quote(service))\(hint)")
             }
 
             let taken = Selector.keywords.map(\.word) + directory.members.map(\.name) + directory.instances.map(\.name)
@@ -45,7 +45,7 @@ extension Fault {
                 service.utf8.allSatisfy({ $0.isASCIILetter || $0.isASCIIDigit || $0 == 45 }),
                 !service.isEmpty
             else {
-                throw FaultError("service: \(GoQuote.quote(service)) cannot be the name of a service here")
+                throw FaultError("service: \(GoQuote.quote(service)) is not a valid service name, or is already in use")
             }
         }
 

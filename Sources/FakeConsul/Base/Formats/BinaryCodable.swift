@@ -22,7 +22,7 @@ extension BinaryCodable {
     init(binaryEncoding bytes: [UInt8]) throws(FormatError) {
         var reader = BinaryReader(bytes)
         try self.init(from: &reader)
-        guard reader.isAtEnd else { throw FormatError("\(reader.remaining) bytes too many") }
+        guard reader.isAtEnd else { throw FormatError(counted(reader.remaining, "trailing byte")) }
     }
 
     static func write(_ list: [Self], to writer: inout BinaryWriter) {
@@ -104,7 +104,7 @@ extension Bool: BinaryCodable {
 
     init(from reader: inout BinaryReader) throws(FormatError) {
         let byte = try reader.byte()
-        guard byte < 2 else { throw reader.decodingError("neither true nor false") }
+        guard byte < 2 else { throw reader.decodingError("invalid Boolean") }
         self = byte == 1
     }
 }

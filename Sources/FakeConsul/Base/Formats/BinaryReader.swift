@@ -20,7 +20,7 @@ struct BinaryReader {
     }
 
     mutating func byte() throws(FormatError) -> UInt8 {
-        guard position < input.count else { throw decodingError("unexpected end") }
+        guard position < input.count else { throw decodingError("unexpected end of input") }
         defer { position += 1 }
         return input[position]
     }
@@ -60,7 +60,7 @@ struct BinaryReader {
     /// Reads a length. It can't exceed the number of bytes left, because each element takes at least one.
     private mutating func count() throws(FormatError) -> Int {
         let count = try uint()
-        guard count <= UInt64(remaining) else { throw decodingError("length beyond the end") }
+        guard count <= UInt64(remaining) else { throw decodingError("length exceeds the input") }
         return Int(count)
     }
 

@@ -67,7 +67,7 @@ extension CodecRepresentable {
 
     private var codec: Codec<Self> {
         guard let codec = Self.codecs.first(where: { $0.matches(self) }) else {
-            preconditionFailure("\(self) has no form")
+            preconditionFailure("\(self) has no codec")
         }
         return codec
     }

@@ -63,7 +63,7 @@ package indirect enum Schema: Equatable, Sendable {
         case .list(let element): element.placeholder + "s"
         case .named(let name): name.lowercased()
         case .number: "number"
-        default: "text"
+        default: "string"
         }
     }
 }

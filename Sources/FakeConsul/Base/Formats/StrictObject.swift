@@ -43,7 +43,7 @@ package struct StrictObject {
 
         let sorted = members.map(\.name).sorted { $0.precedesInBytes($1) }
         for (name, next) in zip(sorted, sorted.dropFirst()) where name.utf8.elementsEqual(next.utf8) {
-            throw SettingError("is given twice", field: field(name))
+            throw SettingError("is specified more than once", field: field(name))
         }
     }
 
@@ -90,7 +90,7 @@ package struct StrictObject {
 
     func unknown(_ name: String, among names: [String]) -> SettingError {
         let names = names.indices.filter { !names[..<$0].contains(names[$0]) }.map { names[$0] }
-        let all = names.isEmpty ? "" : "; the fields are " + names.joined(separator: ", ")
+        let all = names.isEmpty ? "" : "; valid fields are " + names.joined(separator: ", ")
         return error(name, "unknown field" + (SpellingSuggestion.hint(for: name, among: names) ?? all))
     }
 
@@ -136,7 +136,7 @@ package struct StrictObject {
     mutating func integer(_ name: String, in range: ClosedRange<Int>) throws(SettingError) -> Int? {
         guard let value = take(name) else { return nil }
         guard case .number(let text) = value, let number = Int(text), range.contains(number) else {
-            throw mismatch(name, "a whole number from \(range.lowerBound) to \(range.upperBound)", value)
+            throw mismatch(name, "an integer from \(range.lowerBound) to \(range.upperBound)", value)
         }
         return number
     }

@@ -14,7 +14,7 @@ struct Response: Sendable {
         )
     }
 
-    static let badGateway = text("the agent does not answer", .badGateway)
+    static let badGateway = text("the agent is not responding", .badGateway)
 }
 
 /// An HTTP response, as the client receives it.

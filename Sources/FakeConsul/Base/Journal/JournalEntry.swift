@@ -111,7 +111,7 @@ extension JournalEntry: JSONWritable {
             json.member("cached", options.isCached)
 
             if let index = options.index {
-                json.member("index_sent", index)
+                json.member("request_index", index)
             }
             if let wait = options.wait {
                 json.member("wait", wait)
@@ -128,9 +128,9 @@ extension JournalEntry: JSONWritable {
                 json.member("blocked_for", blockedFor)
             }
 
-            json.member("wake", wakeReason.rawValue)
+            json.member("wake_reason", wakeReason.rawValue)
             json.member("outdated_for", outdatedFor)
-            json.member("why", explanation)
+            json.member("explanation", explanation)
 
             if let status {
                 json.member("status", status)
@@ -139,12 +139,12 @@ extension JournalEntry: JSONWritable {
                 json.member("dns_status", dnsStatus)
             }
             if let responseIndex {
-                json.member("index_got", responseIndex)
+                json.member("response_index", responseIndex)
             }
 
             json.member("bytes", bytes)
             if let duration {
-                json.member("took", duration)
+                json.member("duration", duration)
             }
             if let rule {
                 json.member("rule", rule)

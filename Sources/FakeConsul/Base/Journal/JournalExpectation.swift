@@ -108,10 +108,10 @@ extension Field<JournalCheck> {
 extension JournalVerdict {
     func write(to json: inout JSONWriter) {
         json.object { json in
-            json.member("holds", passed)
+            json.member("passed", passed)
             json.member("count", count)
             json.member("reason", reason)
-            json.member("breaking", violations)
+            json.member("violations", violations)
         }
     }
 }

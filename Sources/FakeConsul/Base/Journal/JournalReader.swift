@@ -47,18 +47,18 @@ struct JournalReader {
         case .atLeast(let minimum):
             isEnough = matching.count >= minimum
             violations = []
-            reason = "\(matching.count) requests, expected at least \(minimum)"
+            reason = "\(counted(matching.count, "request")), expected at least \(minimum)"
         case .atMost(let most):
             violations = Array(matching.dropFirst(most))
-            reason = "\(matching.count) requests, expected at most \(most)"
+            reason = "\(counted(matching.count, "request")), expected at most \(most)"
         case .exactly(let number):
             isEnough = matching.count >= number
             violations = Array(matching.dropFirst(number))
-            reason = "\(matching.count) requests, expected exactly \(number)"
+            reason = "\(counted(matching.count, "request")), expected exactly \(number)"
         case .atMostPerSecond(let most):
             let worst: Int
             (worst, violations) = Self.busiestSecond(matching, limit: most)
-            reason = "\(worst) requests in the busiest second, expected at most \(most)"
+            reason = "\(counted(worst, "request")) in the busiest second, expected at most \(most)"
         case .noIndexOlderThan(let limit):
             let oldest: Duration
             (oldest, violations) = outdatedRequests(matching, limit: limit)

@@ -58,7 +58,7 @@ extension HTTPMethod {
 
 extension JournalRecord {
     /// The user agent recorded for requests that are forwarded through the simulation's API.
-    static let simulationClient = "the simulation's page"
+    static let simulationClient = "web UI"
 
     /// The client's address without its port, and its user agent.
     var clientName: String {
@@ -99,10 +99,10 @@ extension JournalRecord {
             reasons.append("the data was \(GoDuration.format(outdatedFor.rounded)) old")
         }
         if isTruncated {
-            reasons.append("the connection broke within the answer")
+            reasons.append("the connection broke during the response")
         }
         if isError, status == 0, dnsCode == nil, message.isEmpty {
-            reasons.append(method == .dns ? "no answer" : "the connection broke")
+            reasons.append(method == .dns ? "no response" : "the connection broke")
         }
 
         return reasons.joined(separator: ", ")
@@ -115,7 +115,7 @@ extension JournalWakeReason {
         switch self {
         case .none: nil
         case .index, .key: "the data changed"
-        case .timeout: "its wait was over"
+        case .timeout: "it timed out"
         case .abandoned: "a snapshot was restored"
         case .error: "it failed"
         case .hangUp: "the client hung up"

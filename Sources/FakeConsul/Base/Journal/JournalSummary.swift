@@ -9,7 +9,7 @@ public struct JournalGroup: Sendable, Hashable {
     /// The path or DNS name, with `*` in place of numbers and IDs. Calls to a service instance are prefixed with its
     /// name: `web-2/`.
     public let path: String
-    /// The status, such as `200` or `NXDOMAIN`; `no answer`, or `waiting` for open requests.
+    /// The status, such as `200` or `NXDOMAIN`; `no response`, or `waiting` for open requests.
     public let status: String
     public let count: Int
     /// The number of requests per minute, from the first to the last; nil if there is only one.
@@ -92,7 +92,7 @@ extension JournalRecord {
         if status > 0 {
             return "\(status)"
         }
-        return dnsCode.map(DNSResponseCode.name) ?? (endedAt == nil ? "waiting" : "no answer")
+        return dnsCode.map(DNSResponseCode.name) ?? (endedAt == nil ? "waiting" : "no response")
     }
 }
 

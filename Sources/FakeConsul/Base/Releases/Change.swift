@@ -42,7 +42,7 @@ package enum Change: Int, CaseIterable, Sendable {
     /// The effect on programs that work with the previous release, most harmful first.
     package enum Effect: String, CaseIterable, Sendable {
         /// Requests that used to be accepted are rejected.
-        case rejects = "refuses"
+        case rejects
         /// Responses or data are different.
         case changes
         /// A feature is added.
@@ -65,7 +65,7 @@ package enum Change: Int, CaseIterable, Sendable {
     }
 
     private static let entries = zip(allCases, BuiltInFile.lines(of: "changes.txt")).map { change, line in
-        assert(line.name == "\(change)", "changes.txt has \(line.name) in the place of \(change)")
+        assert(line.name == "\(change)", "changes.txt has \(line.name) where \(change) is expected")
         return Entry(line.text)
     }
 

@@ -13,7 +13,7 @@ public struct Ratio: Hashable, Sendable {
 
     /// Creates a ratio, clamped to at most 1. The denominator must not be zero.
     public init(_ numerator: UInt64, in denominator: UInt64) {
-        precondition(denominator > 0, "a ratio of \(numerator) in \(denominator)")
+        precondition(denominator > 0, "the denominator of a ratio must be greater than zero")
         self.numerator = min(numerator, denominator)
         self.denominator = denominator
     }

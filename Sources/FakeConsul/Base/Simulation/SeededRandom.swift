@@ -54,7 +54,7 @@ package struct SeededRandom: Sendable {
 
     /// Returns a uniformly distributed number in `0..<bound`. The bound must not be zero.
     package mutating func below(_ bound: UInt64) -> UInt64 {
-        precondition(bound > 0, "no number is below zero")
+        precondition(bound > 0, "bound must be greater than zero")
         // Lemire's method: take the high half of a product, and draw again if the result would be biased.
         var product = next().multipliedFullWidth(by: bound)
         if product.low < bound {

@@ -238,13 +238,13 @@ extension RequestMatch: JSONWritable {
         if let method, !methods.contains(method.uppercased()) {
             let hint = SpellingSuggestion.hint(for: method.uppercased(), among: methods)
             throw SettingError(
-                "no request has the method \(GoQuote.quote(method))"
-                    + (hint ?? "; the methods are " + methods.joined(separator: ", "))
+                "unknown method \(GoQuote.quote(method))"
+                    + (hint ?? "; valid methods are " + methods.joined(separator: ", "))
             )
         }
 
         if !isDNS, let path = path?.impossiblePath(allowingDNSNames: hasDNS && method == nil) {
-            throw SettingError("the path \(GoQuote.quote(path)) must begin with /")
+            throw SettingError("the path \(GoQuote.quote(path)) must start with /")
         }
 
         if let client,
@@ -283,7 +283,7 @@ extension RequestMatch: JSONWritable {
         }
 
         let names = agents.joined(separator: ", ")
-        throw SettingError("there is no agent \(GoQuote.quote(agent)); the agents are \(names)")
+        throw SettingError("unknown agent \(GoQuote.quote(agent)); the agents are \(names)")
     }
 }
 

@@ -10,8 +10,8 @@ extension WireAction: CodecRepresentable {
     private static let timeForms: [Codec<WireAction>] = [
         Codec(
             "delay",
-            "Delays the answer",
-            .duration("fixed", in: delays, "Always the same delay."),
+            "Delays the response",
+            .duration("fixed", in: delays, "A constant delay."),
             make: { .delay(.fixed($0)) }
         ) {
             if case .delay(.fixed(let delay)) = $0 {
@@ -22,7 +22,7 @@ extension WireAction: CodecRepresentable {
         },
         Codec(
             "delay",
-            "Delays the answer",
+            "Delays the response",
             .duration("from", in: delays, "The shortest random delay."),
             .duration("to", in: delays, "The longest random delay."),
             make: { from, to in
@@ -38,7 +38,7 @@ extension WireAction: CodecRepresentable {
         },
         Codec(
             "delay",
-            "Delays the answer",
+            "Delays the response",
             .duration("mean", in: delays, "The mean of a normal distribution."),
             .duration("deviation", in: delays, "Its standard deviation."),
             make: { .delay(.normal(mean: $0, deviation: $1)) }
@@ -52,11 +52,11 @@ extension WireAction: CodecRepresentable {
         Codec(
             "drip",
             "Sends the body slowly",
-            .integer("bytes", in: 1...1 << 20, "The number of bytes at a time."),
+            .integer("bytes", in: 1...1 << 20, "The number of bytes per chunk."),
             .duration(
                 "every",
                 in: Duration.microseconds(1)...WireDelay.maximum,
-                "The time between them."
+                "The time between chunks."
             ),
             make: { .drip(bytes: $0, every: $1) }
         ) {
@@ -71,7 +71,7 @@ extension WireAction: CodecRepresentable {
     private static let responseForms: [Codec<WireAction>] = [
         Codec(
             "answer",
-            "Sends this answer, with Consul's usual headers",
+            "Sends this response, with Consul's usual headers",
             .integer("status", in: statuses, ""),
             .text("body", upTo: WirePlan.maxBodySize, else: "", ""),
             .headers(else: []),
@@ -98,9 +98,9 @@ extension WireAction: CodecRepresentable {
         plain("acl_not_found", "Sends 403 ACL not found", .aclNotFound),
         Codec(
             "rate_limit",
-            "Refuses requests above a rate, per client address",
+            "Rejects requests above a rate, per client address",
             .integer("per_second", in: 0...1_000_000, else: 0, "The number of requests to allow."),
-            .choice("kind", else: .server, "The limit that answers."),
+            .choice("kind", else: .server, "Which of Consul's rate limits to imitate."),
             make: { .rateLimit(perSecond: $0, $1) }
         ) {
             if case .rateLimit(let rate, let kind) = $0 {
@@ -126,7 +126,7 @@ extension WireAction: CodecRepresentable {
         },
         Codec(
             "token_dies",
-            "Makes the token of a blocking query invalid",
+            "Invalidates the token of a blocking query",
             .duration("after", in: delays, else: .zero, ""),
             .choice("as", else: .forbidden, "What the client sees."),
             make: { .invalidateToken(after: $0, $1) }
@@ -140,8 +140,8 @@ extension WireAction: CodecRepresentable {
     ]
 
     private static let rewriteForms: [Codec<WireAction>] = [
-        plain("acl_filter", "Answers reads as if the token could read nothing", .aclFilter),
-        plain("stale_answer", "Repeats the first answer to the same request", .staleResponse),
+        plain("acl_filter", "Responds to reads as if the token could read nothing", .aclFilter),
+        plain("stale_answer", "Repeats the first response to the same request", .staleResponse),
         plain("empty_list", "Empties lists", .emptyList),
         plain("index_zero", "Sets X-Consul-Index to 0", .indexZero),
         Codec(
@@ -172,7 +172,7 @@ extension WireAction: CodecRepresentable {
         },
         Codec(
             "truncate_body",
-            "Cuts the body",
+            "Truncates the body",
             Field.optional(.integer("after_bytes", in: 0...Int.max, "")),
             make: { .truncateBody(afterBytes: $0) }
         ) {
@@ -182,13 +182,13 @@ extension WireAction: CodecRepresentable {
                 nil
             }
         },
-        plain("cut_gzip", "Cuts compressed bodies, if the client accepts gzip", .cutGzip),
+        plain("cut_gzip", "Truncates compressed bodies, if the client accepts gzip", .cutGzip),
     ]
 
     private static let connectionForms: [Codec<WireAction>] = [
         Codec(
             "wrong_length",
-            "Makes Content-Length wrong, then closes the connection",
+            "Sends a wrong Content-Length, then closes the connection",
             .integer("by", in: -(1 << 30)...1 << 30, ""),
             make: { by in
                 if by == 0 {
@@ -215,7 +215,7 @@ extension WireAction: CodecRepresentable {
                 nil
             }
         },
-        plain("empty_reply", "Closes the connection without an answer", .emptyReply),
+        plain("empty_reply", "Closes the connection without a response", .emptyReply),
         Codec(
             "garbage",
             "Sends random bytes instead of HTTP",
@@ -228,7 +228,7 @@ extension WireAction: CodecRepresentable {
                 nil
             }
         },
-        plain("hang", "Never answers", .hang),
+        plain("hang", "Never responds", .hang),
         plain("refuse", "Refuses all connections to the agent", .refuse),
     ]
 

@@ -129,7 +129,7 @@ extension WireAction: JSONWritable {
         var object = try StrictObject(options, at: path.isEmpty ? name : path + "." + name)
         guard let action = try WireAction(name, reading: &object) else {
             throw SettingError(
-                "unknown action \(JSONValue.string(name).errorSummary); the actions are "
+                "unknown action \(JSONValue.string(name).errorSummary); valid actions are "
                     + Self.names.joined(separator: ", "),
                 field: path
             )
@@ -172,7 +172,7 @@ extension Field<[String]> {
     static let headerNames = Self(
         "names",
         .list(.text()),
-        "The headers' names.",
+        "The header names.",
         else: nil,
         write: { $0.write(to: &$1) }
     ) { object in
@@ -198,7 +198,7 @@ extension Field<[WireHeader]> {
         return Self(
             "headers",
             .any,
-            "An object with the headers' names and values.",
+            "An object with header names and values.",
             else: standard,
             write: write
         ) { object in

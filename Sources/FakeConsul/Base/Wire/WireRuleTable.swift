@@ -31,7 +31,7 @@ struct WireRuleTable {
                 rule.writeFields(to: &json)
                 json.member("added_at", addedAt)
                 json.member("matched", matched)
-                json.member("acted", applied)
+                json.member("applied", applied)
             }
         }
     }
@@ -60,7 +60,7 @@ struct WireRuleTable {
         var rule = rule
         let plan = try WirePlan(rule)
         guard entries.count < Self.maxRules else {
-            throw SettingError("there are already \(Self.maxRules) rules: remove some first")
+            throw SettingError("too many rules (limit \(Self.maxRules)): remove some first")
         }
 
         if rule.id.isEmpty {
@@ -69,7 +69,7 @@ struct WireRuleTable {
 
         guard entry(rule.id) == nil else {
             throw SettingError(
-                "there is already a rule \(JSONValue.string(rule.id).errorSummary)",
+                "rule \(JSONValue.string(rule.id).errorSummary) already exists",
                 field: "id"
             )
         }

@@ -175,6 +175,6 @@ extension Stanza {
 extension IgnoreReason {
     static let noGRPC = notSimulated(noGRPCMessage)
     static let noGRPCMessage = "There is no gRPC server, so Envoy gets no configuration"
-    static let noSockets = notSimulated("Agents talk to each other without sockets")
+    static let noSockets = notSimulated("Agents communicate without sockets")
     static let noUpdateCheck = unnecessary("Nothing is reported to HashiCorp")
 }

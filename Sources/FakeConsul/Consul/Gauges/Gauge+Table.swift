@@ -10,8 +10,8 @@ extension Gauge {
 
     // swift-format-ignore
     private static let agents: [Gauge] = [
-.agent("agent.tls.cert.expiry", "Seconds until the agent's certificate ends", labels: ["datacenter", "node", "partition", "role"]) { $0.secondsLeftOfCertificate },
-.agent("cache.entries_count", "Answers in the agent's cache", old: true) {
+.agent("agent.tls.cert.expiry", "Seconds until the agent's certificate expires", labels: ["datacenter", "node", "partition", "role"]) { $0.secondsLeftOfCertificate },
+.agent("cache.entries_count", "Entries in the agent's cache", old: true) {
 .only($0.agent.cache.count + ($0.agent.server == nil ? 0 : 1))
 },
 .agent("grpc.client.connections", "gRPC connections to servers", labels: ["server_type"]) { _ in
@@ -19,7 +19,7 @@ extension Gauge {
 },
 .agent(
 "leaf-certs.cert_expiry",
-"Seconds until a service's certificate ends",
+"Seconds until a service's certificate expires",
 labels: leafLabels,
 from: .use
 ) { source in
@@ -35,7 +35,7 @@ $0.leaves { leaf, _ in (leaf.failure, leaf.failure == nil ? 0 : 1) }
 },
 .agent(
 "leaf-certs.consecutive_rate_limit_errors",
-"Renewals in a row that hit the rate limit",
+"Consecutive renewals that hit the rate limit",
 from: .use
 ) { source in
             let limits = source.cluster.mesh.leaves(source.agent).compactMap(\.lastRateLimit)
@@ -46,11 +46,11 @@ from: .use
             let count = source.cluster.mesh.leaves(source.agent).count + (source.agent.server == nil ? 0 : 1)
             return count == 0 ? [] : .only(count)
         },
-.agent("memberlist.health.score", "0 to 8: how much the agent doubts its own network", labels: ["network"], from: .use) { $0.healthScore },
+.agent("memberlist.health.score", "The agent's estimate of its own health, from 0 (healthy) to 8", labels: ["network"], from: .use) { $0.healthScore },
 .agent("memberlist.node.instances", "Members by state", labels: ["network", "node_state"], from: .use) { $0.memberStates },
 .agent(
 "memberlist.size.local",
-"No size: Consul reads the wrong bytes",
+"Not meaningful: Consul reads the wrong bytes",
 labels: ["network"],
 from: .use
 ) { source in
@@ -59,11 +59,11 @@ source.memberStates
 .map { Reading(values: [$0.values[0]], value: 2_208_582_144) }
 },
 .agent("runtime.alloc_bytes", "Bytes in use", from: .use) { .only($0.runtime.allocatedBytes) },
-.agent("runtime.free_count", "Objects freed since the start", from: .use) { .only($0.runtime.frees) },
+.agent("runtime.free_count", "Objects freed since startup", from: .use) { .only($0.runtime.frees) },
 .agent("runtime.heap_objects", "Objects in use", from: .use) { .only($0.runtime.heapObjects) },
-.agent("runtime.malloc_count", "Objects made since the start", from: .use) { .only($0.runtime.mallocs) },
+.agent("runtime.malloc_count", "Objects allocated since startup", from: .use) { .only($0.runtime.mallocs) },
 .agent("runtime.num_goroutines", "Goroutines", from: .use) { .only($0.runtime.goroutines) },
-.agent("runtime.sys_bytes", "Bytes taken from the system", from: .use) { .only($0.runtime.systemBytes) },
+.agent("runtime.sys_bytes", "Bytes obtained from the OS", from: .use) { .only($0.runtime.systemBytes) },
 .agent("runtime.total_gc_pause_ns", "Nanoseconds spent in garbage collection", from: .use) {
 .only($0.runtime.collections * RuntimeGauges.pause)
 },
@@ -76,7 +76,7 @@ source.memberStates
     private static let servers: [Gauge] = [
 .server(
 "autopilot.failure_tolerance",
-"Voters that may still fail without an outage",
+"Voters that can fail without causing an outage",
 from: .serverStart
 ) {
 .only($0.cluster.autopilotState(of: $1).failureTolerance)
@@ -90,7 +90,7 @@ from: .serverStart
 .server("grpc.server.streams", "gRPC streams of agents", labels: ["server_type"]) { _, _ in [] },
 .server(
 "leader.replication.*.index",
-"Index up to which a secondary datacenter has copied",
+"Last index that a secondary datacenter has replicated",
 of: .leader,
 wildcardValues: replicated
 ) { _, server in
@@ -98,7 +98,7 @@ server.replicatedIndexes.map { Reading(values: [$0.kind], value: Double($0.index
 },
 .server(
 "leader.replication.*.status",
-"1 while copying from the primary datacenter works",
+"1 if replication from the primary datacenter is healthy",
 of: .leader,
 wildcardValues: replicated
 ) { _, server in
@@ -107,7 +107,7 @@ wildcardValues: replicated
         },
 .server(
 "mesh.active-root-ca.expiry",
-"Seconds until the mesh's root certificate ends; NaN on followers",
+"Seconds until the mesh's root certificate expires; NaN on followers",
 labels: ["datacenter"],
 of: .leader,
 from: .serverStart
@@ -116,7 +116,7 @@ $0.secondsLeft(of: $1) { $0.notAfter }
 },
 .server(
 "mesh.active-signing-ca.expiry",
-"Seconds until the certificate that signs leaves ends; NaN on followers",
+"Seconds until the signing certificate expires; NaN on followers",
 labels: ["datacenter"],
 of: .leader,
 from: .serverStart
@@ -135,7 +135,7 @@ source.peerings { $0.status.exportedServices?.count ?? 0 }
 },
 .server(
 "peering.healthy",
-"1 while the stream to a peer works",
+"1 if the stream to a peer is healthy",
 labels: ["peer_id", "peer_name"],
 of: .leader,
 from: .serverStart,
@@ -143,7 +143,7 @@ old: true
 ) { source, _ in
 source.peerings { $0.peering.state == .active ? 1 : 0 }
 },
-.server("rpc.queries_blocking", "Blocking queries that wait on the server") { source, _ in
+.server("rpc.queries_blocking", "Blocking queries in flight on the server") { source, _ in
 .only(source.cluster.parked.count(on: source.agent.number))
 },
 .server("server.isLeader", "1 on the leader, up to ten seconds late") { source, server in
@@ -154,7 +154,7 @@ source.peerings { $0.peering.state == .active ? 1 : 0 }
 },
 .server(
 "version",
-"Always 1; the labels say the version",
+"Always 1; the labels contain the version",
 labels: ["pre_release", "version"]
 ) { source, _ in
 [Reading(values: ["", source.agent.identity.release.description], value: 1)]
@@ -172,7 +172,7 @@ labels: ["pre_release", "version"]
 
     private static let usage: [Gauge] =
         totals("") + totals("consul.") + [
-            number("state.billable_service_instances", "Instances of services without Consul's own") {
+            number("state.billable_service_instances", "Service instances, excluding Consul's own") {
                 $0.services.billableInstances
             }
         ]
@@ -186,7 +186,7 @@ number(prefix + "members.servers", "Servers that are alive") { $0.servers },
 number(prefix + "state.kv_entries", "Keys in the key-value store") { $0.keys },
 number(prefix + "state.nodes", "Nodes in the catalog") { $0.services.nodes },
 number(prefix + "state.peerings", "Peerings") { $0.peerings },
-number(prefix + "state.service_instances", "Instances of services") { $0.services.instances },
+number(prefix + "state.service_instances", "Service instances") { $0.services.instances },
 number(prefix + "state.services", "Services, by name") { $0.services.services },
 .server(
 prefix + "state.config_entries",
@@ -221,16 +221,16 @@ source.usage { $0.services.connectInstances.pairs.map { (kind: $0.key, count: $0
 .server("raft.last_index", "Index of the last entry in the log") { .only(Int($1.raft.log.lastIndex)) },
 .server(
 "raft.peers",
-"Servers in the group, set when it changes on the leader",
+"Raft peers, set by the leader when they change",
 of: .leader,
 from: .use
 ) {
 $1.raftPeers.map { .only(Double($0.count), updated: $0.since) } ?? []
 },
-.server("raft.commitNumLogs", "Entries committed at once", of: .leader, from: .use) { source, _ in
+.server("raft.commitNumLogs", "Entries committed in one batch", of: .leader, from: .use) { source, _ in
 source.agent.metrics.lastWrite.map { .only(1, updated: $0) } ?? []
 },
-.server("raft.leader.dispatchNumLogs", "Entries written at once", of: .leader, from: .use) { source, _ in
+.server("raft.leader.dispatchNumLogs", "Entries written in one batch", of: .leader, from: .use) { source, _ in
 source.agent.metrics.lastWrite.map { .only(1, updated: $0) } ?? []
 },
 .server("raft.leader.oldestLogAge", "Milliseconds since the oldest entry of the log", of: .leader) {
@@ -244,12 +244,12 @@ return .only(0)
 .server("raft.fsm.lastRestoreDuration", "Milliseconds that the last restore took") { _, server in
 .only(server.raft.log.snapshot == nil ? 0 : 2)
 },
-.server("raft.wal.last_segment_age_seconds", "Seconds that it took to fill the last file", from: .serverStart) { _, _ in [] },
+.server("raft.wal.last_segment_age_seconds", "Seconds taken to fill the last segment", from: .serverStart) { _, _ in [] },
 file("freePageBytes", "Bytes of free pages") { _ in 16_384 },
-file("freelistBytes", "Bytes of the list of free pages") { _ in 48 },
+file("freelistBytes", "Size of the freelist in bytes") { _ in 48 },
 file("numFreePages", "Free pages") { _ in 0 },
-file("numPendingPages", "Pages that will be free") { _ in 4 },
-file("openReadTxn", "Reads under way") { _ in 0 },
+file("numPendingPages", "Pending free pages") { _ in 4 },
+file("openReadTxn", "Open read transactions") { _ in 0 },
 file("txstats.pageAlloc", "Bytes of pages written") { $0 * 16_384 + 65_536 },
 file("txstats.pageCount", "Pages written") { $0 * 4 + 16 },
 ]
@@ -259,7 +259,7 @@ file("txstats.pageCount", "Pages written") { $0 * 4 + 16 },
         _ help: String,
         _ value: @escaping @Sendable (Int) -> Int
     ) -> Gauge {
-        .server("raft.boltdb." + name, help + " in the log's file", from: .use) {
+        .server("raft.boltdb." + name, help + " in the BoltDB log store", from: .use) {
             guard $0.cluster.logFormat(of: $0.agent) == .boltDB else { return [] }
             return .only(value($1.entriesSinceStart(by: $0.now)))
         }

@@ -105,7 +105,7 @@ struct GossipTimings: Equatable, Sendable {
 
 /// Returns the natural logarithm. It uses only basic arithmetic, so the result is the same on every machine.
 func naturalLogarithm(_ value: Double) -> Double {
-    precondition(value >= 1 && value.isFinite, "the logarithm of \(value) is not needed")
+    precondition(value >= 1 && value.isFinite, "value must be finite and at least 1, got \(value)")
     let ln2 = 0.693_147_180_559_945_3
 
     // ln m = 2 artanh((m - 1) / (m + 1)), with m from 1 to 2, so that the series converges fast.

@@ -78,7 +78,7 @@ indirect enum Command: Sendable, BinaryCodable {
         case 13: self = .configEntry(try reader.value())
         case 14: self = .intention(try reader.value())
         case 15: self = .manualVIPs(try reader.value())
-        case let kind: throw FormatError("unknown kind \(kind) of command")
+        case let kind: throw FormatError("unknown command type \(kind)")
         }
     }
 }
@@ -115,7 +115,7 @@ extension RecordChange: BinaryCodable {
         switch try reader.byte() {
         case 1: self = .set(try reader.value())
         case 2: self = .delete(id: try reader.value())
-        case let kind: throw FormatError("unknown kind \(kind) of change")
+        case let kind: throw FormatError("unknown record change type \(kind)")
         }
     }
 }

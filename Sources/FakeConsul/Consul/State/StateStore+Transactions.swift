@@ -24,7 +24,7 @@ indirect enum TransactionOperation: Sendable, BinaryCodable {
         case 2: self = .node(verb: try reader.value(), try reader.value())
         case 3: self = .service(verb: try reader.value(), try reader.value(), node: try reader.value())
         case 4: self = .check(verb: try reader.value(), try reader.value())
-        case let kind: throw FormatError("unknown kind \(kind) of operation")
+        case let kind: throw FormatError("unknown transaction operation type \(kind)")
         }
     }
 }

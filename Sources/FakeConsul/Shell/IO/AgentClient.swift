@@ -146,7 +146,7 @@ package struct AgentClient {
         let response = try exchange.run(Array(request.utf8), over: descriptor, nil)
 
         if response.status != 200 {
-            throw IOError("the proxy answers CONNECT with \(response.status)")
+            throw IOError("proxy CONNECT failed with status \(response.status)")
         }
     }
 
@@ -272,7 +272,7 @@ private final class AgentExchange {
         }
 
         timer = loop.schedule(after: timeout) { [unowned self] in
-            var error = IOError("\(address): no answer")
+            var error = IOError("\(address): timed out waiting for a response")
             error.isTimeout = true
             end(.failure(error))
         }
@@ -311,7 +311,7 @@ private final class AgentExchange {
                 } else {
                     body += bytes
                     if body.count > limit {
-                        end(.failure(IOError("\(address): the answer is too long")))
+                        end(.failure(IOError("\(address): response too large")))
                     }
                 }
             case .finished:

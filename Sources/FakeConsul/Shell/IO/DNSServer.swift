@@ -37,7 +37,7 @@ final class DNSServer {
 
     /// Opens listeners for UDP and TCP on the same port. Returns the port, which the system chooses if `port` is 0.
     func listen(ip: String, port: UInt16, as id: ListenerID) throws(IOError) -> UInt16 {
-        var failure = IOError("listen udp \(ip): no port is free")
+        var failure = IOError("listen udp \(ip): no free port")
         // The port that the system chooses for TCP may be in use for UDP.
         for _ in 0..<(port == 0 ? Self.portAttempts : 1) {
             let streams = try Listener(.tcp(ip: ip, port: port), on: loop) { [unowned self] in

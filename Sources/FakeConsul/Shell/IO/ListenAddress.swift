@@ -73,7 +73,7 @@ enum ListenAddress: Sendable {
         do throws(SystemError) {
             descriptor = try Sockets.open(address.family, kind)
         } catch {
-            let advice = error.code == EMFILE ? ". Allow more with `ulimit -n 8192`, and start again" : ""
+            let advice = error.code == EMFILE ? ". Raise the limit with `ulimit -n 8192` and try again" : ""
             throw IOError("listen \(name): socket: \(error.message)\(advice)")
         }
 

@@ -15,7 +15,7 @@ package enum Memory {
     package static func shortage(of bytes: Int) -> String? {
         // Small simulations start without reading any file.
         guard bytes > 10_000_000, bytes > limit.bytes else { return nil }
-        return "this simulation needs at least \(bytes / 1_000_000) MB of memory, but may use only "
+        return "this simulation needs at least \(bytes / 1_000_000) MB of memory, but is limited to "
             + "\(limit.bytes / 1_000_000) MB. Simulate fewer agents, clients or instances, or \(limit.advice)"
     }
 

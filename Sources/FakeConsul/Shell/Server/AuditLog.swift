@@ -39,7 +39,7 @@ final class AuditLog: EventLoop.Participant {
     private func fail(_ sink: String, _ error: IOError) {
         let line = AgentLog.Line(
             "agent.audit",
-            "sink cannot be written",
+            "failed to write to sink",
             ["sink": sink, "error": error.message]
         )
         host.world.cluster.log(.error, line, of: host.ownAgent(0))

@@ -57,15 +57,15 @@ extension Host {
     /// Returns the error message for a listener that cannot be opened, with a suggested fix.
     private static func errorMessage(_ error: IOError, _ instance: Instance) -> String {
         let stanza = "simulation { instances \"\(instance.settings.service)\" { ... } }"
-        let prefix = "the instance \(instance.name) cannot listen: \(error.message). "
+        let prefix = "instance \(instance.name) failed to listen: \(error.message). "
         if error.message.contains("too many open files") {
             return String(prefix.dropLast(2))
         }
         if error.message.contains("assign requested address") {
-            return prefix + "Set address to one of this machine's in \(stanza), or leave it out"
+            return prefix + "Set address in \(stanza) to a local address, or omit it"
         }
 
-        return prefix + "If another program uses the port, end it, or set another port in \(stanza)"
+        return prefix + "Stop the program that uses the port, or set a different port in \(stanza)"
     }
 }
 

@@ -99,7 +99,7 @@ extension Host {
         // In a shared world, an agent may belong to another process, which owns its listeners.
         let own = agents.map { $0 - firstAgent }.filter(plan.agents.indices.contains)
         if own.isEmpty {
-            return .text("the agent has its own process: /sim/v1/cluster has its address", .badRequest)
+            return .text("the agent runs in another process; see /sim/v1/cluster for its address", .badRequest)
         }
 
         do throws(IOError) {
@@ -321,7 +321,7 @@ extension Host {
 
         guard let failure else { return }
 
-        let line = AgentLog.Line("agent", "cannot listen again", ["error": failure])
+        let line = AgentLog.Line("agent", "failed to reopen listener", ["error": failure])
         world.cluster.log(.error, line, of: ownAgent(world.cluster.instances[agent]?.agent ?? agent))
 
         if entry.isRetrying {

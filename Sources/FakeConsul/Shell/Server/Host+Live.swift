@@ -19,7 +19,7 @@ extension Host {
     /// Starts a stream of cluster updates.
     func watch(_ id: RequestID) -> FaultError? {
         guard live.readers.count < Self.maxStreams else {
-            return FaultError("there are already \(Self.maxStreams) streams")
+            return FaultError("too many streams (limit \(Self.maxStreams))")
         }
 
         let isFirst = live.readers.isEmpty
@@ -123,7 +123,7 @@ extension Host {
             }
             respond(id, .json(Array(JSONValue.array(entries).pretty(indentation: "    ").utf8)))
         case .scenario(let name, let seed):
-            guard let library else { return respond(id, .text("there are no scenarios here", .notFound)) }
+            guard let library else { return respond(id, .text("no scenarios are available", .notFound)) }
             play(for: id) { Array(try library.play(name, seed).utf8) }
         case .recording(let file):
             play(for: id) { try Replay.history(of: file) }
@@ -132,7 +132,7 @@ extension Host {
 
     private func play(for id: RequestID, _ work: @escaping @Sendable () throws -> [UInt8]) {
         guard !isPlaying else {
-            return respond(id, .text("another run is being played", .tooManyRequests))
+            return respond(id, .text("another playback is in progress", .tooManyRequests))
         }
 
         isPlaying = true

@@ -50,7 +50,7 @@ extension Host {
     /// checks reload their certificates.
     func reload(_ agent: Int, with new: AgentConfiguration) throws(IOError) {
         if isJoiningWorld {
-            throw IOError("the agent is entering another cluster. Try again")
+            throw IOError("the agent is joining another cluster; try again")
         }
         world.reload(ownAgent(agent).number, with: new, try directories[agent]?.registrations())
         probeTLS.removeAll()

@@ -49,11 +49,11 @@ extension Host {
             break
         case .unreachable(let reason):
             let target = entry.instance.settings.forward
-            failure = "no program answers at \(target): start it, or change forward (\(reason))"
+            failure = "nothing is listening at \(target): start the program, or change the forward setting (\(reason))"
             guard tunnels.unreachable.insert(entry.instance.number).inserted else { break }
             let line = AgentLog.Line(
                 "agent",
-                "cannot pass on a call",
+                "failed to forward connection",
                 ["instance": entry.instance.name, "error": failure]
             )
             world.cluster.log(.error, line, of: ownAgent(entry.instance.agent))

@@ -6,7 +6,8 @@ const mostRows = 200;
 let turns = 0;
 
 // A blocking query that ends as it should has a reason for its duration, too.
-const wentWrong = ({ why, wake }) => Boolean(why) && !["index", "key", "timeout"].includes(wake);
+const wentWrong = ({ explanation, wake_reason }) =>
+  Boolean(explanation) && !["index", "key", "timeout"].includes(wake_reason);
 
 // Lists the requests around a time that the user has picked in the picture, first those that went wrong.
 export async function showRequests(section, run, at, lane) {
@@ -46,8 +47,8 @@ export async function showRequests(section, run, at, lane) {
       method,
       path,
       query,
-      took = "waiting",
-      why,
+      duration = "waiting",
+      explanation,
     } = entry;
     const cells = [
       time((Date.parse(at) - start) / 1000, 3),
@@ -55,8 +56,8 @@ export async function showRequests(section, run, at, lane) {
       agent,
       `${method} ${path}${query && `?${query}`}`,
       entry.status ?? entry.dns_status ?? "none",
-      took.replace(/(\.\d)\d+/, "$1"),
-      why,
+      duration.replace(/(\.\d)\d+/, "$1"),
+      explanation,
     ];
     const row = add(body, "tr", { class: wentWrong(entry) ? "bad" : "" });
     for (const text of cells) add(row, "td", {}, clean(text, 200));

@@ -40,7 +40,7 @@ extension Cluster {
     func inject(_ injection: Injection) throws(FaultError) -> FaultState {
         try injection.validate()
         guard faults.active.count < FaultTable.maxActiveFaults else {
-            throw FaultError("there are already \(FaultTable.maxActiveFaults) faults: undo some first")
+            throw FaultError("too many active faults (limit \(FaultTable.maxActiveFaults)): undo some first")
         }
 
         var resolver = SelectorResolver(at: directory, random: random.faults)
@@ -54,12 +54,12 @@ extension Cluster {
         if case .scale(let service, let count) = injection.fault,
             instances.all.count + count - instances.of(service).count > InstanceSettings.maxInstances
         {
-            throw FaultError("count: there can be at most \(InstanceSettings.maxInstances) instances")
+            throw FaultError("count: too many instances (limit \(InstanceSettings.maxInstances))")
         }
 
         if case .scale = injection.fault, requests.isMultiProcess, agents.count > 1 {
             throw FaultError(
-                "scale: instances cannot live in several processes: start one with more agents, such as -sim-clients 2"
+                "scale: not supported in a multi-process cluster; run a single process with -sim-clients instead"
             )
         }
 
@@ -176,7 +176,7 @@ extension Cluster {
         case .scale(let service, let count):
             scale(service, to: count)
         default:
-            precondition(!fault.fault.isInstantaneous, "nothing carries out \(fault.fault.kind)")
+            precondition(!fault.fault.isInstantaneous, "unhandled fault kind \(fault.fault.kind)")
             let before = conditions(of: fault.agents)
 
             // A crash replaces a pause.
@@ -375,7 +375,7 @@ extension Cluster {
                 throw FaultError("candidate: \(agent.name) is already the leader")
             }
             guard raft.membership.latest.hasVote(raft.id) else {
-                throw FaultError("candidate: \(agent.name) has no vote, so it cannot lead")
+                throw FaultError("candidate: \(agent.name) is not a voter, so it cannot become the leader")
             }
 
             let peers = candidates.filter { $0.identity.datacenter == agent.identity.datacenter }
@@ -423,7 +423,7 @@ extension Cluster {
     private func checkUpgrade(of numbers: [Int], to release: ConsulRelease) throws(FaultError) {
         guard let first = numbers.first(where: { agents[$0].identity.release != release }) else {
             throw FaultError(
-                "to: \(directory.names(of: numbers)) \(numbers.count == 1 ? "has" : "have") \(release) already"
+                "to: \(directory.names(of: numbers)) \(numbers.count == 1 ? "is" : "are") already on \(release)"
             )
         }
 
@@ -434,7 +434,7 @@ extension Cluster {
         let chosen = Set(numbers)
         if let other = faults.active.first(where: { $0.fault.kind == "upgrade" && !chosen.isDisjoint(with: $0.agents) })
         {
-            throw FaultError("the upgrade \(other.id) of these agents is not over: wait for it, or undo it")
+            throw FaultError("upgrade \(other.id) of these agents is still in progress: wait for it, or undo it")
         }
     }
 
@@ -454,11 +454,11 @@ extension Cluster {
                 throw FaultError("\(leader.name) is already transferring its leadership")
             }
             guard raft.followers.contains(where: \.hasVote) else {
-                throw FaultError("\(leader.name) cannot transfer its leadership: no other server has a vote")
+                throw FaultError("\(leader.name) cannot transfer its leadership: no other server is a voter")
             }
 
             if let target, !raft.membership.latest.hasVote(target.server?.id ?? raft.id) {
-                throw FaultError("to: \(target.name) has no vote, so it cannot lead")
+                throw FaultError("to: \(target.name) is not a voter, so it cannot become the leader")
             }
 
             transfers.append((leader, target))

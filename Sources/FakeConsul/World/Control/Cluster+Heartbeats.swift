@@ -14,9 +14,9 @@ extension Cluster {
         let known = heartbeats.dead.union(sessions.flatMap { [$0.id, $0.name] } + checks)
         if let unknown = requested.dead.subtracting(known).min() {
             let names = Set(sessions.map { $0.name.isEmpty ? $0.id : $0.name } + checks).sorted()
-            let all = names.isEmpty ? "; there are none" : "; there are " + names.prefix(20).joined(separator: ", ")
+            let all = names.isEmpty ? "; none exist" : "; known names: " + names.prefix(20).joined(separator: ", ")
             let hint = SpellingSuggestion.hint(for: unknown, among: names) ?? all
-            throw FaultError("dead: no session and no TTL check is called \(GoQuote.quote(unknown))\(hint)")
+            throw FaultError("dead: no session or TTL check is named \(GoQuote.quote(unknown))\(hint)")
         }
 
         heartbeats.dead = requested.dead.union(heartbeats.dead)

@@ -82,7 +82,7 @@ extension Cluster {
                 return agent
             }
             let hint = SpellingSuggestion.hint(for: name, among: agents.map(\.name)) ?? ""
-            throw FaultError("\(field): there is no agent \(GoQuote.quote(name))\(hint)")
+            throw FaultError("\(field): unknown agent \(GoQuote.quote(name))\(hint)")
         }
     }
 

@@ -114,7 +114,7 @@ public struct InstanceState: Hashable, Sendable, JSONConvertible, JSONWritable {
             "since": since,
             "calls": calls,
             "failed": failed,
-            "note": diagnostic,
+            "diagnostic": diagnostic,
         ])
     }
 }
@@ -211,7 +211,7 @@ public struct FaultState: Hashable, Sendable, JSONConvertible, JSONWritable {
         let wait: JSONMembers = waitsFor.map { ["waits_for": $0] } ?? [:]
         return .object(
             [("id", .string(id.description))] + injection + times.document.members + [("agents", agents.document)]
-                + wait.document.members + (advisories.isEmpty ? [] : [("notes", advisories.document)])
+                + wait.document.members + (advisories.isEmpty ? [] : [("advisories", advisories.document)])
         )
     }
 }
@@ -274,12 +274,12 @@ extension Cluster {
 
     /// - Parameter lastCall: the last call to any instance of the service.
     private func diagnostic(on instance: Instance, lastCall: Instant?) -> String {
-        let count = { (calls: CallCount) in "\(calls.count) call\(calls.count == 1 ? "" : "s")" }
+        let calls = counted(instance.calls.count, "call")
         if instance.staleCalls.count > 0, instance.calls.count == 0 || links[instance.machine] == .running {
-            return count(instance.staleCalls) + " to addresses that it has left"
+            return counted(instance.staleCalls.count, "call") + " to its previous addresses"
         }
         if instance.start != nil {
-            return instance.calls.count == 0 ? "" : "starts; \(count(instance.calls)) too early"
+            return instance.calls.count == 0 ? "" : "starting; \(calls) before it was ready"
         }
 
         if links[instance.machine] == .running {
@@ -292,14 +292,14 @@ extension Cluster {
             }
 
             let time = GoDuration.format(.seconds((lastCall - instance.since).milliseconds / 1000))
-            return "no calls, although others were called until \(time) after its start"
+            return "no calls in its first \(time), while other instances were called"
         }
 
         guard let last = instance.calls.last else { return "" }
 
         let time = GoDuration.format(.milliseconds((last - instance.since).milliseconds))
-        let end = links[instance.machine] == .dead ? "after its death" : "since it hangs"
-        return "\(count(instance.calls)) \(end), for \(time)"
+        let end = links[instance.machine] == .dead ? "after it died" : "while it was hung"
+        return "\(calls) \(end), over \(time)"
     }
 
     private func state(of agent: Agent, isLeader: Bool) -> AgentState {

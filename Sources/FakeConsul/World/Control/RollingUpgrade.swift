@@ -45,7 +45,7 @@ final class RollingUpgrade {
             peers(of: agent).contains(where: { $0.identity.release < release })
         {
             advise(
-                "Some servers are older than \(release), and drop the fields that they don't know: upgrade them first"
+                "Some servers are older than \(release) and drop unknown fields: upgrade them first"
             )
         }
 
@@ -70,7 +70,9 @@ final class RollingUpgrade {
         if !waits,
             let server = peers(of: agent).first(where: { $0 !== agent && isRunning($0) && !hasVote($0) })
         {
-            advise("\(server.name) has no vote yet: wait for `Voter` in `operator raft list-peers` before the next")
+            advise(
+                "\(server.name) is not a voter yet: check `operator raft list-peers` before upgrading the next server"
+            )
         }
 
         wait(for: anyServer) { [self] in
@@ -82,12 +84,12 @@ final class RollingUpgrade {
             }
             guard waits, isRolling else {
                 advise(
-                    "\(agent.name) leads, so writes fail until an election: upgrade the leader last, after a transfer"
+                    "\(agent.name) is the leader, so writes fail until the next election: transfer leadership first"
                 )
                 return replaceServer(agent)
             }
 
-            advise("\(agent.name) leads, and hands that over first (`operator raft transfer-leader`)")
+            advise("\(agent.name) is the leader: transferring leadership first (`operator raft transfer-leader`)")
             // The operator continues even if the leader dies in the meantime.
             cluster.transferLeadership(from: agent, to: nil) { _ in }
             cluster.machines.schedule(at: cluster.now + .seconds(1)) { [self] in
@@ -136,7 +138,7 @@ final class RollingUpgrade {
         }
 
         cluster.endFaults(thatStop: agent.number)
-        cluster.faults[id]?.waitsFor = "\(agent.name), which starts again as \(release)"
+        cluster.faults[id]?.waitsFor = "\(agent.name), which is restarting as \(release)"
 
         // Consul waits 15 seconds at most for its leave.
         let process = agent.incarnation
@@ -204,7 +206,7 @@ final class RollingUpgrade {
         }
 
         if !hasVote(agent) {
-            return "\(agent.name), which has no vote yet (`Voter` in `operator raft list-peers`)"
+            return "\(agent.name), which is not a voter yet (`operator raft list-peers`)"
         }
 
         let isHealthy = cluster.autopilotState(of: leaderServer).server(server.id)?.isHealthy == true
@@ -246,8 +248,8 @@ final class RollingUpgrade {
             let names = serversLosingLog.map(\.name).joined(separator: ", ")
             let outcome =
                 waits && peers(of: first).count > 1
-                ? "Each gets the data back from the leader, as long as you wait for that before the next"
-                : "All writes since the last Raft snapshot can be lost: take `snapshot save` first"
+                ? "Wait until each server has caught up with the leader before restarting the next one"
+                : "All writes since the last Raft snapshot can be lost: run `snapshot save` first"
             advise("Consul \(release) cannot read `raft/wal`, so \(names) will start without a log. \(outcome)")
         }
 
@@ -263,7 +265,7 @@ final class RollingUpgrade {
 
         for (name, isCut) in parts where isCut {
             advise(
-                "Some \(name) have fields that Consul \(release) doesn't know. Its next snapshot loses them for good"
+                "Some \(name) have fields unknown to Consul \(release). Its next snapshot drops them permanently"
             )
         }
     }

@@ -24,7 +24,7 @@ public struct Failure: Sendable {
     let clients: [FailureStep]?
     let datacenters: [FailureStep]?
 
-    /// All known failures, in the order of the catalogue. They are in `failures.json`, where `{leader}` stands for the
+    /// All known failures, in the order of the catalog. They are in `failures.json`, where `{leader}` stands for the
     /// requests that need a leader.
     public static let all: [Failure] = {
         let leader =
@@ -44,9 +44,9 @@ public struct Failure: Sendable {
     private init(_ json: JSONValue) {
         let steps = { (list: String) in json[list]?.elements.map(FailureStep.init) }
         name = json.text("name")
-        catalogID = json.text("row")
+        catalogID = json.text("catalog_id")
         summary = json.text("summary")
-        singleAgent = steps("alone")
+        singleAgent = steps("single_agent")
         servers = steps("servers")
         clients = steps("clients")
         datacenters = steps("datacenters")
@@ -122,7 +122,7 @@ public struct Failure: Sendable {
     public static let maintenance = known("maintenance")
 
     func state(isActive: Bool) -> JSONMembers {
-        ["name": name, "row": catalogID, "summary": summary, "active": isActive]
+        ["name": name, "catalog_id": catalogID, "summary": summary, "active": isActive]
     }
 
     /// Returns the failure with this name, or the first one with this catalog ID.
@@ -146,7 +146,7 @@ public struct Failure: Sendable {
         // A name that shares a word is a better suggestion than one with similar spelling.
         let best = near.map { related.isEmpty || related.contains($0) ? [$0] : [] } ?? []
         let hints = (best + related.filter { $0 != near }).prefix(6).joined(separator: ", ")
-        let hint = hints.isEmpty ? "the failures are " + names.joined(separator: ", ") : "did you mean \(hints)?"
+        let hint = hints.isEmpty ? "valid failures are " + names.joined(separator: ", ") : "did you mean \(hints)?"
         throw SettingError("unknown failure \(GoQuote.quote(name)); \(hint)")
     }
 }

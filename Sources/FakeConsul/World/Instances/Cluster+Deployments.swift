@@ -109,7 +109,7 @@ extension Cluster {
     /// Returns why an instance is not healthy, or nil if it is.
     private func blockingReason(to instance: Instance) -> String? {
         if links[instance.machine] != .running {
-            return "\(instance.name), which does not answer"
+            return "\(instance.name), which is not responding"
         }
 
         let state = agents[instance.agent].local.state

@@ -169,7 +169,7 @@ extension Cluster {
                 } catch {
                     local.log(
                         .warn,
-                        "cannot register the instance",
+                        "failed to register instance",
                         ["service": instance.name, "error": error.message]
                     )
                 }

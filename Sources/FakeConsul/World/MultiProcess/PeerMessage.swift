@@ -35,7 +35,7 @@ extension PeerMessage: BinaryCodable {
         case 3: self = .raft(try reader.value())
         case 4: self = .stored(try reader.value())
         case 5: self = .snapshot(try reader.value())
-        case let kind: throw reader.decodingError("unknown kind \(kind) of message")
+        case let kind: throw reader.decodingError("unknown message type \(kind)")
         }
     }
 }
@@ -146,7 +146,7 @@ extension RaftMessage: BinaryCodable where Command: BinaryCodable {
         case 7:
             self = .timeoutNowReply(term: try reader.value())
         case let kind:
-            throw reader.decodingError("unknown kind \(kind) of Raft message")
+            throw reader.decodingError("unknown Raft message type \(kind)")
         }
     }
 }

@@ -35,7 +35,7 @@ extension ReplicatedEvent: BinaryCodable {
         case 3: self = .time
         case 4: self = .reset
         case 5: self = .checkpoint
-        case let kind: throw reader.decodingError("unknown kind \(kind) of event")
+        case let kind: throw reader.decodingError("unknown event type \(kind)")
         }
     }
 

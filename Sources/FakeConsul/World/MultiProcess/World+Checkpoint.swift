@@ -246,7 +246,7 @@ extension Cluster {
         let lists = saved.agents.flatMap { [$0.servers] + $0.remoteServers.values }
         guard (saved.processes.values.joined() + lists.flatMap(\.order)).allSatisfy(saved.agents.indices.contains)
         else {
-            throw FormatError("a checkpoint names an agent that it does not have")
+            throw FormatError("checkpoint refers to an unknown agent")
         }
 
         requests.isMultiProcess = true

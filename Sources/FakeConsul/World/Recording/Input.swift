@@ -185,7 +185,7 @@ extension Input: BinaryCodable {
         case 23:
             self = .processTerminating(process: try reader.value())
         case let kind:
-            throw reader.decodingError("unknown kind \(kind) of fact")
+            throw reader.decodingError("unknown input type \(kind)")
         }
     }
 }
@@ -271,7 +271,7 @@ extension BodyError: BinaryCodable {
     init(from reader: inout BinaryReader) throws(FormatError) {
         let number = try reader.value(Int.self)
         guard Self.all.indices.contains(number) else {
-            throw reader.decodingError("unknown kind \(number) of body")
+            throw reader.decodingError("unknown body type \(number)")
         }
         self = Self.all[number]
     }

@@ -29,8 +29,8 @@ package struct Recording {
             let isOther = bytes.starts(with: Self.magic.dropLast(2))
             throw SettingError(
                 isOther
-                    ? "the recording was made by another version of fake-consul, in another format"
-                    : "this is not a recording of fake-consul"
+                    ? "unsupported recording format: it was written by a different version of fake-consul"
+                    : "not a fake-consul recording"
             )
         }
 
@@ -50,7 +50,7 @@ package struct Recording {
                 }
             }
 
-            guard let start else { throw FormatError("it ends before its first fact") }
+            guard let start else { throw FormatError("it ends before its first input") }
             origin = start
         } catch {
             throw Self.corruptionError(error)
@@ -130,7 +130,7 @@ package struct Recording {
     }
 
     static func corruptionError(_ error: FormatError) -> SettingError {
-        SettingError("the recording is damaged: \(error.message)")
+        SettingError("the recording is corrupt: \(error.message)")
     }
 
     package var requests: [Request] {
@@ -194,7 +194,7 @@ final class Recorder {
         }
 
         if size + batch.bytes.count >= target.limit {
-            let reason = "it has reached its size limit of \(target.limit >> 20) MiB"
+            let reason = "size limit of \(target.limit >> 20) MiB reached"
             end(because: reason)
             return warn(reason)
         }
@@ -244,7 +244,7 @@ final class Recorder {
         guard let agent = cluster.agents.first else { return }
         cluster.log(
             .warn,
-            AgentLog.Line("agent", "The recording ends here", ["reason": reason]),
+            AgentLog.Line("agent", "Recording stopped", ["reason": reason]),
             of: agent
         )
     }

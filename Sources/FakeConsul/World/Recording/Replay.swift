@@ -70,7 +70,7 @@ package final class Replay {
         if case .end(let reason)? = recording.inputs.last?.fact {
             return reason
         }
-        return "the recorded process was killed, or still runs"
+        return "the recorded process was killed, or is still running"
     }
 
     /// Advances to the next event in the cluster or the next input.
@@ -86,7 +86,7 @@ package final class Replay {
         if let event = world.cluster.machines.nextDeadline, event <= end {
             eventsSinceInput += 1
             if eventsSinceInput > Self.maxEventsPerInput {
-                throw Recording.corruptionError(FormatError("nothing happens for too long"))
+                throw Recording.corruptionError(FormatError("too many events between two inputs"))
             }
             world.cluster.advance(to: event)
             return true
@@ -118,7 +118,7 @@ package final class Replay {
         if version == ProjectVersion.number {
             return message
         }
-        return message + ". Fake-consul \(version) made the recording, and this is \(ProjectVersion.number)"
+        return message + " (recorded with fake-consul \(version), replayed with \(ProjectVersion.number))"
     }
 
     private func apply(_ input: Input) throws(FormatError) {
@@ -130,7 +130,7 @@ package final class Replay {
             }
 
         if let agent = input.recipient, !isCall, !world.cluster.agents.indices.contains(agent) {
-            throw FormatError("there is no agent \(agent)")
+            throw FormatError("unknown agent \(agent)")
         }
 
         switch input {

@@ -46,7 +46,7 @@ struct WorldOrigin: BinaryRecord {
             )
         }
         guard instanceAddresses.isValid else {
-            throw Recording.corruptionError(FormatError("impossible addresses of instances"))
+            throw Recording.corruptionError(FormatError("invalid instance addresses"))
         }
 
         var plan = WorldPlan(configuration, seed: seed, nodeIDs: nodeIDs)
@@ -141,7 +141,7 @@ extension InterfaceAddress: BinaryCodable {
 
     init(from reader: inout BinaryReader) throws(FormatError) {
         let interface = try reader.value(String.self)
-        guard let network = IPNetwork(try reader.value()) else { throw reader.decodingError("no network") }
+        guard let network = IPNetwork(try reader.value()) else { throw reader.decodingError("invalid network") }
         self.init(interface: interface, network: network, flags: Flags(rawValue: try reader.value()))
     }
 }

@@ -99,7 +99,7 @@ struct SimCall {
 
     func body() throws(FaultError) -> [UInt8] {
         if let fault = request.bodyError {
-            throw FaultError("the body cannot be read: \(fault.goMessage)")
+            throw FaultError("invalid request body: \(fault.goMessage)")
         }
         return request.body
     }
@@ -110,7 +110,7 @@ struct SimCall {
         if let number = Int(text), number >= 0 {
             return number
         }
-        throw FaultError("\(name): must be a whole number of at least 0, not \(GoQuote.quote(text))")
+        throw FaultError("\(name): must be a non-negative integer, not \(GoQuote.quote(text))")
     }
 
     /// Returns the body's JSON object. An empty body counts as `{}`.
@@ -163,10 +163,10 @@ struct SimAccess: Sendable {
 
         if isBeyondLoopback {
             return token.isEmpty
-                ? "other machines can reach this simulation, so it needs a token: start it with -sim-token, "
+                ? "this simulation is reachable from other machines, so it requires a token: start it with -sim-token, "
                     + "and set CONSUL_SIM_TOKEN for its clients"
-                : "this simulation needs its token: pass -sim-token, set CONSUL_SIM_TOKEN, "
-                    + "or send it in the header X-Sim-Token"
+                : "this simulation requires a token: pass -sim-token, set CONSUL_SIM_TOKEN, "
+                    + "or send it in the X-Sim-Token header"
         }
 
         let host = request.headers[.host] ?? ""
@@ -176,7 +176,7 @@ struct SimAccess: Sendable {
         }
 
         if let origin = request.headers[.origin], origin != "http://" + host {
-            return "a web page of \(origin) may not control the simulation"
+            return "cross-origin request from \(origin) is not allowed"
         }
 
         return nil

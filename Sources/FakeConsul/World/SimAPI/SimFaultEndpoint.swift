@@ -28,7 +28,7 @@ enum SimFaultEndpoint {
     }
 
     private static func unknown(_ id: String) -> ConsulError {
-        .notFound("there is no active fault \(GoQuote.quote(id))")
+        .notFound("no active fault \(GoQuote.quote(id))")
     }
 }
 
@@ -71,7 +71,7 @@ enum SimFailureEndpoint {
     private static func end(_ call: SimCall) throws -> SimResult {
         let failure = try find(call.tail)
         guard call.world.endFailure(failure.name) else {
-            throw ConsulError.notFound("the failure \(failure.name) is not active")
+            throw ConsulError.notFound("failure \(failure.name) is not active")
         }
         return .json(failure.state(isActive: false))
     }

@@ -30,7 +30,7 @@ enum SimWireEndpoint {
 
     private static func find(_ id: String, in world: World) throws -> WireRuleTable.Entry {
         guard let entry = world.rules.first(where: { $0.rule.id == id }) else {
-            throw ConsulError.notFound("there is no rule \(GoQuote.quote(id))")
+            throw ConsulError.notFound("unknown rule \(GoQuote.quote(id))")
         }
         return entry
     }
@@ -81,7 +81,7 @@ enum SimJournalEndpoint {
     private static func clear(_ call: SimCall) -> SimResult {
         let count = call.cluster.journal.inOrder.count
         call.cluster.journal.clear()
-        return .json(["forgotten": count])
+        return .json(["deleted": count])
     }
 
     private static func verify(_ call: SimCall) throws -> SimResult {

@@ -85,7 +85,7 @@ enum SimWorldEndpoint {
         guard parts.count == 5,
             let agent = call.cluster.agents.first(where: { $0.name == parts[3] })
         else {
-            throw ConsulError.notFound("there is no such agent: /sim/v1/cluster lists them")
+            throw ConsulError.notFound("unknown agent: see /sim/v1/cluster for the list of agents")
         }
 
         let path = "/" + parts[4]

@@ -12,7 +12,7 @@ struct RerunResponse {
 
 extension RerunResponse {
     /// The status if there was no response.
-    static let noResponse = "no answer"
+    static let noResponse = "no response"
 
     /// - Parameter response: nil if the connection broke.
     init(_ response: Response?) {
@@ -107,7 +107,7 @@ extension RerunResponse {
                 return [ResponseDifference(kind: .accepted, subject: statuses): statuses]
             }
 
-            let kind = old.isError ? ResponseDifference.Kind.reworded : .refused
+            let kind = old.isError ? ResponseDifference.Kind.reworded : .rejected
             let detail = message.isEmpty ? statuses : "\(statuses): \(message)"
             return [ResponseDifference(kind: kind, subject: statuses + normalizedMessage): detail]
         }
@@ -201,7 +201,7 @@ struct ResponseDifference: Hashable, Comparable {
     /// The most harmful first.
     enum Kind: Comparable {
         /// The agent rejects a request that it accepted before, or does not respond.
-        case refused
+        case rejected
         /// Another status, such as 404 in place of 200.
         case status
         /// A field is gone.

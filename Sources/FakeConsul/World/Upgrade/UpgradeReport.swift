@@ -44,7 +44,9 @@ package struct UpgradeReport {
     ) throws(SettingError) {
         for request in recording.requests where request.agent == nil {
             guard case .upgrade = try? Injection(body: request.body).fault else { continue }
-            throw SettingError("the recording has an upgrade, so no answers can be compared: record a run without one")
+            throw SettingError(
+                "the recording contains an upgrade, so responses cannot be compared: record a run without one"
+            )
         }
 
         let release = try recording.release()
@@ -250,18 +252,18 @@ private struct Comparison {
 extension UpgradeReport: CustomStringConvertible {
     /// The findings, each above the sentence that explains it.
     package var description: String {
-        var parts = isHarmful ? [] : ["Consul \(to) breaks nothing."]
+        var parts = isHarmful ? [] : ["No breaking changes in Consul \(to)."]
         if findings.isEmpty {
-            parts = ["Consul \(to) answers all \(requestCount) requests as \(from) does."]
+            parts = ["No differences between Consul \(from) and \(to) in \(counted(requestCount, "request"))."]
         }
 
         let sections =
             [
-                ("Consul \(to) breaks", findings.filter(\.isHarmful)),
-                ("Harmless differences", findings.filter { !$0.isHarmful }),
+                ("Breaking changes in Consul \(to)", findings.filter(\.isHarmful)),
+                ("Compatible changes", findings.filter { !$0.isHarmful }),
             ]
             + mixed.map {
-                ("During the upgrade, at an agent with \($0.from) while the leader has \($0.to)", $0.findings)
+                ("During the upgrade, with the agent on \($0.from) and the leader on \($0.to)", $0.findings)
             }
 
         for (title, var rest) in sections {
@@ -318,7 +320,7 @@ extension UpgradeReport.Finding {
     /// `PUT /v1/event/fire/deploy (3 times): 200, now 413: ...`.
     fileprivate var text: String {
         let others = requests.count - 1
-        let subject = request + (others == 0 ? "" : " and \(others) other\(others == 1 ? "" : "s")")
+        let subject = request + (others == 0 ? "" : " and " + counted(others, "other"))
         return "\(subject)\(count == 1 ? "" : " (\(count) times)"): \(outcome)"
     }
 
@@ -326,10 +328,10 @@ extension UpgradeReport.Finding {
         let fields = details.prefix(5).map { $0.isEmpty ? "content" : "`\($0)`" }.joined(separator: ", ")
         let names = details.count > 5 ? "\(fields) and \(details.count - 5) more" : fields
         return switch difference.kind {
-        case .refused, .status, .accepted, .reworded: details[0]
-        case .missing: "the answer no longer has \(names)"
-        case .changed: "the answer has another \(names)"
-        case .added: "the answer also has \(names)"
+        case .rejected, .status, .accepted, .reworded: details[0]
+        case .missing: "the response no longer has \(names)"
+        case .changed: "the response has a different \(names)"
+        case .added: "the response now has \(names)"
         }
     }
 

@@ -53,22 +53,22 @@ struct BinaryCoderTests {
             }
         }
 
-        expectEqual(errorMessage([], UInt8.self), "unexpected end at byte 0")
-        expectEqual(errorMessage([0x80], UInt64.self), "unexpected end at byte 1")
-        expectEqual(errorMessage([2], Bool.self), "neither true nor false at byte 1")
-        expectEqual(errorMessage([5, 1], String.self), "length beyond the end at byte 1")
-        expectEqual(errorMessage([1, 2], UInt8.self), "1 bytes too many")
+        expectEqual(errorMessage([], UInt8.self), "unexpected end of input at byte 0")
+        expectEqual(errorMessage([0x80], UInt64.self), "unexpected end of input at byte 1")
+        expectEqual(errorMessage([2], Bool.self), "invalid Boolean at byte 1")
+        expectEqual(errorMessage([5, 1], String.self), "length exceeds the input at byte 1")
+        expectEqual(errorMessage([1, 2], UInt8.self), "1 trailing byte")
         expectEqual(errorMessage([1, 0x78], RaftServer.Suffrage.self), "unknown Suffrage x at byte 2")
 
         let huge = [UInt8](repeating: 0xff, count: 10)
         expectEqual(errorMessage(huge, UInt64.self), "number too large at byte 10")
-        expectEqual(errorMessage(huge.dropLast() + [0x01], [String].self), "length beyond the end at byte 10")
+        expectEqual(errorMessage(huge.dropLast() + [0x01], [String].self), "length exceeds the input at byte 10")
         expectEqual(errorMessage([0x80, 0x80, 0x80, 0x80, 0x10], UInt32.self), "number too large at byte 5")
     }
 
     /// The first error in a record is reported, regardless of the bytes after it.
     @Test func records_throwTheFirstError() {
-        #expect(throws: FormatError("neither true nor false at byte 3")) {
+        #expect(throws: FormatError("invalid Boolean at byte 3")) {
             try [Pair](binaryEncoding: [1, 0, 2, 0, 0])
         }
     }

@@ -36,7 +36,7 @@ struct StrictObjectTests {
 
         let found = try object.object("o")
         var inner = try require(found)
-        #expect(throws: SettingError("must be a whole number from 2 to 3, not 1", field: "o.i")) {
+        #expect(throws: SettingError("must be an integer from 2 to 3, not 1", field: "o.i")) {
             try inner.integer("i", in: 2...3)
         }
 

@@ -157,7 +157,7 @@ struct JournalTests {
         )
 
         _ = world.sendDNS(packet)
-        expectEqual(entries(world).last?.explanation, "no answer")
+        expectEqual(entries(world).last?.explanation, "no response")
     }
 
     @Test func ring_keepsTheNewest() throws {
@@ -210,10 +210,10 @@ struct JournalTests {
     @Test func matchThatNoRequestMeets_isRejected() throws {
         let world = try world()
         let refusals = [
-            ("agent=nope", #"there is no agent "nope"; the agents are node1"#),
-            ("path=v1/kv/a", #"the path "v1/kv/a" must begin with /"#),
-            ("method=GET&path=web.service.consul", #"the path "web.service.consul" must begin with /"#),
-            ("method=GTE", #"no request has the method "GTE"; did you mean GET?"#),
+            ("agent=nope", #"unknown agent "nope"; the agents are node1"#),
+            ("path=v1/kv/a", #"the path "v1/kv/a" must start with /"#),
+            ("method=GET&path=web.service.consul", #"the path "web.service.consul" must start with /"#),
+            ("method=GTE", #"unknown method "GTE"; did you mean GET?"#),
             ("since=2030-01-01T00:00:01Z&until=2030-01-01T00:00:00Z", "until must not be before since"),
         ]
 
@@ -235,7 +235,7 @@ struct JournalTests {
 
         let verdict = verify(world, RequestMatch(agent: "nope"), .exactly(0))
         expect(!verdict.passed)
-        expect(verdict.reason, contains: "there is no agent")
+        expect(verdict.reason, contains: "unknown agent")
     }
 
     // MARK: Verifying
@@ -329,9 +329,9 @@ struct JournalTests {
         ),
         (
             #"{"match":{"colour":1},"exactly":1}"#,
-            "match.colour: unknown field; the fields are method, path, query, agent, client, token, status, since, until, rule"
+            "match.colour: unknown field; valid fields are method, path, query, agent, client, token, status, since, until, rule"
         ),
-        (#"{"exactly":-1}"#, "exactly: must be a whole number from 0 to 1000000000, not -1"),
+        (#"{"exactly":-1}"#, "exactly: must be an integer from 0 to 1000000000, not -1"),
     ])
     func wrongCheck_isRejected(_ text: String, _ reason: String) {
         #expect(throws: (any Error).self) { try JournalCheck(json: Array(text.utf8)) }

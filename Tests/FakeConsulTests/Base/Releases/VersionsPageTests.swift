@@ -7,7 +7,7 @@ import Testing
 @testable import FakeConsul
 
 struct VersionsPageTests {
-    private static let labels: [Change.Effect: String] = [.rejects: "**Refused**", .changes: "Changed", .adds: "New"]
+    private static let labels: [Change.Effect: String] = [.rejects: "**Rejected**", .changes: "Changed", .adds: "New"]
 
     /// `docs/versions.md` lists all changes. Set `UPDATE_DOCUMENTS=1` in the environment to regenerate the list.
     @Test func versionsPage_hasEveryChange() throws {
@@ -21,7 +21,7 @@ struct VersionsPageTests {
             page += "\n### \(release)\n\n"
             for effect in Change.Effect.allCases {
                 for change in changes where change.effect == effect {
-                    let end = change.span.upperBound.major == .max ? "" : ". Gone again in \(change.span.upperBound)"
+                    let end = change.span.upperBound.major == .max ? "" : ". Reverted in \(change.span.upperBound)"
                     page += "- \(Self.labels[effect] ?? ""): \(change.text)\(end)\n"
                 }
             }

@@ -112,19 +112,19 @@ struct WireRuleTests {
         ("{}", "actions: must have at least one action"),
         (
             #"{"action": "explode"}"#,
-            #"action: unknown action "explode"; the actions are "# + WireAction.names.joined(separator: ", ")
+            #"action: unknown action "explode"; valid actions are "# + WireAction.names.joined(separator: ", ")
         ),
         (#"{"action": "hang", "actions": ["reset"]}"#, "actions: cannot be combined with action"),
         (
             #"{"action": "hang", "colour": 1}"#,
-            "colour: unknown field; the fields are id, match, action, actions, probability, after, count, for, carried_out, also_waiting"
+            "colour: unknown field; valid fields are id, match, action, actions, probability, after, count, for, carried_out, also_waiting"
         ),
-        (#"{"action": "hang", "count": 1, "count": 2}"#, "count: is given twice"),
-        (#"{"action": "hang", "count": 0}"#, "count: must be a whole number from 1 to 1000000000, not 0"),
-        (#"{"action": "hang", "count": 1.5}"#, "count: must be a whole number from 1 to 1000000000, not 1.5"),
+        (#"{"action": "hang", "count": 1, "count": 2}"#, "count: is specified more than once"),
+        (#"{"action": "hang", "count": 0}"#, "count: must be an integer from 1 to 1000000000, not 0"),
+        (#"{"action": "hang", "count": 1.5}"#, "count: must be an integer from 1 to 1000000000, not 1.5"),
         (
             #"{"action": "hang", "after": 99999999999999999999}"#,
-            "after: must be a whole number from 0 to 1000000000, not 99999999999999999999"
+            "after: must be an integer from 0 to 1000000000, not 99999999999999999999"
         ),
         (#"{"action": "hang", "for": 30}"#, #"for: must be a duration such as "30s", not 30"#),
         (#"{"action": "hang", "for": "-1s"}"#, "for: must be from 0s to 87600h0m0s, not -1s"),
@@ -141,7 +141,7 @@ struct WireRuleTests {
         (#"{"action": {"delay": {"from": "2s", "to": "1s"}}}"#, "action.delay.to: must not be less than from"),
         (
             #"{"actions": [{"answer": {"status": 99}}]}"#,
-            "actions[0].answer.status: must be a whole number from 200 to 599, not 99"
+            "actions[0].answer.status: must be an integer from 200 to 599, not 99"
         ),
         (
             #"{"actions": [{"set_headers": {"headers": {"a b": "c"}}}]}"#,
@@ -163,16 +163,16 @@ struct WireRuleTests {
         ),
         (
             #"{"action": "hang", "match": {"method": "DNS"}}"#,
-            #"match: no request has the method "DNS"; the methods are GET, PUT, POST, DELETE, HEAD, PATCH, OPTIONS, "#
+            #"match: unknown method "DNS"; valid methods are GET, PUT, POST, DELETE, HEAD, PATCH, OPTIONS, "#
                 + "CONNECT, TRACE"
         ),
         (
             #"{"action": "hang", "match": {"method": "PSOT"}}"#,
-            #"match: no request has the method "PSOT"; did you mean POST?"#
+            #"match: unknown method "PSOT"; did you mean POST?"#
         ),
         (
             #"{"action": "hang", "match": {"path": ["/v1/kv/a", "v1/kv/*"]}}"#,
-            #"match: the path "v1/kv/*" must begin with /"#
+            #"match: the path "v1/kv/*" must start with /"#
         ),
         (
             #"{"action": "hang", "match": {"client": "c1"}}"#,

@@ -81,7 +81,7 @@ struct ClusterShapeTests {
         ),
         (
             ["-sim-servers=3", "-sim-datacenters=dc1=3"],
-            "simulation.servers cannot be combined with simulation.datacenters, which has the number of servers of "
+            "simulation.servers cannot be combined with simulation.datacenters, which sets the number of servers of "
                 + "each datacenter"
         ),
         (
@@ -97,7 +97,7 @@ struct ClusterShapeTests {
         (["-sim-datacenters==1"], "datacenter cannot be empty"),
         (
             ["-sim-datacenters=a=1", "-datacenter=b"],
-            #"simulation.datacenters must begin with "b", the value of datacenter"#
+            #"simulation.datacenters must start with "b", the value of datacenter"#
         ),
         (["-sim-servers=3", "-server=false"], "simulation: a cluster needs servers, so server cannot be false"),
         (["-sim-servers=3", "-bootstrap"], "simulation: bootstrap mode only works with one server per datacenter"),
@@ -118,7 +118,7 @@ struct ClusterShapeTests {
     ])
     func malformedDatacenters_areRejected(_ text: String) {
         let message =
-            "simulation.datacenters must name each datacenter with its number of servers, and optionally of clients, "
+            "simulation.datacenters must list each datacenter with its server count and an optional client count, "
             + #"such as "dc1=3,dc2=3+2""#
         expectEqual(errorMessage(["-dev", "-sim-datacenters", text]), message)
         expectEqual(

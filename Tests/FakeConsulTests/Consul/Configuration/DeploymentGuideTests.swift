@@ -150,7 +150,8 @@ struct DeploymentGuideTests {
                 "The 'acl.tokens.master' field is deprecated. Use the 'acl.tokens.initial_management' field instead."
         )
 
-        let errorMessage = "A real Consul refuses this configuration: the `ports.grpc` listener no longer supports TLS."
+        let errorMessage =
+            "A real Consul agent would reject this configuration: the `ports.grpc` listener no longer supports TLS."
         expect(warnings.contains { $0.hasPrefix(errorMessage) })
         expect(
             warnings,
@@ -188,10 +189,10 @@ struct DeploymentGuideTests {
             warnings,
             [
                 "\"audit\" is a Consul Enterprise configuration and will have no effect",
-                "A real Consul refuses this configuration: it does not know the key "
-                    + "\"limits.http_max_conns_per_client_tls\". Here the key has no effect.",
-                "A real Consul refuses this configuration: it does not know the key \"audit.file_path\". "
-                    + "Here the key is the path of an audit.sink.",
+                "A real Consul agent would reject this configuration: unknown key "
+                    + "\"limits.http_max_conns_per_client_tls\". fake-consul ignores it.",
+                "A real Consul agent would reject this configuration: unknown key \"audit.file_path\". "
+                    + "fake-consul uses it as the path of an audit.sink.",
             ]
         )
     }

@@ -91,6 +91,17 @@ struct CommandLineTests {
 
     // MARK: Running
 
+    @Test func simUpgrade_printsASummary_whenItFinishes() async throws {
+        let outcome = try await script(
+            "$0 sim clock resume -rate 100 && $0 sim upgrade leader -to 2.0",
+            "-sim-servers=3"
+        )
+
+        expect(outcome.output, contains: "upgrade finished: 1 agent on 2.0.0, longest time without a leader ")
+        // Without a leadership transfer, the followers wait for their election timeout.
+        expect(!outcome.output.contains("without a leader 0."), outcome.output)
+    }
+
     @Test func run_endsWithTheStatusOfItsCommand() async throws {
         try await expectEqual(script("exit 0").status, 0)
         let failed = try await script("exit 7")
@@ -179,7 +190,7 @@ struct CommandLineTests {
         )
         expect(
             outcome.output,
-            contains: "It is neither read nor changed: files=d/raft/raft.db",
+            contains: "it is left unchanged: files=d/raft/raft.db",
             "\(outcome)"
         )
         expect(outcome.output, hasPrefix: "metrics\n")
@@ -193,11 +204,11 @@ struct CommandLineTests {
         _ = try await script(story, "-sim-servers=3", "-sim-record=\(file)")
         let replay = try await run(["replay", file])
         expectEqual(replay.status, 0, "\(replay)")
-        expect(replay.output, contains: "The same happened", "\(replay)")
+        expect(replay.output, contains: "Replay matches the recording", "\(replay)")
 
         let part = try await run(["replay", "-until-trace", "process", "-until=1h", file])
         expectEqual(part.status, 0, "\(part)")
-        try await expect(run(["replay", BuiltCommand.path]).errors, contains: "not a recording")
+        try await expect(run(["replay", BuiltCommand.path]).errors, contains: "not a fake-consul recording")
     }
 
     @Test func sim_works_whenTheLeaderIsDown() async throws {

@@ -146,7 +146,7 @@ struct AgentProcessClusterTests {
             errorMessage = error.description
         }
 
-        expectEqual(errorMessage, "Cannot write the ready file: open \(path).tmp: no such file or directory")
+        expectEqual(errorMessage, "Failed to write the ready file: open \(path).tmp: no such file or directory")
         // Nothing was started.
         try expect(Files.names(in: folder.path).isEmpty)
     }

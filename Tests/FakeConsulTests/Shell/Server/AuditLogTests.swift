@@ -94,8 +94,8 @@ struct AuditLogTests {
         )
         expect(
             warnings,
-            contains: #"audit.sink "x" is left out: it needs type "file", format "json" and a path"#
+            contains: #"audit.sink "x" is ignored: it requires type "file", format "json" and a path"#
         )
-        expect(warnings.contains { $0.hasSuffix("Here the key is the path of an audit.sink.") })
+        expect(warnings.contains { $0.hasSuffix("fake-consul uses it as the path of an audit.sink.") })
     }
 }

@@ -119,7 +119,7 @@ struct HostListeningTests {
         let thief = try TestHTTPServer(address: .tcp(ip: "127.0.0.1", port: served.ports[1]))
         _ = served.onLoop { $0.acceptConnections(to: 1, clearing: .process) }
         let log = served.onLoop { $0.world.cluster.agents[1].log.entries(from: 0).map(\.text).joined() }
-        expectEqual(log?.contains("cannot listen again"), true)
+        expectEqual(log?.contains("failed to reopen listener"), true)
 
         thief.stop()
         // The host retries automatically.
@@ -203,7 +203,7 @@ struct HostListeningTests {
         // Another test can have the port while the first one starts, and free it for the second.
         let other = try require(addresses.firstIndex { !$0.hasSuffix(":8400") })
         let banner = try require(served[other].onLoop { $0.bannerFooter })
-        expect(banner, contains: "Port 8400 is taken")
+        expect(banner, contains: "Port 8400 is in use")
         expect(banner, contains: "CONSUL_SIM_ADDR=\(addresses[other])")
 
         for one in served {
@@ -302,8 +302,8 @@ struct HostListeningTests {
                 "                s1.dc2: server in 'dc2' at 127.0.0.3 (HTTP: 127.0.0.1:\(ports[2]))",
                 "                Timing: raft_multiplier 5 (Consul's default)",
                 "==> ",
-                "==> Watch and break this simulation at http://\(control)",
-                "==> Or use `fake-consul sim` in another shell:",
+                "==> Web UI (inspect the cluster, inject faults): http://\(control)",
+                "==> To use `fake-consul sim` from another shell, set:",
                 "export CONSUL_SIM_ADDR=\(control)",
                 "==> Log data will now stream in as it occurs:",
             ]

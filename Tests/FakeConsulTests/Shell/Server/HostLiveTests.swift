@@ -75,7 +75,7 @@ struct HostLiveTests {
                 #"{"kind":"crash","selector":"s1"}"#,
                 at: port
             )
-            expect(waiting.read(until: "does not answer"), hasPrefix: "HTTP/1.1 502")
+            expect(waiting.read(until: "is not responding"), hasPrefix: "HTTP/1.1 502")
             try expect(
                 TestClient.exchange("GET /sim/v1/agents/s1/v1/kv/a", at: port),
                 hasPrefix: "HTTP/1.1 502"

@@ -62,7 +62,9 @@ struct HostTunnelsTests {
         try await consul.wait(until: "the call is in the journal") {
             await consul.journal.entries().contains {
                 $0.status == 502
-                    && $0.explanation.contains("no program answers at 127.0.0.1:1: start it, or change forward")
+                    && $0.explanation.contains(
+                        "nothing is listening at 127.0.0.1:1: start the program, or change the forward setting"
+                    )
             }
         }
 

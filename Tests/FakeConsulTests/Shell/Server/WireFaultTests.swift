@@ -145,7 +145,7 @@ struct WireFaultTests {
             )
         ) { await expectEqual(consul.send("GET", "/v1/status/leader").text, "\"127") }
         await expect(consul.send("GET", "/v1/status/leader").text, contains: "8300\"")
-        await expectEqual(consul.wire.rules.map(\.acted), [1])
+        await expectEqual(consul.wire.rules.map(\.applied), [1])
 
         await consul.stop()
     }

@@ -478,7 +478,7 @@ struct FailureTests {
     @Test func failure_thatALoneAgentCannotHave_isRejected() throws {
         let world = try world()
         for failure in [Failure.gossipFlap, .staleFollower] {
-            #expect(throws: SettingError("\(failure.name) needs a cluster with several servers")) {
+            #expect(throws: SettingError("\(failure.name) requires a cluster with multiple servers")) {
                 try world.produce(failure)
             }
         }

@@ -64,7 +64,7 @@ struct InstanceHistoryTests {
         let counts = load["slots"]?.elements.map { $0.elements[1...2].compactMap { Int($0.plain) } } ?? []
         expectEqual(counts.reduce(0) { $0 + $1[0] }, 2)
         expectEqual(counts.reduce(0) { $0 + $1[1] }, 1)
-        expectEqual(load["failures"]?.elements.first?.elements[3].text, "nobody answers at \(place)")
+        expectEqual(load["failures"]?.elements.first?.elements[3].text, "nothing is listening at \(place)")
         try expectEqual(updates(for: &reader)["loads"]?.elements.contains { $0["instance"] != nil }, false)
     }
 }

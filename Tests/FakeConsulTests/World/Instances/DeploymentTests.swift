@@ -26,11 +26,11 @@ struct DeploymentTests {
         let world = try InstanceTests.world()
         expectEqual(
             world.errorMessage(.scale("wbe", to: 2)),
-            #"service: there is no "wbe"; did you mean web?"#
+            #"service: unknown service "wbe"; did you mean web?"#
         )
         expectEqual(
             world.errorMessage(.scale("s1", to: 2)),
-            #"service: "s1" cannot be the name of a service here"#
+            #"service: "s1" is not a valid service name, or is already in use"#
         )
 
         try world.inject(.scale("orders", to: 2))
@@ -74,7 +74,7 @@ struct DeploymentTests {
         let world = try TestWorld(servers: 1, clients: 1)
         world.cluster.requests.isMultiProcess = true
         expect(
-            world.errorMessage(.scale("web", to: 2))?.contains("instances cannot live in several processes") ?? false
+            world.errorMessage(.scale("web", to: 2))?.contains("not supported in a multi-process cluster") ?? false
         )
     }
 
@@ -136,6 +136,6 @@ struct DeploymentTests {
 
     @Test func deployment_ofAgents_isRejected() throws {
         let errorMessage = try InstanceTests.world().errorMessage(.deploy("s1"))
-        expectEqual(errorMessage, "deploy: only works on instances of services, and s1 is an agent")
+        expectEqual(errorMessage, "deploy: only works on service instances, and s1 is an agent")
     }
 }

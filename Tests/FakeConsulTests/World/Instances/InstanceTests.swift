@@ -184,9 +184,9 @@ struct InstanceTests {
         let entries = world.world.journalReader.entries(JournalMatch(RequestMatch(agent: "web")))
         expectEqual(entries.map(\.agent), ["web-1", "web-2"])
         expectEqual(entries.map(\.method), ["GET", "TCP"])
-        expectEqual(entries[1].explanation, "nobody answers at 127.64.0.2:8080")
+        expectEqual(entries[1].explanation, "nothing is listening at 127.64.0.2:8080")
         expectEqual(entries.map(\.isError), [false, true])
-        expectEqual(world.cluster.instanceStates[1].diagnostic, "1 call after its death, for 3s")
+        expectEqual(world.cluster.instanceStates[1].diagnostic, "1 call after it died, over 3s")
     }
 
     @Test func instance_thatOthersAreCalledInsteadOf_isFlagged_unlessAllCallersHadEndedBefore() throws {
@@ -196,7 +196,7 @@ struct InstanceTests {
         _ = world.call("web-1")
         try world.inject(.restart("web-2"))
         world.advance(by: .seconds(60))
-        expect(notes()[2], hasPrefix: "no calls, although others were called until 1", notes()[2])
+        expect(notes()[2], hasPrefix: "no calls in its first 1", notes()[2])
         expectEqual(notes()[..<2], ["", ""])
     }
 
@@ -226,7 +226,8 @@ struct InstanceTests {
     func fault_withoutMeaningForInstances_isRejected(_ name: String, _ fault: Fault) throws {
         let errorMessage = try require(Self.world().errorMessage(fault), "\(name)")
         expect(
-            errorMessage.contains("service instances cannot have this fault") || errorMessage.contains("needs"),
+            errorMessage.contains("this fault does not apply to service instances")
+                || errorMessage.contains("requires"),
             errorMessage
         )
     }
@@ -234,10 +235,10 @@ struct InstanceTests {
     @Test(arguments: [
         (#""instance_counts":"web=0""#, "count must be from 1 to 4000, not 0"),
         (#""instance_counts":"web""#, "such as web=5,db=2, not web"),
-        (#""instance_counts":"web=2,web=3""#, "web has two numbers, so leave one out"),
-        (#""instance_counts":"all=2""#, "the name means other agents"),
-        (#""instance_counts":"c2=2""#, "an agent has this name"),
-        (#""instance_counts":"web=2,web-1=2""#, "an instance has this name"),
+        (#""instance_counts":"web=2,web=3""#, "duplicate count for web"),
+        (#""instance_counts":"all=2""#, "the name is a reserved selector"),
+        (#""instance_counts":"c2=2""#, "the name is already used by an agent"),
+        (#""instance_counts":"web=2,web-1=2""#, "the name is already used by an instance"),
         (#""instances":{"web":{"port":70000}}"#, "port must be from 1 to 65535, not 70000"),
         (#""instances":{"web":{"address":"here"}}"#, #"address must be an IP address, not "here""#),
         (#""instances":{"web":{"forward":"9000"}}"#, "forward must be host:port"),

@@ -84,12 +84,12 @@ struct SimClockEndpointTests {
             #"{"by":"1s","heartbeats":"some"}"#,
             #"heartbeats: must be lapse, keep or all, not "some""#
         ),
-        ("POST", "/advance", #"{"by":"1s","dead":["a"]}"#, "dead: names clients only if heartbeats is keep or all"),
+        ("POST", "/advance", #"{"by":"1s","dead":["a"]}"#, "dead: requires heartbeats to be keep or all"),
         (
             "POST",
             "/advance",
             #"{"by":"1s","heartbeats":"keep","dead":["typo"]}"#,
-            #"dead: no session and no TTL check is called "typo"; there are none"#
+            #"dead: no session or TTL check is named "typo"; none exist"#
         ),
         ("POST", "/advance", #"{"by":"1s","heartbeats":"keep","dead":"a"}"#, #"dead: must be a list, not "a""#),
         ("POST", "/sleep", "", "for: is required"),

@@ -50,7 +50,7 @@ struct SimClusterEndpointTests {
         try expect(cluster("?agents=c70,s2") == (["c70", "s2"], []))
         expectEqual(
             world.send("GET", "/sim/v1/cluster?agents=c700", at: "s1")?.text,
-            #"agents: there is no agent "c700"; did you mean c70?"#
+            #"agents: unknown agent "c700"; did you mean c70?"#
         )
     }
 }

@@ -107,7 +107,7 @@ struct SimDocumentEndpointTests {
                 if case .text(let kinds) = member.schema, member.name == "kind" {
                     value = "\"\(kinds[0])\""
                 }
-                if value == #""s1""#, members[0].summary.contains("orchestrator") {
+                if value == #""s1""#, members[0].summary.contains("rolling deploy") {
                     value = #""web""#
                 }
                 if member.name == "to" {
@@ -173,7 +173,7 @@ struct SimDocumentEndpointTests {
             }
 
             let unknown = world.send(operation.method.name, path, #"{"no_such":1}"#, at: "s1")?.text ?? ""
-            let known = names.isEmpty ? "" : "; the fields are " + names.joined(separator: ", ")
+            let known = names.isEmpty ? "" : "; valid fields are " + names.joined(separator: ", ")
             expectEqual(unknown, "no_such: unknown field" + known)
         }
     }
@@ -295,12 +295,12 @@ private enum FaultSchemas {
                 "until",
                 .time,
                 optional: true,
-                "When the fault ends by itself."
+                "When the fault expires."
             ),
             .init("agents", .list(.text()), "The names of the affected agents."),
-            .init("waits_for", .text(), optional: true, "What a deployment or an upgrade waits for."),
+            .init("waits_for", .text(), optional: true, "What a deployment or an upgrade is waiting for."),
             .init(
-                "notes",
+                "advisories",
                 .list(.text()),
                 optional: true,
                 "The warnings and advice of an upgrade so far, oldest first."

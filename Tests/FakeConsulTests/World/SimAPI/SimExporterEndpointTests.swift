@@ -68,6 +68,6 @@ struct SimExporterEndpointTests {
     @Test func unknownAgent_isRejected() throws {
         let response = try TestWorld(servers: 3, clients: 1).send("GET", "/sim/v1/exporter/metrics?agent=s11", at: "s1")
         expectEqual(response?.status, 400)
-        expectEqual(response?.text, "agent: there is no agent \"s11\"; did you mean s1?")
+        expectEqual(response?.text, "agent: unknown agent \"s11\"; did you mean s1?")
     }
 }

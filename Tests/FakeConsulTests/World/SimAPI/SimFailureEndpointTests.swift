@@ -50,7 +50,7 @@ struct SimFailureEndpointTests {
     @Test(arguments: [
         ("{}", 400, "name: is required"),
         (#"{"name":"nonsense"}"#, 404, "index-goes-back"),
-        (#"{"name":"gossip-flap"}"#, 400, "several servers"),
+        (#"{"name":"gossip-flap"}"#, 400, "multiple servers"),
         (#"{"name":"C1","x":1}"#, 400, "x"),
     ])
     func invalidRequest_isRejected(_ body: String, _ status: Int, _ message: String) throws {

@@ -150,10 +150,10 @@ private struct Parser {
             do throws(FormatError) {
                 value = .string(try token.value())
             } catch {
-                throw failure("not a valid text")
+                throw failure("invalid string")
             }
         case .identifier:
-            throw failure("a text needs quotes: \"\(found)\"")
+            throw failure("strings must be quoted: \"\(found)\"")
         default:
             throw failure("expected a value, not \(found)")
         }
@@ -171,7 +171,7 @@ private struct Parser {
 
         while token.kind != .rightBracket {
             if token.kind == .end {
-                throw failure("the ] for this [ is missing", at: start)
+                throw failure("missing closing ]", at: start)
             }
 
             elements.append(try value(at: "\(path)[\(elements.count)]"))
@@ -211,7 +211,7 @@ private struct Parser {
 
         while token.kind != end {
             if token.kind == .end {
-                throw failure("the } for this { is missing", at: start)
+                throw failure("missing closing }", at: start)
             }
 
             let start = token.position
@@ -228,7 +228,7 @@ private struct Parser {
                 }
             } else {
                 if members.contains(where: { $0.name == name }) {
-                    throw failure("\(name) is given twice", at: start)
+                    throw failure("duplicate key \(name)", at: start)
                 }
 
                 positions[memberPath] = start
@@ -279,7 +279,7 @@ private struct Parser {
         guard case .object(let members) = try object(at: path) else { return .null }
 
         if !label.isEmpty, members.contains(where: { $0.name == "name" }) {
-            throw failure("name is given twice", at: positions[path + ".name"])
+            throw failure("duplicate key name", at: positions[path + ".name"])
         }
 
         return .object(label + members)

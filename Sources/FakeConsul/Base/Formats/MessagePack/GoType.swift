@@ -227,7 +227,7 @@ extension GoType {
         switch value {
         case .double(let number):
             guard number.isFinite else {
-                throw FormatError("msgpack decode error: a number that is none")
+                throw FormatError("msgpack decode error: number is not finite")
             }
             return number
         case .int(let number):
@@ -262,7 +262,7 @@ extension GoType {
                 }
             )
         case .keyed:
-            throw FormatError("msgpack decode error: a map whose keys are not texts")
+            throw FormatError("msgpack decode error: map keys must be strings")
         }
     }
 }

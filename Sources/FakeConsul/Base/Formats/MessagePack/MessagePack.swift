@@ -145,7 +145,7 @@ package struct MessagePackReader {
         case 0xde: return try map(Int(try number(UInt16.self)), depth)
         case 0xdf: return try map(Int(try number(UInt32.self)), depth)
         case 0xe0...: return .int(Int64(Int8(bitPattern: tag)))
-        default: throw decodingError("unknown kind of value, 0x\(Hex.encode([tag]))")
+        default: throw decodingError("unknown type byte 0x\(Hex.encode([tag]))")
         }
     }
 
@@ -181,7 +181,7 @@ package struct MessagePackReader {
             return .map(members)
         }
 
-        guard members.isEmpty else { throw decodingError("a map with texts and other values as keys") }
+        guard members.isEmpty else { throw decodingError("map has both string and non-string keys") }
         return .keyed(keyed)
     }
 

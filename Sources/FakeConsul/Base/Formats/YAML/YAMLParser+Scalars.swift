@@ -25,7 +25,7 @@ extension YAMLParser {
             throw failure("tags are not supported")
         case UInt8(ascii: "@"), UInt8(ascii: "`"), UInt8(ascii: "%"), UInt8(ascii: "|"), UInt8(ascii: ">"),
             UInt8(ascii: "}"), UInt8(ascii: "]"), UInt8(ascii: ","):
-            throw failure("a text that begins with \(cursor.found) needs quotes")
+            throw failure("a string that starts with \(cursor.found) must be quoted")
         default:
             break
         }
@@ -36,7 +36,7 @@ extension YAMLParser {
     private mutating func plain(in parent: Int) throws(Failure) -> String {
         try checkStart()
         if cursor.isAtDash {
-            throw failure("a list begins on a new line")
+            throw failure("a list must start on a new line")
         }
 
         var text = try plainLine()
@@ -57,7 +57,7 @@ extension YAMLParser {
 
     /// - Parameter colonError: the error to report if the line contains a colon followed by a space.
     private mutating func plainLine(
-        colonError: String = "a text with a colon and a space needs quotes"
+        colonError: String = "a string that contains \": \" must be quoted"
     ) throws(Failure) -> [UInt8] {
         let text = unquoted()
         if cursor.byte == UInt8(ascii: ":") {
@@ -130,14 +130,14 @@ extension YAMLParser {
             } else if (UInt8(ascii: "1")...UInt8(ascii: "9")).contains(byte), indentation == nil {
                 indentation = max(0, parent - 1) + Int(byte & 15)
             } else {
-                throw failure("unexpected \(cursor.found) before a block of text")
+                throw failure("unexpected \(cursor.found) in a block scalar header")
             }
 
             cursor.advance()
         }
 
         cursor.skipBlanks()
-        guard cursor.isAtLineEnd else { throw failure("a block of text begins on the next line") }
+        guard cursor.isAtLineEnd else { throw failure("a block scalar must start on the next line") }
 
         _ = cursor.takeLine()
         var lines = literalLines(in: parent, indentation)
@@ -235,7 +235,7 @@ extension YAMLParser {
             }
         }
 
-        throw failure("the quote that begins here does not end", at: start)
+        throw failure("unterminated string", at: start)
     }
 
     private static let escapes: [UInt8: UInt32] = [
@@ -304,7 +304,7 @@ extension YAMLParser {
         while true {
             try skipSpace()
             if cursor.isAtEnd {
-                throw failure("the bracket that begins here does not end", at: start)
+                throw failure("missing closing bracket", at: start)
             }
             if cursor.byte == end {
                 break
@@ -315,7 +315,7 @@ extension YAMLParser {
                 let location = cursor.position
                 name = try flowKey()
                 if !names.insert(name).inserted {
-                    throw failure("\(name) is given twice", at: location)
+                    throw failure("duplicate key \(name)", at: location)
                 }
             }
 
@@ -336,7 +336,7 @@ extension YAMLParser {
 
     private mutating func flowKey() throws(Failure) -> String {
         if cursor.byte == UInt8(ascii: "{") {
-            throw failure("a text that begins with {{ needs quotes")
+            throw failure("a string that starts with {{ must be quoted")
         }
 
         let isQuoted = cursor.byte == UInt8(ascii: "\"") || cursor.byte == UInt8(ascii: "'")

@@ -105,7 +105,7 @@ struct YAMLParser {
                 _ = cursor.takeLine()
                 isIndentation = true
             case UInt8(ascii: "\t") where isIndentation && !cursor.isAtBlankLine:
-                throw failure("a tab cannot indent a line: use spaces")
+                throw failure("tabs are not allowed for indentation: use spaces")
             case let byte where byte.isBlank:
                 cursor.advance()
             default:
@@ -162,7 +162,7 @@ struct YAMLParser {
 
         while true {
             if !names.insert(key).inserted {
-                throw failure("\(key) is given twice", at: position)
+                throw failure("duplicate key \(key)", at: position)
             }
 
             let memberPath = path.isEmpty ? key : path + "." + key
@@ -174,11 +174,11 @@ struct YAMLParser {
 
             position = cursor.position
             if cursor.isAtDash {
-                throw failure("expected a name, not an element of a list")
+                throw failure("expected a key, not a list element")
             }
 
             guard let next = try self.key() else {
-                throw failure("expected a name with a colon after it")
+                throw failure("expected a key followed by a colon")
             }
 
             key = next
@@ -221,7 +221,7 @@ struct YAMLParser {
             key = try quoted()
             cursor.skipBlanks()
         case UInt8(ascii: "?") where cursor.isSeparator(1):
-            throw failure("keys must be simple texts")
+            throw failure("keys must be plain strings")
         case UInt8(ascii: "["), UInt8(ascii: "{"), UInt8(ascii: "|"), UInt8(ascii: ">"):
             return nil
         default:

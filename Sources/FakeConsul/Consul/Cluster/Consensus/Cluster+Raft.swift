@@ -211,7 +211,7 @@ extension Cluster {
     ) {
         for index in range {
             guard let entry = server.raft.log[index] else {
-                preconditionFailure("the log of \(agent.number) lacks \(index)")
+                preconditionFailure("the log of agent \(agent.number) has no entry \(index)")
             }
 
             var result = CommandResult.done

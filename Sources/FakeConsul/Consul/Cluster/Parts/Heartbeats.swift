@@ -42,7 +42,7 @@ extension Heartbeats {
             throw FaultError("heartbeats: must be lapse, keep or all, not \(GoQuote.quote(text ?? ""))")
         }
         guard clients != .lapse || dead.isEmpty else {
-            throw FaultError("dead: names clients only if heartbeats is keep or all")
+            throw FaultError("dead: requires heartbeats to be keep or all")
         }
 
         self.init(clients: clients, dead: Set(dead))

@@ -47,7 +47,7 @@ extension Cluster {
             switch operation {
             case .read(let read): try startRead(read, on: agent, server, for: replyTarget)
             case .write(let write): try startWrite(write, on: agent, server, for: replyTarget)
-            default: preconditionFailure("only reads and writes are asked of servers")
+            default: preconditionFailure("servers only handle reads and writes")
             }
         } catch {
             finish(.failure(error), for: replyTarget)

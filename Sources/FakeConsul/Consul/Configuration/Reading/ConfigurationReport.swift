@@ -42,7 +42,7 @@ final class ConfigurationReport {
     static let noEffect = "No effect on a simulated agent, see docs/compatibility.md: "
 
     static func rejectionWarning(_ reason: String) -> String {
-        "A real Consul refuses this configuration: " + reason
+        "A real Consul agent would reject this configuration: " + reason
     }
 
     func fail(_ message: String) {

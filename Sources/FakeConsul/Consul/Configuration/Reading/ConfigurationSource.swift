@@ -110,12 +110,12 @@ extension ConfigurationTree {
 
         if table("limits").has("http_max_conns_per_client_tls") {
             let key = "limits.http_max_conns_per_client_tls"
-            report.warnThatConsulRejects("it does not know the key \"\(key)\". Here the key has no effect.")
+            report.warnThatConsulRejects("unknown key \"\(key)\". fake-consul ignores it.")
         }
 
         if table("audit").has("file_path") {
             report.warnThatConsulRejects(
-                "it does not know the key \"audit.file_path\". Here the key is the path of an audit.sink."
+                "unknown key \"audit.file_path\". fake-consul uses it as the path of an audit.sink."
             )
         }
     }

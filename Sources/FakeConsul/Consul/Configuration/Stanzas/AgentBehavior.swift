@@ -120,7 +120,7 @@ extension AgentConfiguration {
             var excludesRenewable = false
 
             private static let noWarnings = IgnoreReason.notSimulated(
-                "The log has no warnings of certificates that end soon"
+                "No warnings are logged for expiring certificates"
             )
 
             static let keys: [ConfigurationKey<Self>] = [
@@ -145,7 +145,7 @@ extension AgentConfiguration {
                 .bool(
                     "retry_failed_connection",
                     \.retryFailedConnection,
-                    .unnecessary("Metrics are always sent again")
+                    .unnecessary("Failed connections to metrics sinks are always retried")
                 ),
                 .string("dogstatsd_addr", \.dogstatsdAddress),
                 .strings("dogstatsd_tags", \.dogstatsdTags),
@@ -180,7 +180,7 @@ extension AgentConfiguration {
                 "check_tags",
                 "submission_interval",
                 "submission_url",
-            ].map { .ignored("circonus_" + $0, .string, .notSimulated("No metrics go to Circonus")) }
+            ].map { .ignored("circonus_" + $0, .string, .notSimulated("Metrics are not sent to Circonus")) }
         }
 
         mutating func readFilter(_ stanza: StanzaReader) {

@@ -67,12 +67,12 @@ extension AgentConfiguration.Simulation {
         for part in stanza.string("instance_counts")?.split(separator: ",") ?? [] {
             let sides = part.split(separator: "=", omittingEmptySubsequences: false).map { String($0) }
             guard sides.count == 2, !sides[0].isEmpty, let count = Int(sides[1]) else {
-                throw FormatError("instances: must name services with their numbers, such as web=5,db=2, not \(part)")
+                throw FormatError("instances: expected service=count pairs, such as web=5,db=2, not \(part)")
             }
 
             try reject(
                 if: !counted.insert(sides[0]).inserted,
-                "instances: \(sides[0]) has two numbers, so leave one out"
+                "instances: duplicate count for \(sides[0])"
             )
 
             if !groups.contains(where: { $0.service == sides[0] }) {
@@ -109,7 +109,7 @@ extension AgentConfiguration.Simulation {
 
         try reject(
             if: total > InstanceSettings.maxInstances,
-            "instances: there can be at most 4000, not \(total)"
+            "instances: the total must be at most 4000, not \(total)"
         )
 
         instances = groups
@@ -135,7 +135,7 @@ extension AgentConfiguration {
 
             if let owner {
                 let name = GoQuote.quote(group.service)
-                throw FormatError("instances \(name): \(owner) has this name, so choose another one")
+                throw FormatError("instances \(name): the name is already used by \(owner)")
             }
         }
     }
@@ -166,7 +166,7 @@ extension InstanceSettings {
         reader.read("starts_in", into: &startsIn)
         reader.read("delay", into: &delay)
         let isTaken = Selector.keywords.contains { $0.word == service }
-        try reject(if: isTaken, name + "the name means other agents, so choose another one")
+        try reject(if: isTaken, name + "the name is a reserved selector")
         try reject(if: !(1...65_535).contains(port), name + "port must be from 1 to 65535, not \(port)")
         try reject(
             if: !(200...599).contains(status),
@@ -175,7 +175,7 @@ extension InstanceSettings {
 
         try reject(
             if: startsIn < .zero || delay < .zero,
-            name + "starts_in and delay must not be below 0s"
+            name + "starts_in and delay must not be negative"
         )
 
         if let text = tree.string("address") {

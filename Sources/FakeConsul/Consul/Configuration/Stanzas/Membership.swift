@@ -163,7 +163,7 @@ zone: tree.string("zone") ?? ""
             .int(
                 "retransmit_mult",
                 \.retransmitMultiplier,
-                .unnecessary("Every piece of gossip arrives in the end")
+                .unnecessary("Every gossip message is eventually delivered")
             ),
         ]
     }

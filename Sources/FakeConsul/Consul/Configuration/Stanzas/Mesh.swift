@@ -28,7 +28,7 @@ extension AgentConfiguration {
             .string(
                 "virtual_ip_cidr_v6",
                 \.virtualRangeV6,
-                .notSimulated("Virtual addresses are always IPv4")
+                .notSimulated("Virtual IPs are always IPv4")
             ).since(.virtualRanges),
         ]
 

@@ -203,7 +203,7 @@ return
         },
 .custom("type", .string, \.path),
 .custom("format", .string, \.path),
-.ignored("delivery_guarantee", .string, .unnecessary("Events are always written as well as possible")),
+.ignored("delivery_guarantee", .string, .unnecessary("Audit events are always written on a best-effort basis")),
 ]
 
     /// Returns nil, with a warning, if the sink is not supported.
@@ -218,7 +218,7 @@ return
         }
 
         stanza.report.warn(
-            "audit.sink \(GoQuote.quote(name)) is left out: it needs type \"file\", format \"json\" and a path"
+            "audit.sink \(GoQuote.quote(name)) is ignored: it requires type \"file\", format \"json\" and a path"
         )
         return nil
     }

@@ -153,6 +153,6 @@ extension Stanza {
 
 extension IgnoreReason {
     fileprivate static let ownLogStore = notSimulated(
-        "Data directories have [a format of our own](clusters.md#data-directories)"
+        "Data directories use [fake-consul's own format](clusters.md#data-directories)"
     )
 }

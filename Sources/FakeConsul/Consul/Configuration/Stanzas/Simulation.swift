@@ -114,7 +114,7 @@ let form = sides.count == 2 ? ConsulRelease.expectedFormat : "like s1=2.0,c1=2.0
     func checkAgentReleases() throws(FormatError) {
         for (name, release) in simulation.agentReleases.sorted(by: { $0.key < $1.key }) {
             guard simulation.isCluster, simulation.shape?.hasAgent(name) == true else {
-                throw FormatError("simulation.agent_versions: the cluster has no agent \(GoQuote.quote(name))")
+                throw FormatError("simulation.agent_versions: unknown agent \(GoQuote.quote(name))")
             }
             if let message = validationError(by: release) {
                 throw FormatError("\(name) with Consul \(release): \(message)")
@@ -190,7 +190,7 @@ extension ClusterShape {
         if let given = stanza["datacenters"] {
             try reject(
                 if: servers != nil,
-                "simulation.servers cannot be combined with simulation.datacenters, which has the number of "
+                "simulation.servers cannot be combined with simulation.datacenters, which sets the number of "
                     + "servers of each datacenter"
             )
 
@@ -231,7 +231,7 @@ extension ClusterShape {
     }
 
     private static let malformed = FormatError(
-        "simulation.datacenters must name each datacenter with its number of servers, and optionally of clients, "
+        "simulation.datacenters must list each datacenter with its server count and an optional client count, "
             + #"such as "dc1=3,dc2=3+2""#
     )
 
@@ -313,7 +313,7 @@ extension ClusterShape {
     private func check(datacenter name: String?) throws(FormatError) {
         guard let name, name.lowercased() != datacenters[0].name else { return }
         throw FormatError(
-            "simulation.datacenters must begin with \(GoQuote.quote(name.lowercased())), the value of datacenter"
+            "simulation.datacenters must start with \(GoQuote.quote(name.lowercased())), the value of datacenter"
         )
     }
 

@@ -101,7 +101,7 @@ extension AgentConfiguration {
 
 extension IgnoreReason {
     fileprivate static let ownUI = notSimulated(
-        "`/ui/` has [a page of our own](page.md#look-into-consul), without charts and links"
+        "`/ui/` serves [fake-consul's own web UI](page.md#look-into-consul), without charts or dashboard links"
     )
 }
 

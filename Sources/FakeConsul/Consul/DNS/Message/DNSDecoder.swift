@@ -26,7 +26,7 @@ struct DNSDecoder {
     }
 
     static func decode(_ bytes: [UInt8]) throws(FormatError) -> DNSMessage {
-        guard var decoder = DNSDecoder(bytes) else { throw FormatError("no header") }
+        guard var decoder = DNSDecoder(bytes) else { throw FormatError("truncated header") }
         try decoder.decodeSections()
         return decoder.message
     }
@@ -84,13 +84,13 @@ struct DNSDecoder {
         let ttl = try readUInt32(within: end)
         let length = Int(try readUInt16(within: end))
         guard length <= end - offset else {
-            throw FormatError("a record's data is longer than the message")
+            throw FormatError("record data exceeds the message")
         }
 
         let dataEnd = offset + length
         let data = length == 0 && type != .opt ? .other([]) : try data(of: type, until: dataEnd)
         guard offset == dataEnd else {
-            throw FormatError("a record's data has another length than it says")
+            throw FormatError("record data does not match its length field")
         }
 
         var record = DNSRecord(name, type, ttl: ttl, data)
@@ -133,7 +133,7 @@ struct DNSDecoder {
         guard count <= end - offset,
             let address = IPAddress(bytes: bytes[offset..<(offset + count)])
         else {
-            throw FormatError("an address is cut off")
+            throw FormatError("truncated address")
         }
 
         offset += count
@@ -156,7 +156,7 @@ struct DNSDecoder {
         var texts: [[UInt8]] = []
         while offset < end {
             let start = offset + 1
-            guard Int(bytes[offset]) <= end - start else { throw FormatError("a text is cut off") }
+            guard Int(bytes[offset]) <= end - start else { throw FormatError("truncated TXT string") }
             offset = start + Int(bytes[offset])
             texts.append(Array(bytes[start..<offset]))
         }
@@ -169,7 +169,7 @@ struct DNSDecoder {
         while offset < end {
             let code = try readUInt16(within: end)
             let length = Int(try readUInt16(within: end))
-            guard length <= end - offset else { throw FormatError("an option is cut off") }
+            guard length <= end - offset else { throw FormatError("truncated option") }
             let data = Array(bytes[offset..<(offset + length)])
             offset += length
             options.append(code == DNSClientSubnet.code ? .subnet(try DNSClientSubnet(data)) : .other(code: code, data))
@@ -190,7 +190,7 @@ struct DNSDecoder {
         var position = offset
         var pointerCount = 0
         while true {
-            guard position < end else { throw FormatError("a name is cut off") }
+            guard position < end else { throw FormatError("truncated name") }
 
             let length = Int(bytes[position])
             position += 1
@@ -202,25 +202,25 @@ struct DNSDecoder {
                 }
                 return DNSName(wire: wire + [0])
             case 0:
-                guard length <= end - position else { throw FormatError("a label is cut off") }
+                guard length <= end - position else { throw FormatError("truncated label") }
                 guard wire.count + length + 1 < Self.maxNameLength else {
-                    throw FormatError("a name is too long")
+                    throw FormatError("name too long")
                 }
                 wire.append(UInt8(length))
                 wire += bytes[position..<(position + length)]
                 position += length
             case 0xc0:
-                guard position < end else { throw FormatError("a reference is cut off") }
+                guard position < end else { throw FormatError("truncated compression pointer") }
                 if pointerCount == 0 {
                     offset = position + 1
                 }
                 pointerCount += 1
                 guard pointerCount <= Self.maxCompressionPointers else {
-                    throw FormatError("too many references in a name")
+                    throw FormatError("too many compression pointers in a name")
                 }
                 position = (length ^ 0xc0) << 8 | Int(bytes[position])
             default:
-                throw FormatError("a label of an unknown kind")
+                throw FormatError("unknown label type")
             }
         }
     }
@@ -232,7 +232,7 @@ struct DNSDecoder {
     }
 
     private mutating func readUInt16(within end: Int) throws(FormatError) -> UInt16 {
-        guard end - offset >= 2 else { throw FormatError("a number is cut off") }
+        guard end - offset >= 2 else { throw FormatError("truncated integer") }
         defer { offset += 2 }
         return uint16(at: offset)
     }
@@ -244,7 +244,7 @@ struct DNSDecoder {
 
 extension DNSClientSubnet {
     fileprivate init(_ data: [UInt8]) throws(FormatError) {
-        guard data.count >= 4 else { throw FormatError("a client subnet is cut off") }
+        guard data.count >= 4 else { throw FormatError("truncated client subnet") }
 
         family = UInt16(data[0]) << 8 | UInt16(data[1])
         sourceLength = data[2]
@@ -255,12 +255,12 @@ extension DNSClientSubnet {
         case 0 where sourceLength == 0: size = 4
         case 1 where sourceLength <= 32 && scopeLength <= 32: size = 4
         case 2 where sourceLength <= 128 && scopeLength <= 128: size = 16
-        default: throw FormatError("a client subnet of an unknown kind")
+        default: throw FormatError("invalid client subnet family or prefix length")
         }
 
         let given = family == 0 ? [] : data.dropFirst(4).prefix(size)
         guard let address = IPAddress(bytes: given + Array(repeating: 0, count: size - given.count)) else {
-            throw FormatError("a client subnet without an address")
+            throw FormatError("client subnet has no address")
         }
 
         self.address = address

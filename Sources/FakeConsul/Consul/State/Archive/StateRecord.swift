@@ -139,7 +139,7 @@ struct RecordFields {
     }
 
     static func mismatch(_ name: String) -> FormatError {
-        FormatError("msgpack decode error: \(name) has a value of another type")
+        FormatError("msgpack decode error: \(name) has the wrong type")
     }
 }
 

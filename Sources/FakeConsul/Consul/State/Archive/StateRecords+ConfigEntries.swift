@@ -15,7 +15,7 @@ extension ConfigEntry: BinaryCodable {
 
     init(record: MessagePack) throws(FormatError) {
         guard case .bytes(let bytes) = record else {
-            throw FormatError("msgpack decode error: a configuration entry that is no bytes")
+            throw FormatError("msgpack decode error: configuration entry is not a byte string")
         }
         try self.init(stored: bytes)
     }
@@ -197,12 +197,12 @@ extension ConfigValue {
         case (.opaque, .map):
             self = .opaque(try GoType.any.json(from: value))
         default:
-            throw FormatError("msgpack decode error: a value of another type in a configuration entry")
+            throw FormatError("msgpack decode error: type mismatch in configuration entry")
         }
     }
 
     private static func fitting<Number>(_ number: Number?) throws(FormatError) -> Number {
-        guard let number else { throw FormatError("msgpack decode error: a number out of range") }
+        guard let number else { throw FormatError("msgpack decode error: number out of range") }
         return number
     }
 }

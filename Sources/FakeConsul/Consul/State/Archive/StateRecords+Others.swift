@@ -28,7 +28,7 @@ extension NodeCoordinate {
     /// Returns the coordinates of a batch. Entries without a `Coord` are left out.
     static func batch(of record: MessagePack) throws(FormatError) -> [NodeCoordinate] {
         guard case .array(let elements) = record else {
-            throw FormatError("msgpack decode error: coordinates that are no list")
+            throw FormatError("msgpack decode error: coordinates are not an array")
         }
 
         var batch: [NodeCoordinate] = []
@@ -175,7 +175,7 @@ extension ArchivedMessage {
         switch record {
         case .bytes(let bytes): try self.init(message: bytes)
         case .null: self.init()
-        default: throw FormatError("msgpack decode error: a message that is no bytes")
+        default: throw FormatError("msgpack decode error: protobuf message is not a byte string")
         }
 
         if let missingKeyError {

@@ -121,7 +121,7 @@ enum ConnectCommand: Sendable, BinaryCodable {
         case 4: self = .deleteProviderState(id: try reader.value())
         case 5: self = .useSerial(try reader.value())
         case 6: self = .issueLeaf
-        case let kind: throw FormatError("unknown kind \(kind) of change to the CA")
+        case let kind: throw FormatError("unknown CA command type \(kind)")
         }
     }
 }

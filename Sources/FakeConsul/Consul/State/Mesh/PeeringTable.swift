@@ -107,7 +107,7 @@ enum PeeringCommand: Sendable, BinaryCodable {
         case 3: self = .delete(name: try reader.value())
         case 4: self = .terminate(id: try reader.value())
         case 5: self = .removeImports(peer: try reader.value())
-        case let kind: throw FormatError("unknown kind \(kind) of peering command")
+        case let kind: throw FormatError("unknown peering command type \(kind)")
         }
     }
 }

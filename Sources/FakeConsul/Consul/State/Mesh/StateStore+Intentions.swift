@@ -209,7 +209,7 @@ extension IntentionCommand {
     init(from reader: inout BinaryReader) throws(FormatError) {
         operation = try reader.value()
         let entry = try reader.value(ConfigEntry.self)
-        guard let source = entry.sources.first else { throw FormatError("a change to no intention") }
+        guard let source = entry.sources.first else { throw FormatError("intention command has no source") }
         destination = entry.name
         self.source = source
     }

@@ -113,11 +113,11 @@ struct VirtualIPs: BinaryRecord {
     private static func offset(_ fields: RecordFields) throws(FormatError) -> UInt32 {
         let bytes = try fields.bytes("IP")
         guard bytes.count == 4 || bytes.count == 16 else {
-            throw FormatError("an IP address of \(bytes.count) bytes")
+            throw FormatError("invalid IP address length: \(bytes.count) bytes")
         }
 
         let offset = bytes.suffix(4).reduce(UInt32(0)) { $0 << 8 | UInt32($1) }
-        guard offset < limit else { throw FormatError("a virtual IP address out of range") }
+        guard offset < limit else { throw FormatError("virtual IP address out of range") }
         return offset
     }
 }

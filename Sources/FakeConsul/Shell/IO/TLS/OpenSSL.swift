@@ -23,7 +23,7 @@ final class OpenSSL: @unchecked Sendable {
         }
 
         return .failure(
-            IOError("TLS needs OpenSSL, and this machine has none: looked for \(names.joined(separator: ", "))")
+            IOError("TLS requires OpenSSL, which was not found: tried \(names.joined(separator: ", "))")
         )
     }
 
@@ -125,7 +125,7 @@ final class OpenSSL: @unchecked Sendable {
 
         func find<Function>(_ symbol: String, or older: String? = nil) throws(IOError) -> Function {
             guard let address = dlsym(library, symbol) ?? older.flatMap({ dlsym(library, $0) }) else {
-                throw IOError("\(name) of this machine is too old for TLS here: it has no \(symbol)")
+                throw IOError("\(name) is too old: missing symbol \(symbol)")
             }
             return unsafeBitCast(address, to: Function.self)
         }

@@ -106,12 +106,14 @@ final class TLSContext {
         let versions = ["TLSv1_0": 0x0301, "TLSv1_1": 0x0302, "TLSv1_3": 0x0304]
         let minVersion = versions[settings.minVersion] ?? 0x0303
         guard library.controlContext(handle, OpenSSL.Number.setMinVersion, minVersion, nil) == 1 else {
-            throw IOError("this machine's OpenSSL does not know \(settings.minVersion)")
+            throw IOError("the installed OpenSSL does not support \(settings.minVersion)")
         }
 
         let suites = settings.cipherSuites.isEmpty ? ["DEFAULT"] : settings.cipherSuites.map(Self.openSSLName)
         guard library.setCipherList(handle, suites.joined(separator: ":") + ":@SECLEVEL=0") == 1 else {
-            throw IOError("this machine's OpenSSL knows none of the TLS cipher suites: \(library.lastReason())")
+            throw IOError(
+                "the installed OpenSSL supports none of the configured TLS cipher suites: \(library.lastReason())"
+            )
         }
     }
 

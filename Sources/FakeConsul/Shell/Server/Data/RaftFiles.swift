@@ -98,7 +98,7 @@ final class RaftFiles {
             let end = try LogFrames.read(file, from: Self.snapshotHeader.count) { (record, _) in
                 snapshot = record
             }
-            guard snapshot != nil, end == file.count else { throw FormatError("its checksum is wrong") }
+            guard snapshot != nil, end == file.count else { throw FormatError("checksum mismatch") }
         } catch {
             throw corruptionError(snapshotPath, error)
         }
@@ -112,7 +112,7 @@ final class RaftFiles {
     }
 
     private func corruptionError(_ path: String, _ error: FormatError) -> IOError {
-        IOError("\(path) is damaged: \(error.message)")
+        IOError("\(path) is corrupt: \(error.message)")
     }
 
     /// Stores a change. Log records are buffered until `flush`; snapshots are written immediately.

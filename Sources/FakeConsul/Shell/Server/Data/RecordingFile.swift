@@ -13,7 +13,7 @@ final class RecordingFile {
         descriptor = try Files.open(path, O_WRONLY | O_CREAT | O_APPEND)
         guard flock(descriptor, LOCK_EX | LOCK_NB) == 0 else {
             closeDescriptor(descriptor)
-            throw IOError("Cannot record to \(path): another simulation writes there")
+            throw IOError("Cannot record to \(path): the file is in use by another simulation")
         }
     }
 
@@ -64,7 +64,7 @@ extension Recording {
             throw SettingError(error.message)
         }
 
-        guard let bytes else { throw SettingError("there is no file \(path)") }
+        guard let bytes else { throw SettingError("\(path): no such file") }
         try self.init(bytes)
     }
 }

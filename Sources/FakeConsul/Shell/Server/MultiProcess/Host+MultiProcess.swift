@@ -217,7 +217,7 @@ extension Host {
         let names = ownAgents.map { Selector(stringLiteral: $0.name) }
         _ = try? inject(Injection(.partition([names])))
         world.stepDownLeaders(of: ownAgents)
-        writeLog(.warn, "Lost contact with most of the other processes")
+        writeLog(.warn, "Lost contact with a majority of processes")
     }
 
     /// Resumes the agents' work outside the simulation after this process has rejoined its peers.

@@ -116,7 +116,7 @@ extension ReplicationTransport {
     /// Logs a rejected join, and fails the join attempts on its connection.
     func handleRejectedJoin(_ peer: PeerHello?, _ reason: String, over link: PeerConnectionID) {
         if let peer {
-            host.writeLog(.error, "Refused a process", ["address": peer.address, "error": reason])
+            host.writeLog(.error, "Rejected join from process", ["address": peer.address, "error": reason])
         } else {
             host.writeLog(.error, "Join cluster failed", ["error": reason])
         }

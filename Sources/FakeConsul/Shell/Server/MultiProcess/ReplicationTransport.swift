@@ -160,7 +160,7 @@ final class ReplicationTransport {
     /// failure.
     func reset(_ completion: @escaping (Result<Void, FaultError>) -> Void) {
         if mode == .standalone {
-            return completion(.failure(FaultError("this process has lost contact with most of the others")))
+            return completion(.failure(FaultError("this process has lost contact with a majority of processes")))
         }
 
         var completion: ((Result<Void, FaultError>) -> Void)? = completion
@@ -295,6 +295,6 @@ final class ReplicationTransport {
     }
 
     private func logSkippedEvent(_ reason: String) {
-        host.writeLog(.error, "Another process has sent an event that makes no sense", ["error": reason])
+        host.writeLog(.error, "Skipped an invalid event from another process", ["error": reason])
     }
 }

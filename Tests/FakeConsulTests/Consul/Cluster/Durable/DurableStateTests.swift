@@ -102,7 +102,7 @@ struct DurableStateTests {
 
     @Test func brokenSnapshots_throwAndNeverTrap() {
         let good = snapshot(at: 5)
-        #expect(throws: FormatError("1 bytes too many")) { try DurableStateBuilder(snapshot: good + [0]) }
+        #expect(throws: FormatError("1 trailing byte")) { try DurableStateBuilder(snapshot: good + [0]) }
 
         var mutator = Mutator(seed: 12, alphabet: Array(0...255))
         for _ in 0..<5_000 {

@@ -217,7 +217,7 @@ struct ClusterFaultsTests {
         let before = world.cluster.state
         let stream = world.cluster.random.faults
         expectEqual(world.errorMessage(.crash("s9"))?.contains("the agents are s1"), true)
-        expectEqual(world.errorMessage(.crash("s1"), for: .seconds(-1)), "for: must be above zero, not -1s")
+        expectEqual(world.errorMessage(.crash("s1"), for: .seconds(-1)), "for: must be greater than zero, not -1s")
         expectEqual(world.errorMessage(.pause("s3")), "s3 cannot pause: it is not running")
         expectEqual(world.errorMessage(.resume("s1")), "nothing to resume: s1 is not paused")
         expectEqual(world.errorMessage(.resume(["s1", "s2"])), "nothing to resume: s1, s2 are not paused")

@@ -33,7 +33,7 @@ struct DNSDecoderTests {
     @Test func name_thatIsTooLong_isRejected() {
         let label = [UInt8(63)] + [UInt8](repeating: 0x61, count: 63)
         let name = label + label + label + label + [UInt8(0)]
-        #expect(throws: FormatError("a name is too long")) {
+        #expect(throws: FormatError("name too long")) {
             try DNSDecoder.decode(Self.header + name + [0, 1, 0, 1])
         }
     }

@@ -69,7 +69,7 @@ struct TLSContextTests {
 
         expectEqual(
             failure.message,
-            "TLS needs OpenSSL, and this machine has none: looked for libnothing.so.9"
+            "TLS requires OpenSSL, which was not found: tried libnothing.so.9"
         )
     }
 }

@@ -94,7 +94,7 @@ struct RaftFilesTests {
         log[RaftFiles.logHeader.count + 14] ^= 1
         folder.write(log, to: "log")
         let path = folder.path + "/log"
-        expectEqual(errorMessage(), "\(path) is damaged: no valid record at byte \(RaftFiles.logHeader.count)")
+        expectEqual(errorMessage(), "\(path) is corrupt: no valid record at byte \(RaftFiles.logHeader.count)")
         expectEqual(folder.content("log"), log)
     }
 
@@ -144,10 +144,10 @@ struct RaftFilesTests {
         files.close()
         let good = folder.content("snapshot")
         folder.write(good.dropLast(3), to: "snapshot")
-        expectEqual(errorMessage(), "\(folder.path)/snapshot is damaged: its checksum is wrong")
+        expectEqual(errorMessage(), "\(folder.path)/snapshot is corrupt: checksum mismatch")
 
         try Files.remove(folder.path + "/snapshot")
-        expectEqual(errorMessage(), "\(folder.path)/log is damaged: the entries from 1 to 9 are missing")
+        expectEqual(errorMessage(), "\(folder.path)/log is corrupt: the entries from 1 to 9 are missing")
 
         folder.write(good, to: "snapshot")
         try Files.remove(folder.path + "/log")

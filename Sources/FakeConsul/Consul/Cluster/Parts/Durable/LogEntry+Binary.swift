@@ -17,7 +17,7 @@ extension LogEntry: BinaryCodable where Command: BinaryCodable {
 
     init(from reader: inout BinaryReader) throws(FormatError) {
         index = try reader.raftNumber()
-        guard index > 0 else { throw FormatError("a log begins at 1, not at 0") }
+        guard index > 0 else { throw FormatError("invalid log index 0: indexes start at 1") }
 
         term = try reader.raftNumber()
         proposedAt = try reader.value()

@@ -32,8 +32,8 @@ enum PeersFile {
     static let recoveryMarkerName = "raft/recovered"
 
     static let info = """
-        To recover a cluster that has lost its quorum for good, stop all remaining servers. Put the same file peers.json
-        into this folder on each of them, and start them again. The file lists the remaining servers:
+        To recover a cluster that has permanently lost its quorum, stop all remaining servers. Put the same
+        peers.json file into this directory on each of them, and restart them. The file lists the remaining servers:
 
         [{"id": "<the content of the file node-id>", "address": "10.1.0.1:8300", "non_voter": false}]
 
