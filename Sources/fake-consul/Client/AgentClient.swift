@@ -147,7 +147,7 @@ struct AgentClient {
         let response = try exchange.run(Array(request.utf8), over: descriptor, nil)
 
         if response.status != 200 {
-            throw IOError("the proxy answers CONNECT with \(response.status)")
+            throw IOError("proxy CONNECT failed with status \(response.status)")
         }
     }
 
@@ -274,7 +274,7 @@ private final class AgentExchange {
 
         timer = loop.schedule(after: timeout) { [weak self] in
             guard let self else { return }
-            var error = IOError("\(address): no answer")
+            var error = IOError("\(address): timed out waiting for a response")
             error.isTimeout = true
             end(.failure(error))
         }
@@ -313,7 +313,7 @@ private final class AgentExchange {
                 } else {
                     body += bytes
                     if body.count > limit {
-                        end(.failure(IOError("\(address): the answer is too long")))
+                        end(.failure(IOError("\(address): response too large")))
                     }
                 }
             case .finished:

@@ -12,7 +12,7 @@ package struct RerunResponse {
 
 extension RerunResponse {
     /// The status if there was no response.
-    package static let noResponse = "no answer"
+    package static let noResponse = "no response"
     /// The result of a request that got no response.
     package static let missing = RerunResponse(nil)
 
