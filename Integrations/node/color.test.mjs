@@ -10,7 +10,9 @@ const color = `http://${process.env.CONSUL_HTTP_ADDR}/v1/kv/config/color`;
 async function readColor() {
   for (;;) {
     const answer = await fetch(`${color}?raw`);
-    if (answer.ok) return answer.text();
+    if (answer.ok) {
+      return answer.text();
+    }
     await setTimeout(100);
   }
 }
@@ -18,7 +20,9 @@ async function readColor() {
 async function sim(path, body) {
   const url = `http://${process.env.CONSUL_SIM_ADDR}/sim/v1${path}`;
   const answer = await fetch(url, { method: "POST", body: JSON.stringify(body) });
-  if (!answer.ok) throw new Error(await answer.text());
+  if (!answer.ok) {
+    throw new Error(await answer.text());
+  }
 }
 
 beforeEach(() => sim("/reset", {}));

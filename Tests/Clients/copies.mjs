@@ -9,8 +9,8 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 
-const root = fileURLToPath(new URL("../..", import.meta.url)),
-  folder = mkdtempSync(join(tmpdir(), "copies-"));
+const root = fileURLToPath(new URL("../..", import.meta.url));
+const folder = mkdtempSync(join(tmpdir(), "copies-"));
 process.on("exit", () => rmSync(folder, { recursive: true }));
 
 // Older versions of Node load the page's files as modules only if such a package.json lies beside them.
@@ -18,6 +18,7 @@ cpSync(join(root, "Sources/FakeConsul/Shell/WebUI"), folder, { recursive: true }
 writeFileSync(join(folder, "package.json"), '{"type":"module"}');
 globalThis.location = { host: "127.0.0.1:8400" };
 globalThis.sessionStorage = { getItem: () => null };
+
 const { copiesOfFailure, copiesOfFault, copiesOfRule } = await import(join(folder, "copies.js"));
 
 // Returns the cells of all table rows in a section of the page about faults. A cell is a list of its code.
@@ -43,31 +44,40 @@ function complain(text) {
   process.exitCode = 1;
 }
 
-if (!faults.length) complain("there is no table of faults in docs/faults.md");
+if (!faults.length) {
+  complain("there is no table of faults in docs/faults.md");
+}
+
 for (const [, [command], [json], [swift]] of faults) {
-  const copies = copiesOfFault(JSON.parse(json)),
-    expected = {
-      Command: `fake-consul sim ${command}`,
-      HTTP: `curl -d '${json}' http://127.0.0.1:8400/sim/v1/faults`,
-      Swift: `consul.inject(${swift})`,
-    };
+  const copies = copiesOfFault(JSON.parse(json));
+  const expected = {
+    Command: `fake-consul sim ${command}`,
+    HTTP: `curl -d '${json}' http://127.0.0.1:8400/sim/v1/faults`,
+    Swift: `consul.inject(${swift})`,
+  };
+
   for (const form in expected) {
-    if (copies[form] === expected[form]) continue;
+    if (copies[form] === expected[form]) {
+      continue;
+    }
     complain(`${form} is\n  ${copies[form]}\nbut docs/faults.md says\n  ${expected[form]}`);
   }
 }
 
 // Only at another address do commands need it.
 location.host = "127.0.0.1:8401";
+
 const { Command } = copiesOfFault({ kind: "crash", selector: "s1" });
-if (!Command.endsWith("crash s1 -sim-addr=127.0.0.1:8401"))
+if (!Command.endsWith("crash s1 -sim-addr=127.0.0.1:8401")) {
   complain(`the address is missing in\n  ${Command}`);
+}
 
 const steps = [
   ...faults.map(([, , [json]]) => copiesOfFault(JSON.parse(json))),
   ...failures.map(copiesOfFailure),
   ...actions.map((json) => copiesOfRule({ action: JSON.parse(json) })),
 ].map((copies) => copies.Scenario);
+
 const files = steps.map((_, i) => `${i}.hcl`);
 files.forEach((file, i) =>
   writeFileSync(
@@ -75,6 +85,7 @@ files.forEach((file, i) =>
     `servers = 3\nclients = 2\ninstances "web" { count = 3 }\n${steps[i]}\n`,
   ),
 );
+
 const validation = spawnSync(resolve(process.argv[2]), ["scenario", "validate", ...files], {
   cwd: folder,
 });

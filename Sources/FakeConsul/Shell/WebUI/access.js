@@ -2,18 +2,23 @@ import { add } from "./dom.js";
 import { addForm, ask, button, field, put, putLines } from "./parts.js";
 
 const links = (view, kind, namesOf) => (item, cell) => {
-  for (const name of namesOf(item)) view.link(add(cell, "div"), name, kind, name);
+  for (const name of namesOf(item)) {
+    view.link(add(cell, "div"), name, kind, name);
+  }
 };
+
 const namesIn = (field) => (item) => (item[field] ?? []).map((one) => one.Name);
 
 function putNameAndID(cell, name, id) {
-  if (name) put(cell, "div", name);
+  if (name) {
+    put(cell, "div", name);
+  }
   put(cell, "span", id, { class: "soft" });
 }
 
 export function showSessions(view) {
-  let sessions = [],
-    locks = new Map();
+  let sessions = [];
+  let locks = new Map();
   const update = () =>
     show(sessions.map((session) => ({ ...session, keys: locks.get(session.ID) ?? [] })));
   const show = view.addTable("sessions", (session) => session.ID, {
@@ -32,15 +37,19 @@ export function showSessions(view) {
         ),
       ),
   });
+
   view.watch("/v1/session/list", (answer) => {
     sessions = answer;
     update();
   });
+
   view.watch(
     "/v1/kv/",
     (entries) => {
       locks = Map.groupBy(entries ?? [], (entry) => entry.Session);
-      if (sessions.length) update();
+      if (sessions.length) {
+        update();
+      }
     },
     { query: { recurse: "" } },
   );
@@ -60,12 +69,15 @@ export function showIntentions(view) {
     });
     form.reset();
   });
-  const source = field(form, "Source", { required: "" }),
-    action = field(form, "may", {}, "select");
+
+  const source = field(form, "Source", { required: "" });
+  const action = field(form, "may", {}, "select");
   add(action, "option", { value: "allow" }, "connect");
   add(action, "option", { value: "deny" }, "not connect");
+
   const destination = field(form, "to destination", { required: "" });
   add(form, "button", {}, "Create");
+
   const show = view.addTable(
     "intentions",
     (intention) => `${intention.SourceName}/${intention.DestinationName}`,
@@ -91,6 +103,7 @@ export function showIntentions(view) {
         ),
     },
   );
+
   view.command("consul intention list");
   view.watch("/v1/connect/intentions", show);
 }
@@ -101,11 +114,15 @@ export function showTokens(view) {
     Policies: links(view, "policies", namesIn("Policies")),
     Roles: (token) => namesIn("Roles")(token).join(", "),
     Identities: ({ ServiceIdentities, NodeIdentities }, cell) => {
-      for (const { ServiceName } of ServiceIdentities ?? [])
+      for (const { ServiceName } of ServiceIdentities ?? []) {
         put(cell, "div", `service ${ServiceName}`);
-      for (const { NodeName } of NodeIdentities ?? []) put(cell, "div", `node ${NodeName}`);
+      }
+      for (const { NodeName } of NodeIdentities ?? []) {
+        put(cell, "div", `node ${NodeName}`);
+      }
     },
   });
+
   view.command("consul acl token list");
   view.watch("/v1/acl/tokens", show);
 }
@@ -135,6 +152,7 @@ export function showRoles(view) {
     Description: (role) => role.Description,
     Policies: links(view, "policies", namesIn("Policies")),
   });
+
   view.command("consul acl role list");
   view.watch("/v1/acl/roles", show);
 }

@@ -9,7 +9,10 @@ export function showAgents(section, agents) {
   const select = field(add(section, "div", { class: "tools" }), "As seen by", {}, "select");
   const catalog = add(section, "div");
   agents = agents.filter(({ http }, i) => http || i < 60);
-  for (const { name } of agents) put(select, "option", name, { value: name });
+  for (const { name } of agents) {
+    put(select, "option", name, { value: name });
+  }
+
   const show = () => {
     const { name, http: address } = agents[select.selectedIndex];
     return showCatalog(catalog, {
@@ -19,6 +22,7 @@ export function showAgents(section, agents) {
       prefix: "#catalog/",
     });
   };
+
   select.onchange = show;
   return show();
 }

@@ -6,6 +6,7 @@ import {
   showSessions,
   showTokens,
 } from "./access.js";
+
 import { Consul } from "./consul.js";
 import { add } from "./dom.js";
 import { showFolder, showKey } from "./keys.js";
@@ -23,6 +24,7 @@ const lists = {
   policies: showPolicies,
   roles: showRoles,
 };
+
 const items = { services: showService, nodes: showNode, keys: showKey, policies: showPolicy };
 const titleOf = (kind) => kind[0].toUpperCase() + kind.slice(1);
 
@@ -36,10 +38,10 @@ function decode(text) {
 
 function readPlace(prefix) {
   const hash = location.hash.startsWith(prefix) ? location.hash.slice(prefix.length) : "";
-  const [path, query] = hash.split("?"),
-    [kind, ...names] = path.split("/");
-  const parameters = new URLSearchParams(query),
-    isKnown = Object.hasOwn(lists, kind);
+  const [path, query] = hash.split("?");
+  const [kind, ...names] = path.split("/");
+  const parameters = new URLSearchParams(query);
+  const isKnown = Object.hasOwn(lists, kind);
   return {
     prefix,
     kind: isKnown ? kind : "services",
@@ -53,12 +55,18 @@ function readPlace(prefix) {
 function writeHeading(view) {
   const { kind, name } = view.place;
   const parts = kind === "keys" ? name.split(/(?<=\/)/) : [name];
-  if (!name) return put(view.heading, "span", titleOf(kind));
+  if (!name) {
+    return put(view.heading, "span", titleOf(kind));
+  }
+
   view.link(view.heading, titleOf(kind), kind);
   view.heading.append(" / ");
   parts.forEach((part, i) => {
-    if (i + 1 === parts.length) put(view.heading, "span", part);
-    else view.link(view.heading, part, kind, parts.slice(0, i + 1).join(""));
+    if (i + 1 === parts.length) {
+      put(view.heading, "span", part);
+    } else {
+      view.link(view.heading, part, kind, parts.slice(0, i + 1).join(""));
+    }
   });
 }
 
@@ -71,15 +79,17 @@ export function showCatalog(
   { base = "", address = location.host, headers = () => ({}), prefix = "#" } = {},
 ) {
   running.abort();
-  const controller = (running = new AbortController()),
-    { signal } = controller,
-    title = document.title;
-  let page = new AbortController(),
-    answers = new Map();
+
+  const controller = (running = new AbortController());
+  const { signal } = controller;
+  const title = document.title;
+  let page = new AbortController();
+  let answers = new Map();
 
   element.replaceChildren();
-  const root = add(element, "div", { class: "catalog" }),
-    header = add(root, "header");
+
+  const root = add(element, "div", { class: "catalog" });
+  const header = add(root, "header");
   const navigation = add(header, "nav", { "aria-label": "Catalog" });
   const choice = field(header, "Datacenter", {}, "select");
   const login = addForm(header, useToken);
@@ -88,7 +98,9 @@ export function showCatalog(
     autocomplete: "off",
     pattern: "[!-~]*",
   });
+
   add(login, "button", {}, "Use");
+
   const main = add(root, "div");
 
   const secret = () => sessionStorage.getItem("consul-token");
@@ -103,21 +115,26 @@ export function showCatalog(
   }
 
   function open() {
-    const place = readPlace(prefix),
-      { kind, name, datacenter } = place;
+    const place = readPlace(prefix);
+    const { kind, name, datacenter } = place;
     page.abort();
     page = new AbortController();
     main.replaceChildren();
+
     const consul = new Consul({ base, headers: allHeaders, datacenter });
     const view = new View(main, { consul, signal: page.signal, place, answers, address });
     writeHeading(view);
     navigation.replaceChildren();
     for (const other in lists) {
       const link = view.link(navigation, titleOf(other), other);
-      if (other === kind) link.setAttribute("aria-current", "page");
+      if (other === kind) {
+        link.setAttribute("aria-current", "page");
+      }
     }
+
     offerDatacenters(consul);
     document.title = `${view.heading.textContent} - ${title}`;
+
     const isList = !name || (kind === "keys" && name.endsWith("/"));
     const show = (!isList && items[kind]) || lists[kind];
     show(view);
@@ -129,7 +146,10 @@ export function showCatalog(
       .request("GET", "/v1/catalog/datacenters")
       .catch(() => ({ data: [] }));
     choice.replaceChildren();
-    for (const name of data) put(choice, "option", name, { value: name });
+    for (const name of data) {
+      put(choice, "option", name, { value: name });
+    }
+
     choice.value = consul.datacenter || data[0];
     choice.parentNode.hidden = data.length < 2;
   }
@@ -140,14 +160,18 @@ export function showCatalog(
   addEventListener(
     "hashchange",
     () => {
-      if ((location.hash || "#").startsWith(prefix)) open().heading.focus();
+      if ((location.hash || "#").startsWith(prefix)) {
+        open().heading.focus();
+      }
     },
     { signal },
   );
+
   signal.addEventListener("abort", () => {
     page.abort();
     document.title = title;
   });
+
   open();
   return () => controller.abort();
 }

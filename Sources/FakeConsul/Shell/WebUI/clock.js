@@ -16,15 +16,23 @@ export class Clock {
         this.isPaused ? { mode: "running", rate: Number(this.rate.value) } : { mode: "paused" },
       ),
     );
+
     button(parent, "Next event", async () => {
-      if (!this.isPaused) await ask("PUT", "clock", { mode: "paused" });
+      if (!this.isPaused) {
+        await ask("PUT", "clock", { mode: "paused" });
+      }
       await ask("POST", "clock/advance", { to_next_event: true, heartbeats: "keep" });
     });
+
     for (const by of ["1s", "10s", "1m"]) {
       button(parent, `+${by}`, () => ask("POST", "clock/advance", { by, heartbeats: "keep" }));
     }
+
     this.rate = add(parent, "select", { "aria-label": "Speed of the clock" });
-    for (const rate of rates) add(this.rate, "option", { value: rate }, `${rate}× speed`);
+    for (const rate of rates) {
+      add(this.rate, "option", { value: rate }, `${rate}× speed`);
+    }
+
     this.rate.value = 1;
     this.rate.onchange = () =>
       ask("PUT", "clock", { mode: "running", rate: Number(this.rate.value) });
@@ -33,8 +41,11 @@ export class Clock {
   show({ mode, rate, now }, seconds) {
     this.isPaused = mode === "paused";
     setText(this.pause, this.isPaused ? "Continue" : "Pause");
+
     const age = this.isPaused ? `paused at ${time(seconds, 3)}` : time(seconds, 0);
     setText(this.time, `${now.slice(11, 19)}, ${age}`);
-    if (rates.includes(rate)) this.rate.value = rate;
+    if (rates.includes(rate)) {
+      this.rate.value = rate;
+    }
   }
 }

@@ -21,7 +21,8 @@ export class Consul {
 
   async request(method, path, { query, body, signal, timeout = 10 } = {}) {
     const limit = AbortSignal.timeout(timeout * 1000);
-    let response, text;
+    let response;
+    let text;
     try {
       response = await fetch(this.url(path, query), {
         method,
@@ -32,19 +33,24 @@ export class Consul {
         redirect: "manual",
         signal: AbortSignal.any(signal ? [signal, limit] : [limit]),
       });
+
       text = await response.text();
     } catch {
       throw new Error(limit.aborted ? "The agent does not answer." : "The agent can't be reached.");
     }
-    if (response.type === "opaqueredirect")
+
+    if (response.type === "opaqueredirect") {
       throw new Error("Consul's HTTP API can't address this name.");
-    const { ok, status } = response,
-      isMissing = status === 404 && !text;
+    }
+
+    const { ok, status } = response;
+    const isMissing = status === 404 && !text;
     if (!ok && !isMissing) {
       throw Object.assign(new Error(text || `HTTP status ${status}`), {
         isRefusal: status === 401 || status === 403,
       });
     }
+
     return {
       data: text ? parse(text) : null,
       text,
@@ -57,26 +63,34 @@ export class Consul {
 
   // Passes every answer to `show` until `signal` aborts. Blocking queries report changes at once.
   async watch(path, { query, signal, show, fail }) {
-    let index = 0,
-      failures = 0;
+    let index = 0;
+    let failures = 0;
     while (!signal.aborted) {
-      if (document.hidden) await becomeVisible();
+      if (document.hidden) {
+        await becomeVisible();
+      }
+
       try {
         const blocking = index ? { query: { ...query, index, wait: "5s" }, timeout: 7 } : { query };
         const answer = await this.request("GET", path, { ...blocking, signal });
         show(answer);
         failures = 0;
         index = answer.index < index ? 0 : answer.index;
+
         // Large answers are fetched less often, and those without an index are polled.
         await pause(index ? 0.3 + answer.text.length / 1e6 : 2);
       } catch (error) {
-        if (signal.aborted) return;
+        if (signal.aborted) {
+          return;
+        }
+
         // A blocking query hangs if the clock is paused, so only the failure of a plain one counts.
         if (!index) {
           fail(error);
           failures += 1;
           await pause(Math.min(failures, 5));
         }
+
         index = 0;
       }
     }

@@ -8,22 +8,36 @@ const shortNames = { transfer_leadership: "transfer", skew_clock: "skew" };
 
 // Returns the arguments of `fake-consul sim` for a fault.
 export function command({ kind, selector, groups = [], ...fault }) {
-  if (kind === "scale") return ["scale", fault.service, fault.count].map(quote).join(" ");
-  const isTransfer = kind === "transfer_leadership",
-    { to, ...rest } = fault;
+  if (kind === "scale") {
+    return ["scale", fault.service, fault.count].map(quote).join(" ");
+  }
+
+  const isTransfer = kind === "transfer_leadership";
+  const { to, ...rest } = fault;
   const words = groups.map((group) => group.join(","));
-  if (selector) words.push(selector);
-  if (isTransfer && to) words.push(to);
+  if (selector) {
+    words.push(selector);
+  }
+  if (isTransfer && to) {
+    words.push(to);
+  }
+
   const flags = Object.entries(isTransfer ? rest : fault).flatMap(([name, value]) => [
     `-${name.replaceAll("_", "-")}${value === false ? "=false" : ""}`,
     ...(value === !!value ? [] : [String(value)]),
   ]);
+
   return [shortNames[kind] ?? kind.replaceAll("_", "-"), ...words, ...flags].map(quote).join(" ");
 }
 
 function hcl(value) {
-  if (Array.isArray(value)) return `[${value.map(hcl).join(", ")}]`;
-  if (typeof value !== "object") return JSON.stringify(value);
+  if (Array.isArray(value)) {
+    return `[${value.map(hcl).join(", ")}]`;
+  }
+  if (typeof value !== "object") {
+    return JSON.stringify(value);
+  }
+
   return `{ ${Object.entries(value)
     .map(([name, member]) => `${name} = ${hcl(member)}`)
     .join(", ")} }`;
@@ -31,12 +45,13 @@ function hcl(value) {
 
 // Returns a step of a scenario. Its first member is the name of the fault, with the agents.
 export function step({ kind, selector, service, groups, from, ...fault }) {
-  const { to = "", ...rest } = fault,
-    isTransfer = kind === "transfer_leadership";
+  const { to = "", ...rest } = fault;
+  const isTransfer = kind === "transfer_leadership";
   const members = {
     [kind]: selector ?? service ?? groups ?? from ?? to,
     ...(isTransfer ? rest : fault),
   };
+
   return `step { at = "5s"  ${Object.entries(members)
     .map(([name, value]) => `${name} = ${hcl(value)}`)
     .join("  ")} }`;

@@ -9,14 +9,18 @@ export const $ = (id) => document.getElementById(id);
 // Texts only become text nodes and harmless attributes, never HTML.
 export function add(parent, tag, attributes = {}, text = "") {
   const element = document.createElementNS(parent.namespaceURI, tag);
-  for (const name in attributes) element.setAttribute(name, attributes[name]);
+  for (const name in attributes) {
+    element.setAttribute(name, attributes[name]);
+  }
   element.textContent = text;
   return parent.appendChild(element);
 }
 
 export function addSVG(parent, attributes) {
   const svg = parent.appendChild(document.createElementNS("http://www.w3.org/2000/svg", "svg"));
-  for (const name in attributes) svg.setAttribute(name, attributes[name]);
+  for (const name in attributes) {
+    svg.setAttribute(name, attributes[name]);
+  }
   return svg;
 }
 

@@ -1,8 +1,8 @@
 // Formats a duration as scenario files write it, such as 1m2.5s.
 export function time(seconds, digits = seconds < 1 ? 3 : 2) {
-  const all = +seconds.toFixed(digits),
-    hours = Math.floor(all / 3600),
-    minutes = Math.floor(all / 60) % 60;
+  const all = +seconds.toFixed(digits);
+  const hours = Math.floor(all / 3600);
+  const minutes = Math.floor(all / 60) % 60;
   const rest = +(all % 60).toFixed(digits);
   return (
     (hours ? hours + "h" : "") +

@@ -7,25 +7,29 @@ const pathOf = (key) => `/v1/kv/${encodeURIComponent(key)}`;
 const parentOf = (key) => key.replace(/[^/]*\/?$/, "");
 
 export function showFolder(view) {
-  const folder = view.name,
-    tools = add(view.content, "div", { class: "tools" });
+  const folder = view.name;
+  const tools = add(view.content, "div", { class: "tools" });
   const form = addForm(tools, () => view.open("keys", folder + name.value));
   const name = field(form, "New key", { required: "" });
   add(form, "button", {}, "Create");
-  if (folder) button(tools, "Delete folder", () => askToDeleteFolder(view));
+  if (folder) {
+    button(tools, "Delete folder", () => askToDeleteFolder(view));
+  }
+
   const show = view.addTable("keys", (key) => key, {
     Key: (key, cell) =>
       key === folder
         ? "(the folder's own key)"
         : view.link(cell, key.slice(folder.length), "keys", key),
   });
+
   view.command("consul kv get", "-keys", folder);
   view.watch(pathOf(folder), (keys) => show(keys ?? []), { query: { keys: "", separator: "/" } });
 }
 
 async function askToDeleteFolder(view) {
-  const path = pathOf(view.name),
-    { data: keys } = await view.consul.request("GET", path, { query: { keys: "" } });
+  const path = pathOf(view.name);
+  const { data: keys } = await view.consul.request("GET", path, { query: { keys: "" } });
   ask(
     view.content,
     `Delete ${view.name} with ${count(keys?.length ?? 0, "key")}?`,
@@ -64,12 +68,14 @@ class KeyEditor {
     this.form = addForm(view.content, () => this.save());
     this.form.hidden = true;
     this.editor = field(this.form, "Value", { spellcheck: "false" }, "textarea");
+
     const tools = add(this.form, "div", { class: "tools" });
     add(tools, "button", { title: "Ctrl+Enter" }, "Save");
     this.format = button(tools, "Format JSON", () => {
       this.editor.value = indentJSON(this.editor.value);
       this.describeText();
     });
+
     this.discard = button(tools, "Discard changes", () => this.askToDiscard());
     this.hint = add(tools, "span", { class: "soft", role: "status" });
     this.theirs = add(view.content, "div");
@@ -90,52 +96,83 @@ class KeyEditor {
     this.latest = latest;
     this.remove.hidden = !latest;
     this.facts.textContent = "There is no such key yet. Save to create it.";
-    if (latest) this.describeEntry(latest);
-    if (this.isChanged) this.describeText();
-    else this.load();
+    if (latest) {
+      this.describeEntry(latest);
+    }
+
+    if (this.isChanged) {
+      this.describeText();
+    } else {
+      this.load();
+    }
   }
 
   load() {
-    const { bytes, text } = decodeValue(this.latest?.Value),
-      { editor } = this;
-    if (!this.form.hidden && text !== editor.value) flash(editor);
+    const { bytes, text } = decodeValue(this.latest?.Value);
+    const { editor } = this;
+    if (!this.form.hidden && text !== editor.value) {
+      flash(editor);
+    }
+
     this.entry = this.latest;
     this.form.hidden = text === null;
     this.bytes.replaceChildren();
     this.theirs.replaceChildren();
-    if (text === null) putLines(this.bytes, describeBytes(bytes));
-    else if (text !== editor.value) editor.value = editor.defaultValue = text;
+    if (text === null) {
+      putLines(this.bytes, describeBytes(bytes));
+    } else if (text !== editor.value) {
+      editor.value = editor.defaultValue = text;
+    }
+
     this.describeText();
   }
 
   // Saves only if the key is still as it was when the user began. After a refusal the user has seen the latest
   // version, so the next attempt replaces that one.
   async save() {
-    const { editor, entry, path, view } = this,
-      text = editor.value;
+    const { editor, entry, path, view } = this;
+    const text = editor.value;
     const body = text.replaceAll("\n", decodeValue(entry?.Value).newline);
     const query = { cas: entry?.ModifyIndex ?? 0, flags: entry?.Flags ?? 0 };
     const { data: isSaved } = await view.consul.request("PUT", path, { query, body });
-    if (isSaved) editor.defaultValue = this.saved = text;
+    if (isSaved) {
+      editor.defaultValue = this.saved = text;
+    }
+
     const { data: entries } = await view.consul.request("GET", path);
     this.update(entries?.[0] ?? null);
+
     const { bytes, text: theirs } = decodeValue(this.latest?.Value);
-    if (!isSaved || theirs === text) this.entry = this.latest;
+    if (!isSaved || theirs === text) {
+      this.entry = this.latest;
+    }
+
     this.theirs.replaceChildren();
     this.describeText();
-    if (isSaved) return;
+    if (isSaved) {
+      return;
+    }
+
     putLines(this.theirs, theirs ?? describeBytes(bytes));
+
     const change = this.latest ? "changed this key to the value below" : "deleted this key";
     throw new Error(`Not saved: another client has ${change}. Save again to overwrite that.`);
   }
 
   press(event) {
-    if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) this.form.requestSubmit();
-    if (event.key !== "Escape") return;
+    if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) {
+      this.form.requestSubmit();
+    }
+    if (event.key !== "Escape") {
+      return;
+    }
+
     // The dialog would take the same key press as its own.
     event.preventDefault();
     event.stopPropagation();
-    if (this.isChanged) this.askToDiscard();
+    if (this.isChanged) {
+      this.askToDiscard();
+    }
   }
 
   askToDiscard() {
@@ -151,7 +188,10 @@ class KeyEditor {
       const { data: isDeleted } = await view.consul.request("DELETE", path, {
         query: { cas: latest.ModifyIndex },
       });
-      if (!isDeleted) throw new Error("Not deleted: another client has just changed this key.");
+      if (!isDeleted) {
+        throw new Error("Not deleted: another client has just changed this key.");
+      }
+
       this.form.reset();
       view.open("keys", parentOf(view.name));
     });
@@ -159,15 +199,17 @@ class KeyEditor {
 
   describeEntry({ CreateIndex, Flags, ModifyIndex, Session }) {
     this.facts.textContent = `Created at index ${CreateIndex}, changed at index ${ModifyIndex}. Flags: ${Flags}. `;
-    if (!Session) return this.facts.append("Not locked.");
+    if (!Session) {
+      return this.facts.append("Not locked.");
+    }
     this.facts.append("Locked by session ");
     this.view.link(this.facts, Session, "sessions", "", Session);
   }
 
   describeText() {
-    const text = this.editor.value,
-      isJSON = /^\s*[[{]/.test(text),
-      error = isJSON && findJSONError(text);
+    const text = this.editor.value;
+    const isJSON = /^\s*[[{]/.test(text);
+    const error = isJSON && findJSONError(text);
     const isOutdated = this.latest?.ModifyIndex !== this.entry?.ModifyIndex;
     this.hint.textContent = [
       this.isChanged ? "Unsaved changes." : text === this.saved && "Saved.",
@@ -176,23 +218,26 @@ class KeyEditor {
     ]
       .filter(Boolean)
       .join(" ");
+
     this.format.hidden = !isJSON || Boolean(error);
     this.discard.hidden = !this.isChanged;
   }
 
   restoreDraft(url) {
-    const { editor } = this,
-      draft = drafts.get(url);
+    const { editor } = this;
+    const draft = drafts.get(url);
     if (draft) {
       this.entry = draft.entry;
       editor.defaultValue = draft.original;
       editor.value = draft.text;
       this.form.hidden = false;
     }
+
     this.view.signal.addEventListener("abort", () => {
       drafts.delete(url);
-      if (this.isChanged)
+      if (this.isChanged) {
         drafts.set(url, { entry: this.entry, original: editor.defaultValue, text: editor.value });
+      }
     });
   }
 }

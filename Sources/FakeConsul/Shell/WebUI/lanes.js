@@ -89,9 +89,9 @@ export const faultsOf = ({ faults, seconds }) =>
   }));
 
 function storyLanes(run) {
-  const steps = stepsOf(run),
-    broken = brokenOf(run),
-    faults = faultsOf(run);
+  const steps = stepsOf(run);
+  const broken = brokenOf(run);
+  const faults = faultsOf(run);
   return [
     ...(steps.length ? [title("Steps", steps)] : []),
     ...(broken.length ? [title("Broken", broken)] : []),
@@ -119,12 +119,19 @@ function rowsOf(section, spans) {
   const groups = new Map();
   for (const span of spans.sort(byTime)) {
     const name = groups.size < 15 || groups.has(span.more) ? span.more : "others";
-    if (!groups.has(name)) groups.set(name, []);
-    const rows = groups.get(name),
-      free = rows.find((row) => row.at(-1).to <= span.from) || rows[3];
-    if (free) free.push(span);
-    else rows.push([span]);
+    if (!groups.has(name)) {
+      groups.set(name, []);
+    }
+
+    const rows = groups.get(name);
+    const free = rows.find((row) => row.at(-1).to <= span.from) || rows[3];
+    if (free) {
+      free.push(span);
+    } else {
+      rows.push([span]);
+    }
   }
+
   return [...groups].flatMap(([name, rows]) =>
     rows.map((spans, i) => ({
       key: `${section} ${i} ${name}`,
@@ -141,15 +148,21 @@ function rowsOf(section, spans) {
 function statesOf({ name, states, role }, now) {
   const spans = [];
   states.forEach(([from, kind, term], i) => {
-    const last = spans.at(-1),
-      span = during(from, states[i + 1]?.[0], now);
-    if (kind === "gone" || states[i + 1]?.[0] === from) return;
-    const isUnlisted = role === "instance" && term > 0,
-      label = isUnlisted ? `${kind}, unlisted` : kind;
-    if (last?.label === label && last.to === span.from)
+    const last = spans.at(-1);
+    const span = during(from, states[i + 1]?.[0], now);
+    if (kind === "gone" || states[i + 1]?.[0] === from) {
+      return;
+    }
+
+    const isUnlisted = role === "instance" && term > 0;
+    const label = isUnlisted ? `${kind}, unlisted` : kind;
+    if (last?.label === label && last.to === span.from) {
       Object.assign(last, span, { from: last.from });
-    else spans.push({ ...span, kind, label, more: term && !isUnlisted && `term ${term}`, name });
+    } else {
+      spans.push({ ...span, kind, label, more: term && !isUnlisted && `term ${term}`, name });
+    }
   });
+
   return spans;
 }
 
@@ -162,28 +175,42 @@ export const leadersOf = (agents, now) =>
 // Finds the times without a leader, and with two.
 function leadership(servers, now) {
   const spans = [];
+
   function note(kind, from, to) {
     spans.push({ from, to, kind, label: `${kind.replace("-", " ")} for ${time(to - from)}` });
   }
+
   let covered = 0;
   for (const { from, to } of [...leadersOf(servers, now), { from: now, to: now }]) {
-    if (from > covered) note("no-leader", covered, from);
-    if (from < covered && from < now) note("two-leaders", from, Math.min(covered, to));
+    if (from > covered) {
+      note("no-leader", covered, from);
+    }
+    if (from < covered && from < now) {
+      note("two-leaders", from, Math.min(covered, to));
+    }
+
     covered = Math.max(covered, to);
   }
+
   return spans;
 }
 
 function agentLanes(run) {
   const centers = [...new Set(run.agents.map((agent) => agent.datacenter))];
-  const machines = machinesOf(run),
-    bands = new Map(machines.map(({ name }) => [name, []]));
-  for (const fault of faultsOf(run)) for (const name of fault.agents) bands.get(name)?.push(fault);
+  const machines = machinesOf(run);
+  const bands = new Map(machines.map(({ name }) => [name, []]));
+  for (const fault of faultsOf(run)) {
+    for (const name of fault.agents) {
+      bands.get(name)?.push(fault);
+    }
+  }
+
   const roles = [
     ["Servers", "server"],
     ["Client agents", "client"],
     ["Service instances", "instance"],
   ];
+
   const sections = roles.flatMap(([name, role]) =>
     centers.map((center) => ({
       name: centers.length > 1 ? `${name} in ${center}` : name,
@@ -191,18 +218,23 @@ function agentLanes(run) {
       center,
     })),
   );
+
   return sections.flatMap(({ name, role, center }) => {
     const agents = machines.filter((agent) => agent.role === role && agent.datacenter === center);
-    if (!agents.length) return [];
-    const isClient = role !== "server",
-      lanes = agents.map((agent) => ({
-        key: `agent ${center} ${agent.name}`,
-        name: agent.name,
-        agent,
-        height: isClient ? 20 : 32,
-        spans: statesOf(agent, run.seconds),
-        bands: bands.get(agent.name),
-      }));
+    if (!agents.length) {
+      return [];
+    }
+
+    const isClient = role !== "server";
+    const lanes = agents.map((agent) => ({
+      key: `agent ${center} ${agent.name}`,
+      name: agent.name,
+      agent,
+      height: isClient ? 20 : 32,
+      spans: statesOf(agent, run.seconds),
+      bands: bands.get(agent.name),
+    }));
+
     // After 5 clients or instances, only those to which something happened have a lane of their own, and at most 20.
     const importance = ({ spans, bands }) => (spans.length > 1 ? 2 : bands.length ? 1 : 0);
     const shown = isClient
@@ -212,6 +244,7 @@ function agentLanes(run) {
           importance,
         )
       : lanes;
+
     const hidden = lanes.length - shown.length;
     return [
       title(name, isClient ? [] : leadership(agents, run.seconds)),
@@ -234,7 +267,10 @@ const laneOf = (key, name, loads, what = "") => ({
 
 // If there are more than 12 lanes, those with errors or outdated data come first, and the rest share one.
 function loadLanes(name, lanes) {
-  if (lanes.length <= 12) return withTitle(name, lanes);
+  if (lanes.length <= 12) {
+    return withTitle(name, lanes);
+  }
+
   const isBad = (load) => load.errors || load.slots.some((slot) => slot[4]);
   const shown = choose(lanes, 11, ({ loads }) => (loads.some(isBad) ? 1 : 0));
   const others = lanes.filter((lane) => !shown.includes(lane));
@@ -243,6 +279,7 @@ function loadLanes(name, lanes) {
     `${others.length} others`,
     others.flatMap((lane) => lane.loads),
   );
+
   return [title(name), ...shown, rest];
 }
 
@@ -258,6 +295,7 @@ function callLanes({ instances = [] }) {
     instances.filter(({ calls }) => calls.slots.length),
     ({ service }) => service,
   );
+
   const lanes = [...called].map(([service, all]) =>
     laneOf(
       `calls ${service}`,
@@ -265,24 +303,30 @@ function callLanes({ instances = [] }) {
       all.map(({ calls }) => calls),
     ),
   );
+
   return loadLanes("Calls", lanes);
 }
 
 // Sums the requests in view. A column stands for one or more slots, and is at least 3 pixels wide.
 export function columnsOf(loads, { from, to, secondsPerPixel }) {
-  const { slot } = loads[0],
-    size = slot * Math.max(1, Math.ceil((3 * secondsPerPixel) / slot)),
-    columns = [];
-  const indexOf = (at) => Math.floor(at / size + 1e-6),
-    first = indexOf(from),
-    last = indexOf(to);
+  const { slot } = loads[0];
+  const size = slot * Math.max(1, Math.ceil((3 * secondsPerPixel) / slot));
+  const columns = [];
+  const indexOf = (at) => Math.floor(at / size + 1e-6);
+  const first = indexOf(from);
+  const last = indexOf(to);
   for (const { slots } of loads) {
     // The view is mostly at the end of a long run.
     for (let i = slots.length - 1; i >= 0; i--) {
-      const [at, requests, errors, slowest, outdated = 0] = slots[i],
-        index = indexOf(at);
-      if (index < first) break;
-      if (index > last) continue;
+      const [at, requests, errors, slowest, outdated = 0] = slots[i];
+      const index = indexOf(at);
+      if (index < first) {
+        break;
+      }
+      if (index > last) {
+        continue;
+      }
+
       const column = (columns[index - first] ??= {
         from: index * size,
         to: (index + 1) * size,
@@ -291,18 +335,20 @@ export function columnsOf(loads, { from, to, secondsPerPixel }) {
         outdated: 0,
         slowest: 0,
       });
+
       column.requests += requests;
       column.errors += errors;
       column.outdated += outdated;
       column.slowest = Math.max(column.slowest, slowest);
     }
   }
+
   return columns.filter(Boolean);
 }
 
 export function tellResults(columns) {
-  const total = (name) => sum(columns, (column) => column[name]),
-    outdated = total("outdated");
+  const total = (name) => sum(columns, (column) => column[name]);
+  const outdated = total("outdated");
   return [
     `${number(total("errors"))} of ${number(total("requests"))} failed`,
     outdated && `${number(outdated)} outdated`,
@@ -315,13 +361,14 @@ export function tellResults(columns) {
 const period = ({ from, to }) => `${time(from)} to ${time(to)}`;
 
 function tell(span) {
-  const lasted = `(${time(length(span))})`,
-    { from, mark, label, more, goesOn } = span;
+  const lasted = `(${time(length(span))})`;
+  const { from, mark, label, more, goesOn } = span;
   const when = goesOn
     ? `since ${time(from)} ${lasted}`
     : length(span)
       ? `${period(span)} ${lasted}`
       : time(from);
+
   return [mark ? `${mark} ${label}` : label, more, when].filter(Boolean).join(", ");
 }
 
@@ -331,14 +378,15 @@ export const describe = ({ name, facts = [], spans }) =>
   lines([name, ...facts, ...spans.slice(0, 20).map(tell)]);
 
 export function detailsAt({ name, loads, columns = [], spans, bands = [] }, at, secondsPerPixel) {
-  const distance = ({ from, to }) => Math.max(from - at, at - to, 0),
-    areMoments = spans[0]?.mark;
+  const distance = ({ from, to }) => Math.max(from - at, at - to, 0);
+  const areMoments = spans[0]?.mark;
   const near = [...spans, ...bands]
     .filter((span) => areMoments || distance(span) <= 4 * secondsPerPixel)
     .sort((a, b) => distance(a) - distance(b))
     .slice(0, areMoments ? 3 : 8);
-  const texts = [name, ...near.map(tell)],
-    column = columns.find(({ from, to }) => from <= at && at < to);
+
+  const texts = [name, ...near.map(tell)];
+  const column = columns.find(({ from, to }) => from <= at && at < to);
   if (column) {
     const isHere = ([at]) => column.from <= at && at < column.to;
     const failures = loads.flatMap((load) => load.failures.filter(isHere)).slice(0, 3);
@@ -347,5 +395,6 @@ export function detailsAt({ name, loads, columns = [], spans, bands = [] }, at, 
       ...failures.map(([, , request, status, text]) => `${request}: ${status || ""} ${text}`),
     );
   }
+
   return lines(texts);
 }

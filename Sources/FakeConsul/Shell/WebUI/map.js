@@ -27,38 +27,52 @@ const words = {
 // Changes only what differs, so that the focus and the pointer stay where they are.
 function set(element, attributes, text) {
   for (const name in attributes) {
-    if (element.getAttribute(name) !== attributes[name])
+    if (element.getAttribute(name) !== attributes[name]) {
       element.setAttribute(name, attributes[name]);
+    }
   }
-  if (text !== undefined) setText(element, text);
+
+  if (text !== undefined) {
+    setText(element, text);
+  }
 }
 
 // Describes the link between two agents in both directions; empty if it is healthy.
 function describePair(links, a, b) {
   const find = (from, to) => links.find((link) => link[0] === from && link[1] === to)?.[2] ?? "";
-  const there = find(a, b),
-    back = find(b, a);
-  if (there === back) return there;
+  const there = find(a, b);
+  const back = find(b, a);
+  if (there === back) {
+    return there;
+  }
+
   return [there && `to ${b}: ${there}`, back && `to ${a}: ${back}`].filter(Boolean).join("; ");
 }
 
 // In a large cluster, client agents in the same state share a box, unless they are few and in trouble or searched for.
 function choose({ agents }, at, faults, picked, search) {
-  if (agents.length <= 60) return agents;
+  if (agents.length <= 60) {
+    return agents;
+  }
+
   const hit = new Set(faults.flatMap((fault) => fault.agents));
   const groups = Map.groupBy(agents, (agent) => {
-    const { name, role, datacenter } = agent,
-      { kind } = stateAt(agent, at);
-    if (role === "server" || picked.includes(name)) return `${name},true`;
+    const { name, role, datacenter } = agent;
+    const { kind } = stateAt(agent, at);
+    if (role === "server" || picked.includes(name)) {
+      return `${name},true`;
+    }
+
     return [
       datacenter,
       kind,
       kind !== "running" || hit.has(name) || (search && name.startsWith(search)),
     ].join();
   });
+
   return [...groups].flatMap(([key, alike]) => {
-    const [datacenter, kind] = key.split(","),
-      what = kind === "running" ? "clients" : kind;
+    const [datacenter, kind] = key.split(",");
+    const what = kind === "running" ? "clients" : kind;
     return key.endsWith("true") && alike.length <= 20
       ? alike
       : { ...alike[0], name: `clients@${datacenter}`, label: `${number(alike.length)} ${what}` };
@@ -80,12 +94,16 @@ export class ClusterMap {
 
   show(run, at, picked = []) {
     this.shown = [run, at, picked];
-    const links = linksAt(run, at),
-      faults = faultsAt(run, at),
-      isNow = at >= run.seconds;
+
+    const links = linksAt(run, at);
+    const faults = faultsAt(run, at);
+    const isNow = at >= run.seconds;
     const agents = choose(run, at, faults, picked, this.search.value);
     const drawn = agents.map((agent) => agent.label ?? agent.name).join();
-    if (this.#agents !== run.agents || this.#drawn !== drawn) this.#build(agents);
+    if (this.#agents !== run.agents || this.#drawn !== drawn) {
+      this.#build(agents);
+    }
+
     [this.#agents, this.#drawn] = [run.agents, drawn];
     this.search.parentNode.hidden = agents === run.agents;
     for (const { agent, group, name, role, detail } of this.nodes) {
@@ -95,6 +113,7 @@ export class ClusterMap {
           faults.filter(({ agents }) => agents.includes(agent.name)).map(({ what }) => what),
         ),
       ];
+
       const behind = isNow && agent.behind ? [`${agent.behind} behind`] : [];
       const facts = [...(kind === "leader" ? [`term ${term}`] : []), ...behind];
       const isPicked = picked.length === 1 && picked[0] === agent.name;
@@ -103,20 +122,28 @@ export class ClusterMap {
         "aria-label": clean([agent.name, kind, ...facts, ...own].join(", ")),
         "aria-pressed": String(isPicked),
       });
+
       set(group.firstChild, {}, group.getAttribute("aria-label"));
       set(name, {}, clean(agent.label ?? agent.name.replace(`.${agent.datacenter}`, ""), 16));
-      if (role) set(role, {}, kind);
+      if (role) {
+        set(role, {}, kind);
+      }
+
       const seen = own.map((what) => words[what] ?? what.replaceAll("_", " ")).filter(Boolean);
-      if (detail) set(detail, {}, [...facts, ...seen].slice(0, 2).join(", "));
+      if (detail) {
+        set(detail, {}, [...facts, ...seen].slice(0, 2).join(", "));
+      }
     }
+
     for (const {
       agents: [agent, server],
       group,
       label,
     } of this.links) {
       const ends = [agent.name, server.name];
-      const text = describePair(links, ...ends),
-        isPicked = picked.join() === ends.join();
+      const text = describePair(links, ...ends);
+      const isPicked = picked.join() === ends.join();
+
       // A client agent may ask any server, but asks one at a time.
       const isUsed = agent.role === "server" || run.agents[stateAt(agent, at).server] === server;
       const kind =
@@ -126,26 +153,34 @@ export class ClusterMap {
         "aria-pressed": String(isPicked),
         "aria-label": `Link from ${ends[0]} to ${ends[1]}: ${text || "healthy"}`,
       });
+
       set(group.firstChild, {}, group.getAttribute("aria-label"));
       set(label, {}, text === "cut" ? "✕" : text.split(/[,;]/)[0]);
     }
+
     showInstances(this.instances, run, at, picked.join(), this.onpick);
   }
 
   #build(agents) {
     this.nodes = [];
     this.links = [];
-    while (this.search.parentNode.nextSibling) this.parent.lastChild.remove();
+    while (this.search.parentNode.nextSibling) {
+      this.parent.lastChild.remove();
+    }
+
     for (const name of new Set(agents.map((agent) => agent.datacenter))) {
-      const figure = add(this.parent, "figure"),
-        here = agents.filter((agent) => agent.datacenter === name);
+      const figure = add(this.parent, "figure");
+      const here = agents.filter((agent) => agent.datacenter === name);
       const [servers, clients] = ["server", "client"].map((role) =>
         here.filter((agent) => agent.role === role),
       );
-      if (servers.length < agents.length - clients.length)
+      if (servers.length < agents.length - clients.length) {
         add(figure, "figcaption", {}, clean(name, 60));
+      }
+
       this.#drawDatacenter(figure, servers, clients);
     }
+
     this.nodes[0].group.setAttribute("tabindex", 0);
     this.instances = add(this.parent, "ul", {
       class: "instances",
@@ -154,8 +189,8 @@ export class ClusterMap {
   }
 
   #drawDatacenter(figure, servers, clients) {
-    const radius = servers.length > 3 ? 30 : 36,
-      ring = servers.length > 1 ? { x: 104, y: 80 } : { x: 0, y: 0 };
+    const radius = servers.length > 3 ? 30 : 36;
+    const ring = servers.length > 1 ? { x: 104, y: 80 } : { x: 0, y: 0 };
     const places = servers.map((_, i) => {
       const angle = (i / servers.length - 0.25) * 2 * Math.PI;
       return {
@@ -163,28 +198,37 @@ export class ClusterMap {
         y: radius + 2 + ring.y * (1 + Math.sin(angle)),
       };
     });
-    const columns = clients.some((client) => client.label) ? 3 : clients.length > 24 ? 10 : 6,
-      size = width / columns;
+
+    const columns = clients.some((client) => client.label) ? 3 : clients.length > 24 ? 10 : 6;
+    const size = width / columns;
     const height = columns > 6 ? 20 : 28;
     const top = Math.max(...places.map((place) => place.y)) + radius + 26;
     const box = `0 0 ${width} ${top + Math.ceil(clients.length / columns) * height}`;
     const svg = addSVG(figure, { viewBox: box, role: "toolbar", "aria-label": "Agents and links" });
     const left = (Math.max(0, columns - clients.length) * size) / 2;
     const boxes = clients.map((_, i) => {
-      const x = left + (i % columns) * size + 2,
-        y = top + Math.floor(i / columns) * height;
+      const x = left + (i % columns) * size + 2;
+      const y = top + Math.floor(i / columns) * height;
       return { x, y, width: size - 4, height: height - 4, rx: 4 };
     });
+
     servers.forEach((server, i) => {
-      for (let j = i + 1; j < servers.length; j++)
+      for (let j = i + 1; j < servers.length; j++) {
         this.#drawLink(svg, [server, servers[j]], places[i], places[j]);
+      }
+
       // In more than one row, their links would only be a grey area.
-      if (clients.length > columns) return;
+      if (clients.length > columns) {
+        return;
+      }
+
       boxes.forEach(({ x, y, width }, j) => {
-        if (!clients[j].label)
+        if (!clients[j].label) {
           this.#drawLink(svg, [clients[j], server], { x: x + width / 2, y }, places[i]);
+        }
       });
     });
+
     servers.forEach((server, i) => this.#drawServer(svg, server, places[i], radius));
     clients.forEach((client, i) => this.#drawClient(svg, client, boxes[i]));
   }
@@ -192,14 +236,21 @@ export class ClusterMap {
   #button(svg, ends) {
     const group = add(svg, "g", { tabindex: -1, role: "button" });
     add(group, "title");
+
     const pick = () => this.onpick(ends.map((agent) => agent.name));
     group.onclick = pick;
     group.onkeydown = (event) => {
-      if (event.key === "Enter" || event.key === " ") pick();
-      else if (event.key in steps) this.#focus(group, steps[event.key]);
-      else return;
+      if (event.key === "Enter" || event.key === " ") {
+        pick();
+      } else if (event.key in steps) {
+        this.#focus(group, steps[event.key]);
+      } else {
+        return;
+      }
+
       event.preventDefault();
     };
+
     return group;
   }
 
@@ -213,8 +264,8 @@ export class ClusterMap {
   }
 
   #drawLink(svg, agents, a, b) {
-    const group = this.#button(svg, agents),
-      d = `M${a.x} ${a.y}L${b.x} ${b.y}`;
+    const group = this.#button(svg, agents);
+    const d = `M${a.x} ${a.y}L${b.x} ${b.y}`;
     add(group, "path", { class: "reach", d });
     add(group, "path", { class: "line", d });
     const label = add(group, "text", { x: (a.x + b.x) / 2, y: (a.y + b.y) / 2 + 4 });
@@ -224,8 +275,8 @@ export class ClusterMap {
   #drawServer(svg, agent, { x, y }, r) {
     const group = this.#button(svg, [agent]);
     add(group, "circle", { cx: x, cy: y, r });
-    const name = add(group, "text", { class: "name", x, y: y - 1 }),
-      role = add(group, "text", { x, y: y + 14 });
+    const name = add(group, "text", { class: "name", x, y: y - 1 });
+    const role = add(group, "text", { x, y: y + 14 });
     const detail = add(group, "text", { class: "detail", x, y: y + r + 15 });
     this.nodes.push({ agent, group, name, role, detail });
   }

@@ -10,15 +10,18 @@ import { watch } from "./simulation.js";
 import { showSummary } from "./summary.js";
 import { Viewer } from "./viewer.js";
 
-const run = new Run(),
-  clock = new Clock($("clock"));
+const run = new Run();
+const clock = new Clock($("clock"));
 const viewer = new Viewer($("cluster"), {
   onpick: (at, lane) => {
     drawer.hidden = at === null;
-    if (at !== null) showRequests(requests, run, at, lane);
+    if (at !== null) {
+      showRequests(requests, run, at, lane);
+    }
   },
   ondraw: () => controls.show(run, viewer.picked),
 });
+
 const controls = new Controls(add(viewer.columns, "div", { class: "controls" }));
 const drawer = add($("cluster"), "section", {
   class: "drawer",
@@ -26,25 +29,31 @@ const drawer = add($("cluster"), "section", {
   tabindex: 0,
   "aria-label": "Requests",
 });
+
 button(drawer, "Back to now", () => viewer.picture.pick(null));
+
 const requests = add(drawer, "div");
 
 function show(news) {
-  const { start } = news.history,
-    isOther = start && start !== run.start;
+  const { start } = news.history;
+  const isOther = start && start !== run.start;
   $("trouble").hidden = true;
   run.add(news.history);
   if (isOther) {
     viewer.picked = [];
     viewer.picture.pick(null);
   }
+
   clock.show(news.clock, run.seconds);
   open();
 }
 
 function fail(error) {
   const trouble = $("trouble");
-  if (!trouble.hidden && trouble.dataset.text === error.message) return;
+  if (!trouble.hidden && trouble.dataset.text === error.message) {
+    return;
+  }
+
   trouble.dataset.text = error.message;
   trouble.replaceChildren();
   trouble.hidden = false;
@@ -53,7 +62,11 @@ function fail(error) {
     "span",
     error.needsToken ? "This simulation needs the token from its flag -sim-token." : error.message,
   );
-  if (!error.needsToken) return;
+
+  if (!error.needsToken) {
+    return;
+  }
+
   const form = addForm(trouble, () => sessionStorage.setItem("sim-token", token.value));
   const token = field(form, "Token of the simulation", { type: "password", autocomplete: "off" });
   add(form, "button", {}, "Use");
@@ -67,26 +80,36 @@ const pages = {
     endCatalog = showAgents(section, run.agents);
   },
 };
+
 let endCatalog = null;
 
 function open() {
-  const place = location.hash.slice(1).split("/")[0],
-    name = Object.hasOwn(pages, place) ? place : "cluster";
+  const place = location.hash.slice(1).split("/")[0];
+  const name = Object.hasOwn(pages, place) ? place : "cluster";
   for (const link of $("places").children) {
-    if (link.hash === `#${name}`) link.setAttribute("aria-current", "page");
-    else link.removeAttribute("aria-current");
+    if (link.hash === `#${name}`) {
+      link.setAttribute("aria-current", "page");
+    } else {
+      link.removeAttribute("aria-current");
+    }
     $(link.hash.slice(1)).hidden = link.hash !== `#${name}`;
   }
+
   // The catalog asks its agent all the time, which would disturb those who watch the cluster.
   if (endCatalog && name !== "catalog") {
     endCatalog();
     endCatalog = null;
     $("catalog").replaceChildren();
   }
+
   // Scenarios and recordings have clocks of their own.
   $("clock").hidden = name === "runs";
-  if (run.agents && name === "cluster") viewer.show(run);
-  if (run.agents && name in pages && !$(name).firstChild) pages[name]($(name));
+  if (run.agents && name === "cluster") {
+    viewer.show(run);
+  }
+  if (run.agents && name in pages && !$(name).firstChild) {
+    pages[name]($(name));
+  }
 }
 
 addEventListener("hashchange", open);

@@ -6,7 +6,9 @@ export const put = (parent, tag, text, attributes = {}) =>
 
 // Leaves an element alone that has this text, so that selections in it stay.
 export function setText(element, text) {
-  if (element.textContent !== text) element.textContent = text;
+  if (element.textContent !== text) {
+    element.textContent = text;
+  }
 }
 
 // Adds words of a command. A long command breaks only between them, not after a hyphen.
@@ -14,7 +16,9 @@ export function putCommand(parent, text) {
   clean(text, 5000)
     .split(" ")
     .forEach((word, i) => {
-      if (i) parent.append(" ");
+      if (i) {
+        parent.append(" ");
+      }
       add(parent, "span", {}, word);
     });
 }
@@ -37,19 +41,28 @@ export const field = (parent, label, attributes = {}, tag = "input") =>
 // Writes a list of {from, text}. Items that stay in it keep their elements, so that screen readers read only what is
 // new, and the focus and selections stay.
 export function writeList(list, items, fill) {
-  const keys = items.map(({ from = "", text }) => `${from} ${text}`),
-    old = new Map();
+  const keys = items.map(({ from = "", text }) => `${from} ${text}`);
+  const old = new Map();
   for (const element of [...list.children]) {
-    if (keys.includes(element.dataset.key)) old.set(element.dataset.key, element);
-    else element.remove();
+    if (keys.includes(element.dataset.key)) {
+      old.set(element.dataset.key, element);
+    } else {
+      element.remove();
+    }
   }
+
   items.forEach((item, i) => {
     const element = old.get(keys[i]) ?? add(list, "li", { "data-key": keys[i] });
     old.delete(keys[i]);
-    if (list.children[i] !== element) list.insertBefore(element, list.children[i]);
+    if (list.children[i] !== element) {
+      list.insertBefore(element, list.children[i]);
+    }
     fill(element, item);
   });
-  while (list.children.length > items.length) list.lastChild.remove();
+
+  while (list.children.length > items.length) {
+    list.lastChild.remove();
+  }
 }
 
 // Calls `act` and shows its error in `place`.
@@ -74,11 +87,15 @@ export function addForm(parent, act) {
   let isBusy = false;
   form.onsubmit = async (event) => {
     event.preventDefault();
-    if (isBusy) return;
+    if (isBusy) {
+      return;
+    }
+
     isBusy = true;
     await attempt(form, act);
     isBusy = false;
   };
+
   form.addEventListener("keydown", (event) => event.key === "Escape" && form.reset());
   return form;
 }
@@ -90,6 +107,7 @@ export function ask(parent, question, verb, act) {
     await act();
     dialog.close();
   });
+
   put(form, "p", question);
   add(form, "button", {}, verb);
   button(form, "Cancel", () => dialog.close());

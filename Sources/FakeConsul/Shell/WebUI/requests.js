@@ -10,33 +10,42 @@ const wentWrong = ({ why, wake }) => Boolean(why) && !["index", "key", "timeout"
 
 // Lists the requests around a time that the user has picked in the picture, first those that went wrong.
 export async function showRequests(section, run, at, lane) {
-  const turn = ++turns,
-    start = Date.parse(run.start);
+  const turn = ++turns;
+  const start = Date.parse(run.start);
   const moment = (seconds) => new Date(start + seconds * 1000).toISOString();
   const query = new URLSearchParams({ since: moment(at - 1), until: moment(at + 1), limit: 2000 });
-  if (lane?.agent) query.set("agent", lane.agent.name);
+  if (lane?.agent) {
+    query.set("agent", lane.agent.name);
+  }
+
   const entries = await ask("GET", `journal?${query}`);
-  if (turn !== turns) return;
+  if (turn !== turns) {
+    return;
+  }
+
   // The loads of instances have their names.
-  const names = lane?.loads?.map((load) => load.client),
-    found = entries.filter((entry) => {
-      const client = [entry.client.replace(/:\d+$/, ""), entry.user_agent]
-        .filter(Boolean)
-        .join(" ");
-      return !names || names.includes(entry.agent) || names.includes(client);
-    });
-  const wrong = found.filter(wentWrong),
-    others = found.filter((entry) => !wentWrong(entry));
+  const names = lane?.loads?.map((load) => load.client);
+  const found = entries.filter((entry) => {
+    const client = [entry.client.replace(/:\d+$/, ""), entry.user_agent].filter(Boolean).join(" ");
+    return !names || names.includes(entry.agent) || names.includes(client);
+  });
+
+  const wrong = found.filter(wentWrong);
+  const others = found.filter((entry) => !wentWrong(entry));
   const all = `${count(found.length, "request")} around ${time(at, 1)}`;
   section.replaceChildren();
   add(section, "h2", {}, wrong.length ? `${number(wrong.length)} of ${all} went wrong` : all);
-  if (!found.length) return;
-  const table = add(section, "table"),
-    head = add(add(table, "thead"), "tr"),
-    body = add(table, "tbody");
+  if (!found.length) {
+    return;
+  }
+
+  const table = add(section, "table");
+  const head = add(add(table, "thead"), "tr");
+  const body = add(table, "tbody");
   for (const name of ["Time", "Client", "Agent", "Request", "Answer", "Took", "Why"]) {
     add(head, "th", { scope: "col" }, name);
   }
+
   for (const entry of [...wrong, ...others].slice(0, mostRows)) {
     const {
       at,
@@ -49,6 +58,7 @@ export async function showRequests(section, run, at, lane) {
       took = "waiting",
       why,
     } = entry;
+
     const cells = [
       time((Date.parse(at) - start) / 1000, 3),
       `${client} ${program}`,
@@ -58,7 +68,10 @@ export async function showRequests(section, run, at, lane) {
       took.replace(/(\.\d)\d+/, "$1"),
       why,
     ];
+
     const row = add(body, "tr", { class: wentWrong(entry) ? "bad" : "" });
-    for (const text of cells) add(row, "td", {}, clean(text, 200));
+    for (const text of cells) {
+      add(row, "td", {}, clean(text, 200));
+    }
   }
 }

@@ -26,12 +26,23 @@ export class Run {
 
   // Adds what the simulation tells. Its first message has everything, and later ones what is new.
   add({ seconds, start, agents, instances, states, faults, locks, servers, links, loads }) {
-    if (start) this.#begin(start, agents);
+    if (start) {
+      this.#begin(start, agents);
+    }
+
     this.seconds = seconds;
-    for (const instance of instances) this.#addInstance(instance);
-    for (const [number, ...state] of states)
+    for (const instance of instances) {
+      this.#addInstance(instance);
+    }
+
+    for (const [number, ...state] of states) {
       (this.agents[number] ?? this.#instance(number)).states.push(state);
-    for (const fault of faults) replace(this.faults, { ...fault, agents: fault.names });
+    }
+
+    for (const fault of faults) {
+      replace(this.faults, { ...fault, agents: fault.names });
+    }
+
     for (const {
       id,
       what,
@@ -41,14 +52,19 @@ export class Run {
     } of locks) {
       replace(this.locks, { id, key: what, holder, from, to });
     }
+
     this.agents.forEach((agent, number) =>
       this.#place(
         agent,
         servers.find(([server]) => server === number),
       ),
     );
+
     this.links.push(...links);
-    for (const load of loads) this.#addRequests(load);
+    for (const load of loads) {
+      this.#addRequests(load);
+    }
+
     this.#forget();
   }
 
@@ -63,9 +79,12 @@ export class Run {
   }
 
   #addInstance({ number, ...facts }) {
-    const known = this.#instance(number),
-      { name, at } = facts;
-    if (known) return Object.assign(known, facts);
+    const known = this.#instance(number);
+    const { name, at } = facts;
+    if (known) {
+      return Object.assign(known, facts);
+    }
+
     const { datacenter } = this.agents.find((agent) => agent.name === at);
     const instance = {
       ...facts,
@@ -74,6 +93,7 @@ export class Run {
       states: [],
       calls: newLoad(name, name),
     };
+
     this.#numbers.set(number, instance);
     this.instances.push(instance);
   }
@@ -88,19 +108,27 @@ export class Run {
     let load = instance
       ? this.#instance(instance).calls
       : this.loads.find((load) => load.client === client);
+
     // The program is enough to know a client on this machine.
-    if (!load)
+    if (!load) {
       this.loads.push((load = newLoad(client, clean(client.replace(/^127\.0\.0\.1 /, ""), 40))));
+    }
+
     for (const [at, requests, errors, slowest, outdated] of slots) {
       load.requests += requests;
       load.errors += errors;
+
       let slot = load.slots.findLast((slot) => slot[0] <= at);
-      if (slot?.[0] !== at) load.slots.push((slot = [at, 0, 0, 0, 0]));
+      if (slot?.[0] !== at) {
+        load.slots.push((slot = [at, 0, 0, 0, 0]));
+      }
+
       slot[1] += requests;
       slot[2] += errors;
       slot[3] = Math.max(slot[3], slowest);
       slot[4] += outdated;
     }
+
     load.slots.sort((a, b) => a[0] - b[0]);
     load.failures.push(...failures.map(([at, ...failure]) => [at, "", ...failure]));
     load.failures.splice(0, load.failures.length - mostFailures);
@@ -109,19 +137,32 @@ export class Run {
   #forget() {
     const oldest = this.seconds - this.past;
     const calls = this.instances.map((instance) => instance.calls);
-    for (const load of [...this.loads, ...calls])
-      while (load.slots[0]?.[0] < oldest) load.slots.shift();
+    for (const load of [...this.loads, ...calls]) {
+      while (load.slots[0]?.[0] < oldest) {
+        load.slots.shift();
+      }
+    }
+
     this.loads = this.loads.filter((load) => load.slots.length);
     this.faults = this.faults.filter(({ to }) => to === null || to >= oldest);
     this.locks = this.locks.filter(({ to }) => to === null || to >= oldest);
-    for (const { states } of [...this.agents, ...this.instances])
-      while (states[1]?.[0] < oldest) states.shift();
-    while (this.links[1]?.[0] < oldest) this.links.shift();
+    for (const { states } of [...this.agents, ...this.instances]) {
+      while (states[1]?.[0] < oldest) {
+        states.shift();
+      }
+    }
+
+    while (this.links[1]?.[0] < oldest) {
+      this.links.shift();
+    }
   }
 }
 
 function replace(list, item) {
   const place = list.findIndex(({ id }) => id === item.id);
-  if (place < 0) list.push(item);
-  else list[place] = item;
+  if (place < 0) {
+    list.push(item);
+  } else {
+    list[place] = item;
+  }
 }

@@ -16,16 +16,18 @@ export async function showRuns(section) {
     { class: "soft" },
     "These runs have a cluster of their own. The live one notices nothing.",
   );
-  const tools = add(section, "div", { class: "tools" }),
-    select = field(tools, "Scenario", {}, "select");
+
+  const tools = add(section, "div", { class: "tools" });
+  const select = field(tools, "Scenario", {}, "select");
   const seed = field(tools, "Seed", { type: "number", min: 0, value: 1 });
-  const about = add(section, "p"),
-    film = add(section, "div");
+  const about = add(section, "p");
+  const film = add(section, "div");
   button(tools, "Play", async () => {
-    const { value: name } = select,
-      run = await ask("POST", `scenarios/${name}`, { seed: Number(seed.value) });
+    const { value: name } = select;
+    const run = await ask("POST", `scenarios/${name}`, { seed: Number(seed.value) });
     play(film, run, `fake-consul scenario run ${name} -seed ${seed.value}`);
   });
+
   const file = field(tools, "or open a recording", { type: "file", accept: ".simrec" });
   file.onchange = async () => {
     film.replaceChildren();
@@ -38,8 +40,12 @@ export async function showRuns(section) {
       put(film, "p", error.message, { role: "alert" });
     }
   };
+
   const scenarios = await ask("GET", "scenarios");
-  for (const { name } of scenarios) put(select, "option", name, { value: name });
+  for (const { name } of scenarios) {
+    put(select, "option", name, { value: name });
+  }
+
   const describe = () => {
     about.textContent = scenarios.find(({ name }) => name === select.value)?.about ?? "";
   };
@@ -49,13 +55,16 @@ export async function showRuns(section) {
 
 function play(film, run, command) {
   film.replaceChildren();
+
   const line = add(film, "p", { class: "film" });
-  const viewer = new Viewer(film),
-    { picture } = viewer;
+  const viewer = new Viewer(film);
+  const { picture } = viewer;
   let started = null;
   const toggle = button(line, "Pause", () => (started === null ? start() : stop()));
-  for (const { kind, label } of expectationsOf(run))
+  for (const { kind, label } of expectationsOf(run)) {
     put(line, "span", `${kind === "held" ? "✓" : "✗"} ${label}`);
+  }
+
   putCommand(add(line, "code"), command);
 
   function stop() {
@@ -71,14 +80,22 @@ function play(film, run, command) {
   }
 
   function step(now) {
-    if (started === null || !film.contains(line)) return;
+    if (started === null || !film.contains(line)) {
+      return;
+    }
+
     const at = ((now - started) / 1000 / filmSeconds) * run.seconds;
+
     // A click in the timeline goes on from there.
-    if (picture.cursor !== null && Math.abs(picture.cursor - at) > run.seconds / 20) return start();
+    if (picture.cursor !== null && Math.abs(picture.cursor - at) > run.seconds / 20) {
+      return start();
+    }
+
     if (at >= run.seconds) {
       picture.pick(null);
       return stop();
     }
+
     picture.pick(Math.max(0, at));
     requestAnimationFrame(step);
   }

@@ -50,26 +50,41 @@ function addText(parent, name, schema, given, read) {
     },
     schema.description,
   );
-  if (given !== undefined) input.value = given;
+
+  if (given !== undefined) {
+    input.value = given;
+  }
+
   return () => (input.value.trim() ? read(input.value.trim()) : undefined);
 }
 
 function addChoice(parent, name, choices, given, description) {
   const select = labelled(parent, name, "select", {}, description);
-  for (const choice of choices) add(select, "option", { value: choice }, words(choice));
-  if (given !== undefined) select.value = given;
+  for (const choice of choices) {
+    add(select, "option", { value: choice }, words(choice));
+  }
+
+  if (given !== undefined) {
+    select.value = given;
+  }
+
   return select;
 }
 
 function addField(parent, name, schema, given, isRequired) {
   const { type, enum: choices, items, anyOf, properties, description } = resolve(schema);
+
   // Other values of several types, such as ratios, are written into one field.
-  if (anyOf?.some((variant) => variant.properties)) return addVariants(parent, name, anyOf);
+  if (anyOf?.some((variant) => variant.properties)) {
+    return addVariants(parent, name, anyOf);
+  }
+
   if (properties) {
     const fields = add(parent, "fieldset");
     add(fields, "legend", {}, words(name));
     return addObject(fields, { ...resolve(schema), description }, {});
   }
+
   if (choices) {
     const select = addChoice(
       parent,
@@ -78,12 +93,15 @@ function addField(parent, name, schema, given, isRequired) {
       given,
       description,
     );
+
     return () => select.value || undefined;
   }
+
   if (type === "boolean") {
     const box = labelled(parent, name, "input", { type: "checkbox" }, description);
     return () => box.checked || undefined;
   }
+
   if (type === "array") {
     const split = (text) => text.split(/\s*,\s*/);
     return addText(
@@ -94,6 +112,7 @@ function addField(parent, name, schema, given, isRequired) {
       items.type === "array" ? (text) => text.split(/\s+/).map(split) : split,
     );
   }
+
   const isText =
     type === "string" || (!type && hints[nameOf(schema)] && nameOf(schema) !== "Ratio");
   return addText(parent, name, schema, given, isText ? (text) => text : readAny);
@@ -102,9 +121,12 @@ function addField(parent, name, schema, given, isRequired) {
 // Adds the fields of an object. Those with a single possible value need no field.
 export function addObject(parent, { properties = {}, required = [] }, given = {}) {
   const readers = Object.entries(properties).map(([name, schema]) => {
-    if (schema.enum?.length === 1) return [name, () => schema.enum[0]];
+    if (schema.enum?.length === 1) {
+      return [name, () => schema.enum[0]];
+    }
     return [name, addField(parent, name, schema, given[name], required.includes(name))];
   });
+
   return () => {
     const members = readers
       .map(([name, read]) => [name, read()])
@@ -127,20 +149,26 @@ function addVariants(parent, name, variants) {
       .filter((key) => !objects.some((variant) => variant.properties[key]))
       .map((key) => ({ text: words(key), key })),
   ].sort((a, b) => (a.text < b.text ? -1 : 1));
+
   const select = labelled(parent, name, "select", {});
   options.forEach(({ text }, i) => add(select, "option", { value: i }, clean(text)));
+
   const fields = add(parent, "div", { class: "fields" });
   let read;
   const choose = () => {
     const { key, schema, description } = options[select.value];
     fields.replaceChildren();
-    if (description) add(fields, "p", { class: "soft" }, description);
+    if (description) {
+      add(fields, "p", { class: "soft" }, description);
+    }
+
     const readOptions = schema ? addObject(fields, schema) : () => undefined;
     read = () => {
       const value = readOptions();
       return value === undefined ? key : { [key]: value };
     };
   };
+
   select.onchange = choose;
   choose();
   return () => read();

@@ -10,13 +10,16 @@ const worstOf = (checks) =>
 // Adds a summary such as "2 of 3 passing, 1 critical".
 function putHealth(parent, states) {
   const count = (state) => states.filter((one) => one === state).length;
-  const bad = ["critical", "warning"].filter(count),
-    worst = bad[0] ?? "passing";
+  const bad = ["critical", "warning"].filter(count);
+  const worst = bad[0] ?? "passing";
   const parts = [
     `${count("passing")} of ${states.length} passing`,
     ...bad.map((state) => `${count(state)} ${state}`),
   ];
-  if (states.length) add(parent, "span", { class: worst }, `${marks[worst]} ${parts.join(", ")}`);
+
+  if (states.length) {
+    add(parent, "span", { class: worst }, `${marks[worst]} ${parts.join(", ")}`);
+  }
 }
 
 function putChecks(parent, checks) {
@@ -24,16 +27,22 @@ function putChecks(parent, checks) {
     const line = add(parent, "div", { class: "check" });
     add(line, "span", { class: Status }, `${marks[Status]} ${Status}`);
     line.append(` ${clean(Name || CheckID)}`);
-    if (Output) putLines(line, Output);
+    if (Output) {
+      putLines(line, Output);
+    }
   }
 }
 
 function putTags(parent, tags) {
-  for (const tag of tags ?? []) put(parent, "span", tag, { class: "tag" });
+  for (const tag of tags ?? []) {
+    put(parent, "span", tag, { class: "tag" });
+  }
 }
 
 function putMeta(parent, meta) {
-  for (const name in meta) put(parent, "div", `${name}: ${meta[name]}`, { class: "soft" });
+  for (const name in meta) {
+    put(parent, "div", `${name}: ${meta[name]}`, { class: "soft" });
+  }
 }
 
 // Turns a node into instances like those of /v1/health/service/.
@@ -51,6 +60,7 @@ function summarize(nodes) {
     nodes.filter(isLocal).flatMap(instancesOf),
     (instance) => instance.Service.Service,
   );
+
   return [...services]
     .sort(([a], [b]) => a.localeCompare(b))
     .map(([name, all]) => ({
@@ -70,20 +80,23 @@ export function showServices(view) {
     Instances: (service, cell) => putHealth(cell, service.states),
     Tags: (service, cell) => putTags(cell, service.tags),
   });
+
   view.command("consul catalog services", "-tags");
   view.watch("/v1/internal/ui/nodes", (nodes) => show(summarize(nodes)));
 }
 
 export function showNodes(view) {
-  let nodes = [],
-    leader = "";
+  let nodes = [];
+  let leader = "";
   const roleOf = (node) => (leader.startsWith(`${node.Address}:`) ? "leader" : "");
   const update = () => show(nodes.map((node) => ({ ...node, role: roleOf(node) })));
   const show = view.addTable("nodes", (node) => node.Node, {
     Node({ Node, role }, cell) {
       view.link(cell, Node, "nodes", Node);
       cell.append(" ");
-      if (role) add(cell, "strong", { class: "tag" }, role);
+      if (role) {
+        add(cell, "strong", { class: "tag" }, role);
+      }
     },
     Address: (node) => node.Address,
     Checks: (node, cell) =>
@@ -93,14 +106,18 @@ export function showNodes(view) {
       ),
     Services: (node) => node.Services.length,
   });
+
   view.command("consul catalog nodes");
   view.watch("/v1/internal/ui/nodes", (answer) => {
     nodes = answer.filter(isLocal);
     update();
   });
+
   view.watch("/v1/status/leader", (answer) => {
     leader = answer;
-    if (nodes.length) update();
+    if (nodes.length) {
+      update();
+    }
   });
 }
 
@@ -111,6 +128,7 @@ function addInstances(view, kind) {
     view.link(cell, name, kind, name);
     put(cell, "span", Service.ID === name ? "" : Service.ID, { class: "soft" });
   };
+
   return view.addTable("instances", ({ Node, Service }) => `${Node.Node}/${Service.ID}`, {
     [kind === "nodes" ? "Node" : "Service"]: first,
     Address: ({ Node, Service }) =>
@@ -124,10 +142,11 @@ function addInstances(view, kind) {
 }
 
 export function showService(view) {
-  const summary = add(view.content, "p"),
-    show = addInstances(view, "nodes");
+  const summary = add(view.content, "p");
+  const show = addInstances(view, "nodes");
   const section = add(view.content, "section");
   add(section, "h3", {}, "Who may connect");
+
   const rules = add(section, "ul");
   view.command("consul catalog nodes", `-service=${view.name}`);
   view.watch(`/v1/health/service/${encodeURIComponent(view.name)}`, (instances) => {
@@ -138,14 +157,20 @@ export function showService(view) {
     );
     show(instances);
   });
+
   view.watch(
     "/v1/connect/intentions/match",
     (matches, { defaultPolicy }) => {
       const intentions = matches[view.name] ?? [];
       rules.replaceChildren();
-      for (const intention of intentions)
+      for (const intention of intentions) {
         put(rules, "li", `${describeAction(intention)} ${intention.SourceName}`);
-      if (intentions.some(({ SourceName }) => SourceName === "*")) return;
+      }
+
+      if (intentions.some(({ SourceName }) => SourceName === "*")) {
+        return;
+      }
+
       add(rules, "li", {}, `${describeAction({ Action: defaultPolicy })} all others, by default`);
     },
     { section, query: { by: "destination", name: view.name } },
@@ -153,13 +178,17 @@ export function showService(view) {
 }
 
 export function showNode(view) {
-  const facts = add(view.content, "div"),
-    show = addInstances(view, "services");
+  const facts = add(view.content, "div");
+  const show = addInstances(view, "services");
   view.command("consul catalog services", `-node=${view.name}`);
   view.watch(`/v1/internal/ui/node/${encodeURIComponent(view.name)}`, (node) => {
     facts.replaceChildren();
-    if (!node) return add(facts, "p", {}, "There is no such node.");
+    if (!node) {
+      return add(facts, "p", {}, "There is no such node.");
+    }
+
     putMeta(facts, { Address: node.Address, ID: node.ID, ...node.Meta });
+
     const isOfNode = (check) => !check.ServiceID;
     putChecks(facts, node.Checks.filter(isOfNode));
     show(instancesOf({ ...node, Checks: node.Checks.filter((check) => !isOfNode(check)) }));

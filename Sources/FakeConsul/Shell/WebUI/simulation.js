@@ -20,7 +20,11 @@ async function request(method, path, body) {
   } catch {
     throw new Error("The simulation can't be reached. The page tries again every second.");
   }
-  if (response.ok) return response;
+
+  if (response.ok) {
+    return response;
+  }
+
   const error = new Error(await response.text());
   error.needsToken = response.status === 403;
   throw error;
@@ -35,10 +39,15 @@ async function readEvents(response, show) {
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
   for (let rest = ""; ; ) {
     const { done, value } = await reader.read();
-    if (done) return;
+    if (done) {
+      return;
+    }
+
     const events = (rest + value).split("\n\n");
     rest = events.pop();
-    for (const event of events) show(JSON.parse(event.slice("data: ".length)));
+    for (const event of events) {
+      show(JSON.parse(event.slice("data: ".length)));
+    }
   }
 }
 
@@ -53,6 +62,7 @@ export async function watch(show, fail) {
         error instanceof TypeError ? new Error("The connection to the simulation broke.") : error,
       );
     }
+
     await pause(1);
   }
 }

@@ -4,9 +4,9 @@ import { byTime, faultsOf, leadersOf, machinesOf, most, sum } from "./lanes.js";
 // Tells in words what is going on in a run, and what has happened.
 
 export function stateAt(agent, at) {
-  const states = agent.states,
-    [since, kind, term, server] = states.findLast(([since]) => since <= at) ??
-      states[0] ?? [0, "running", 0];
+  const states = agent.states;
+  const [since, kind, term, server] = states.findLast(([since]) => since <= at) ??
+    states[0] ?? [0, "running", 0];
   return { since, kind, term, server };
 }
 
@@ -16,8 +16,8 @@ export const instancesAt = ({ instances = [] }, at) =>
   instances
     .filter(({ states }) => states[0]?.[0] <= at)
     .map((instance) => {
-      const state = stateAt(instance, at),
-        changes = instance.states.filter(([since]) => since <= state.since);
+      const state = stateAt(instance, at);
+      const changes = instance.states.filter(([since]) => since <= state.since);
       const start = changes[changes.findLastIndex(([, kind]) => kind !== state.kind) + 1];
       return { instance, ...state, since: start[0], isListed: !state.term };
     })
@@ -27,8 +27,8 @@ export const instancesAt = ({ instances = [] }, at) =>
 // before its present state doesn't count.
 export function callsAt({ instance, since, kind }, at) {
   // In the second of its death, only the failed calls came afterwards.
-  const isDown = kind === "down" || kind === "starting",
-    start = Math.max(at - 10, isDown ? since - 1 : since);
+  const isDown = kind === "down" || kind === "starting";
+  const start = Math.max(at - 10, isDown ? since - 1 : since);
   const slots = instance.calls.slots.filter(([time]) => time >= start && time <= at);
   return {
     calls: sum(slots, (slot) => slot[isDown ? 2 : 1]),
@@ -67,10 +67,12 @@ function leadership(run, datacenter, at) {
     .map((server) => ({ name: server.name, ...stateAt(server, at) }))
     .filter(({ kind }) => kind === "leader")
     .sort((a, b) => b.term - a.term);
+
   if (!leaders.length) {
     const last = leadersOf(servers, run.seconds).findLast(({ to }) => to <= at);
     return [bad([datacenter], "has no leader", "", `for ${time(at - (last?.to ?? 0), 0)}`)];
   }
+
   const [{ name, term }, ...others] = leaders;
   return [
     { kind: "good", text: `${name} leads ${datacenter}`, more: `term ${term}` },
@@ -87,9 +89,10 @@ function processes(run, at) {
     name: found.instance.name,
     ...callsAt(found, at),
   }));
+
   return ["down", "starting", "frozen"].flatMap((kind) => {
-    const all = [...agents, ...instances].filter((one) => one.kind === kind),
-      called = all.filter((one) => one.calls);
+    const all = [...agents, ...instances].filter((one) => one.kind === kind);
+    const called = all.filter((one) => one.calls);
     const tell = (some, more, details) =>
       some.length
         ? [
@@ -101,10 +104,12 @@ function processes(run, at) {
             ),
           ]
         : [];
+
     const calls = count(
       sum(called, (one) => one.calls),
       "call",
     );
+
     const listed = called.some((one) => one.isListed) ? "still listed" : "no longer listed";
     return [
       ...tell(
@@ -122,9 +127,12 @@ function processes(run, at) {
 
 function lag(run, at) {
   const late = at < run.seconds ? [] : run.agents.filter((agent) => agent.behind);
-  if (!late.length) return [];
-  const changes = most(late, (agent) => agent.behind),
-    upTo = late.length > 1 && changes > 1 ? "up to " : "";
+  if (!late.length) {
+    return [];
+  }
+
+  const changes = most(late, (agent) => agent.behind);
+  const upTo = late.length > 1 && changes > 1 ? "up to " : "";
   return [
     bad(
       late.map((agent) => agent.name),
@@ -161,8 +169,8 @@ function results(run, at) {
       one,
       many,
       (loads) => {
-        const slots = loads.flatMap((load) => load.slots.filter(isRecent)),
-          hits = sum(slots, (slot) => slot[place]);
+        const slots = loads.flatMap((load) => load.slots.filter(isRecent));
+        const hits = sum(slots, (slot) => slot[place]);
         const all = count(
           Math.max(
             hits,
@@ -170,8 +178,10 @@ function results(run, at) {
           ),
           "request",
         );
+
         const [, , , status, reason] =
           (place === 2 && loads.flatMap((load) => load.failures).findLast(isRecent)) || [];
+
         // The cause stands at the end of an error that agents have passed on.
         const why = [status, reason?.split(": ").at(-1)].filter(Boolean).join(" ");
         return {
@@ -181,6 +191,7 @@ function results(run, at) {
       },
     );
   };
+
   return [
     ...find(2, "gets errors", "get errors"),
     ...find(4, "reads old data", "read old data"),
@@ -191,18 +202,19 @@ function results(run, at) {
 // Finds clients that sent requests all the time until a fault began, and none since. They wait for an answer, or their
 // agent refuses connections.
 function silence(run, at) {
-  const faults = faultsAt(run, at),
-    endOf = ({ slot, slots }) => slots.findLast(([from]) => from <= at)?.[0] + slot;
+  const faults = faultsAt(run, at);
+  const endOf = ({ slot, slots }) => slots.findLast(([from]) => from <= at)?.[0] + slot;
   const causesOf = (load) =>
     faults.filter(({ from }) => from > endOf(load) - 5 && from < endOf(load) + 1);
   const silent = run.loads.filter((load) => {
-    const end = endOf(load),
-      before = load.slots.filter(([from]) => from < end && from >= end - 5);
+    const end = endOf(load);
+    const before = load.slots.filter(([from]) => from < end && from >= end - 5);
     return at - end >= 2 && before.length * load.slot >= 5 && causesOf(load).length;
   });
+
   return aboutClients(silent, "is silent", "are silent", ([load]) => {
-    const end = endOf(load),
-      causes = causesOf(load).map(nameOfFault).join(", ");
+    const end = endOf(load);
+    const causes = causesOf(load).map(nameOfFault).join(", ");
     return { more: `since ${time(end, 0)}: ${causes}`, at: end - load.slot };
   });
 }
@@ -214,6 +226,7 @@ export function findings(run, at) {
       run.agents.filter((agent) => agent.role === "server").map((agent) => agent.datacenter),
     ),
   ];
+
   return [
     ...centers.flatMap((center) => leadership(run, center, at)),
     ...processes(run, at),
@@ -238,14 +251,21 @@ export function eventsBefore(run, at, limit) {
   const tell = ({ name, role, states }) =>
     states.slice(1).flatMap(([from, kind, term], i) => {
       const [, old] = states[i];
-      if (role === "instance" && kind === old && term)
+      if (role === "instance" && kind === old && term) {
         return [{ from, text: `Consul no longer lists ${name}` }];
+      }
+
       // A change of the term alone is no news, and neither is what the event of a fault tells.
-      if (kind === old || (kind === "follower" && old !== "leader")) return [];
-      if (["down", "starting", "frozen", "running"].includes(kind) && isByFault(name, from))
+      if (kind === old || (kind === "follower" && old !== "leader")) {
         return [];
+      }
+      if (["down", "starting", "frozen", "running"].includes(kind) && isByFault(name, from)) {
+        return [];
+      }
+
       return [{ from, text: `${name} ${verbs[kind] ?? `is ${kind}`}` }];
     });
+
   const faults = all.flatMap(({ from, to, goesOn, more, agents }) => {
     const name = nameOfFault({ what: more, agents });
     return [
@@ -253,11 +273,13 @@ export function eventsBefore(run, at, limit) {
       ...(goesOn || to === from ? [] : [{ from: to, text: `Undone: ${name}` }]),
     ];
   });
+
   const events = [...machinesOf(run).flatMap(tell), ...faults]
     .filter(({ from }) => from <= at)
     .sort(byTime)
     .slice(-50)
     .reverse();
+
   // During a long outage, the same elections come again and again.
   return events
     .filter(({ text }, i) => !events.slice(0, i).some((later) => later.text === text))

@@ -20,8 +20,11 @@ export async function showSummary(section) {
       "Pause afterwards": pauses,
     },
   });
+
   for (;;) {
-    if (!section.hidden) show(await ask("GET", "journal/summary").catch(() => []));
+    if (!section.hidden) {
+      show(await ask("GET", "journal/summary").catch(() => []));
+    }
     await new Promise((done) => setTimeout(done, 2000));
   }
 }

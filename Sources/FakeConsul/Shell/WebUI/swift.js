@@ -11,6 +11,7 @@ export const roles = [
   "minority",
   "majority",
 ];
+
 const nanoseconds = { h: 3600e9, m: 60e9, s: 1e9, ms: 1e6, us: 1e3, µs: 1e3, ns: 1 };
 
 const text = (value) => JSON.stringify(value);
@@ -18,13 +19,14 @@ const list = (values) => `[${values.join(", ")}]`;
 
 function selector(names) {
   const parts = names.split(",").map((part) => {
-    const [name, datacenter] = part.split("@"),
-      known = roles.includes(name);
-    const [, machine] = name.split("machine:"),
-      agent = machine ? `.machine(${text(machine)})` : text(name);
+    const [name, datacenter] = part.split("@");
+    const known = roles.includes(name);
+    const [, machine] = name.split("machine:");
+    const agent = machine ? `.machine(${text(machine)})` : text(name);
     const agents = known ? `.${name}` : agent;
     return datacenter ? `${known ? "Selector" : ""}${agents}.in(${text(datacenter)})` : agents;
   });
+
   return parts.length > 1 ? list(parts) : parts[0];
 }
 
@@ -36,13 +38,14 @@ export function duration(given) {
     ["milliseconds", 1e6],
     ["nanoseconds", 1],
   ];
+
   const [unit, size] = units.find(([, size]) => all % size === 0);
   return `.${unit}(${given[0] === "-" ? "-" : ""}${all / size})`;
 }
 
 function ratio(given) {
-  const [part, all] = String(given).split("/"),
-    digits = part.split(".")[1]?.length ?? 0;
+  const [part, all] = String(given).split("/");
+  const digits = part.split(".")[1]?.length ?? 0;
   return all
     ? `Ratio(${part}, in: ${all})`
     : `Ratio(${Math.round(part * 10 ** digits)}, in: ${10 ** digits})`;
@@ -56,6 +59,7 @@ const simple = (fields) =>
   Object.fromEntries(
     Object.entries(fields).map(([name, given]) => [camelCase(name), literal(given)]),
   );
+
 const labels = (values) =>
   Object.entries(values)
     .filter(([, value]) => value !== undefined)
@@ -101,8 +105,13 @@ const agents = (names) => list(names.map(selector));
 
 export function swift(fault) {
   const { kind, selector: names, groups, from, to, ...fields } = fault;
-  if (groups) return `.partition(${list(groups.map(agents))})`;
-  if (from) return `.oneWay(from: ${agents(from)}, to: ${agents(to)})`;
+  if (groups) {
+    return `.partition(${list(groups.map(agents))})`;
+  }
+  if (from) {
+    return `.oneWay(from: ${agents(from)}, to: ${agents(to)})`;
+  }
+
   const values = labels(others[kind]?.(fault) ?? simple(fields));
   return `.${camelCase(kind)}(${[names && selector(names), values].filter(Boolean).join(", ")})`;
 }

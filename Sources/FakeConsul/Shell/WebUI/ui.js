@@ -6,13 +6,14 @@ const bookmark = /^(.*?)\/([^/]+)\/(services|nodes|kv|intentions|acls)(?:\/(.*))
   location.pathname,
 );
 if (bookmark && !location.hash) {
-  const [, root, datacenter, kind, rest = ""] = bookmark,
-    [first] = rest.split("/");
+  const [, root, datacenter, kind, rest = ""] = bookmark;
+  const [first] = rest.split("/");
   const places = {
     kv: `keys/${rest.replace(/\/?(edit|create)$/, "")}`,
     acls: first || "tokens",
     intentions: "intentions",
   };
+
   history.replaceState(null, "", `${root}/#${places[kind] ?? `${kind}/${first}`}?dc=${datacenter}`);
 }
 

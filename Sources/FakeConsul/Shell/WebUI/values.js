@@ -3,8 +3,8 @@ export function decodeValue(base64) {
   const bytes = Uint8Array.from(atob(base64 ?? ""), (letter) => letter.charCodeAt(0));
   try {
     const whole = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
-    const text = whole.replaceAll("\r\n", "\n"),
-      newline = text === whole ? "\n" : "\r\n";
+    const text = whole.replaceAll("\r\n", "\n");
+    const newline = text === whole ? "\n" : "\r\n";
     const isText = !/[\0\r]/.test(text) && text.replaceAll("\n", newline) === whole;
     return { bytes, newline, text: isText ? text : null };
   } catch {
@@ -24,10 +24,19 @@ export function indentJSON(json) {
   let newline = "\n";
   const compact = json.replace(/("(?:[^"\\]|\\.)*")|\s+/g, "$1");
   return compact.replace(/"(?:[^"\\]|\\.)*"|\{\}|\[\]|[{}[\],:]/g, (token) => {
-    if (token === ":") return ": ";
-    if (token === ",") return token + newline;
-    if (token === "{" || token === "[") return token + (newline += "  ");
-    if (token === "}" || token === "]") return (newline = newline.slice(0, -2)) + token;
+    if (token === ":") {
+      return ": ";
+    }
+    if (token === ",") {
+      return token + newline;
+    }
+    if (token === "{" || token === "[") {
+      return token + (newline += "  ");
+    }
+    if (token === "}" || token === "]") {
+      return (newline = newline.slice(0, -2)) + token;
+    }
+
     return token;
   });
 }

@@ -8,8 +8,13 @@ const encodePath = (name) => name.split("/").map(encodeURIComponent).join("/");
 // The address of a place in the catalog, such as #keys/orders/1.
 export function hrefOf({ prefix, kind, name = "", filter = "", datacenter }) {
   const query = new URLSearchParams();
-  if (filter) query.set("filter", filter);
-  if (datacenter) query.set("dc", datacenter);
+  if (filter) {
+    query.set("filter", filter);
+  }
+  if (datacenter) {
+    query.set("dc", datacenter);
+  }
+
   return prefix + kind + (name && `/${encodePath(name)}`) + (query.size ? `?${query}` : "");
 }
 
@@ -36,30 +41,38 @@ export class View {
 
   addTable(label, keyOf, columns) {
     const keepFilter = (filter) => {
-      if (!this.signal.aborted) history.replaceState(null, "", hrefOf({ ...this.place, filter }));
+      if (!this.signal.aborted) {
+        history.replaceState(null, "", hrefOf({ ...this.place, filter }));
+      }
     };
     return addTable(this.content, { label, keyOf, columns, keepFilter, filter: this.place.filter });
   }
 
   // Tells which command shows the same.
   command(text, ...words) {
-    const { datacenter } = this.place,
-      options = addressFlag("http-addr", this.address, 8500);
-    if (datacenter) options.push(`-datacenter=${datacenter}`);
+    const { datacenter } = this.place;
+    const options = addressFlag("http-addr", this.address, 8500);
+    if (datacenter) {
+      options.push(`-datacenter=${datacenter}`);
+    }
     putCommand(add(this.footer, "code"), [text, ...[...options, ...words].map(quote)].join(" "));
   }
 
   // Passes the data at `path` to `show`, first as it was last seen, then whenever it changes.
   watch(path, show, { query, section = this.content } = {}) {
-    const url = this.consul.url(path, query),
-      note = document.createElement("p");
+    const url = this.consul.url(path, query);
+    const note = document.createElement("p");
     note.className = "note";
     section.prepend(note);
     put(this.footer, "a", `GET ${url.replaceAll("%2F", "/").replace(/=(?=&|$)/g, "")}`, {
       href: url,
     });
+
     const known = this.answers.get(url);
-    if (known) show(known.data, known);
+    if (known) {
+      show(known.data, known);
+    }
+
     this.consul.watch(path, {
       query,
       signal: this.signal,
@@ -69,21 +82,28 @@ export class View {
         this.failures.delete(url);
         this.report();
         note.textContent = this.explain(answer);
-        if (isNews) show(answer.data, answer);
+        if (isNews) {
+          show(answer.data, answer);
+        }
       },
       fail: (error) => {
-        if (error.isRefusal) note.textContent = `Consul refuses this: ${clean(error.message)}`;
-        else this.failures.set(url, error.message);
+        if (error.isRefusal) {
+          note.textContent = `Consul refuses this: ${clean(error.message)}`;
+        } else {
+          this.failures.set(url, error.message);
+        }
         this.report();
       },
     });
   }
 
   report() {
-    const [failure] = this.failures,
-      text = failure ? this.describe(...failure) : "Live";
+    const [failure] = this.failures;
+    const text = failure ? this.describe(...failure) : "Live";
     this.state.classList.toggle("trouble", Boolean(failure));
-    if (this.state.textContent !== text) this.state.textContent = text;
+    if (this.state.textContent !== text) {
+      this.state.textContent = text;
+    }
   }
 
   describe(url, message) {
@@ -93,7 +113,9 @@ export class View {
 
   // Tells why an answer may be incomplete.
   explain({ isFiltered, defaultPolicy }) {
-    if (isFiltered) return "Incomplete: your ACL token may not read everything here.";
+    if (isFiltered) {
+      return "Incomplete: your ACL token may not read everything here.";
+    }
     const isAnonymous = defaultPolicy === "deny" && !this.consul.headers()["X-Consul-Token"];
     return isAnonymous ? "Without an ACL token, you see only what anonymous clients may read." : "";
   }

@@ -6,7 +6,9 @@ import { Picture } from "./picture.js";
 import { eventsBefore, findings } from "./story.js";
 
 function fillEvent(element, { from, text }) {
-  if (element.firstChild) return;
+  if (element.firstChild) {
+    return;
+  }
   add(element, "time", {}, time(from, 1));
   put(element, "span", text);
 }
@@ -21,10 +23,12 @@ export class Viewer {
   constructor(parent, { onpick, ondraw = () => {} } = {}) {
     Object.assign(this, { isLive: Boolean(onpick), ondraw });
     this.columns = add(parent, "div", { class: "columns", hidden: "" });
-    const story = add(this.columns, "section", { class: "story" }),
-      moment = add(story, "div", { class: "moment" });
+
+    const story = add(this.columns, "section", { class: "story" });
+    const moment = add(story, "div", { class: "moment" });
     this.moment = add(moment, "h2");
     this.backButton = button(moment, "Back to now", () => this.picture.pick(null));
+
     const news = { "aria-label": "Findings", "aria-live": this.isLive ? "polite" : "off" };
     this.findings = add(story, "ul", { class: "findings", ...news });
     add(story, "h2", {}, "Just happened");
@@ -33,9 +37,12 @@ export class Viewer {
       this.picked = this.picked.join() === ends.join() ? [] : ends;
       this.draw();
     });
+
     this.picture = new Picture(add(parent, "figure"), {
       onpick: (at, lane) => {
-        if (lane?.agent) this.picked = [lane.agent.name];
+        if (lane?.agent) {
+          this.picked = [lane.agent.name];
+        }
         onpick?.(at, lane);
         this.draw();
       },
@@ -51,12 +58,13 @@ export class Viewer {
 
   draw() {
     const {
-        run,
-        isLive,
-        picture: { cursor },
-      } = this,
-      at = cursor ?? run.seconds,
-      isPast = isLive && cursor !== null;
+      run,
+      isLive,
+      picture: { cursor },
+    } = this;
+
+    const at = cursor ?? run.seconds;
+    const isPast = isLive && cursor !== null;
     setText(this.moment, isLive && !isPast ? "Now" : `At ${time(at, 1)}`);
     this.moment.parentNode.classList.toggle("past", isPast);
     this.backButton.hidden = !isPast;
@@ -76,8 +84,12 @@ export class Viewer {
       element.append(" ");
       add(element, "small", { "aria-live": "off" });
     }
+
     const [what, detail] = element.children;
-    if (loads) what.onclick = () => this.picture.pick(at, { loads });
+    if (loads) {
+      what.onclick = () => this.picture.pick(at, { loads });
+    }
+
     setText(detail, clean(more, 160));
   }
 }
