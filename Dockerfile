@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: MIT
-# A simulated Consul cluster, in place of Consul's own image. docs/compose.yaml shows it beside an application.
+# A simulated Consul cluster, as a replacement for Consul's own image. docs/compose.yaml shows it with an application.
 #
 #     docker build -t fake-consul .             # takes ten to fifteen minutes on two cores
 #     docker run --name consul -p 8500:8500 fake-consul
 #     docker exec consul fake-consul sim status
-#     docker build -t hashicorp/consul:2.0 --build-arg CONSUL_VERSION=2.0 .     # answers as that release
+#     docker build -t hashicorp/consul:2.0 --build-arg CONSUL_VERSION=2.0 .     # behaves like that release
 
 # The oldest Ubuntu that Swift supports, so that the binary also runs on older systems.
 FROM swift:6.3-jammy AS build

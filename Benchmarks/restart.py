@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: MIT
-"""The restart of a client agent's process, in a new cluster and in one that has worked for long.
+"""Measures the restart time of a client agent's process, in a new cluster and after long load.
 
 usage: restart.py BINARY [MINUTES]
 
-Three servers and a client agent have a process each. Four clients read and write as fast as they can, for 5 minutes by default.
-Then the client agents of this cluster and of a new one restart in turns. Joining takes a random time, so the median of many counts.
+Three servers and a client agent each have their own process. Four clients read and write as fast as
+they can, for 5 minutes by default. Then the client agents of this cluster and of a new one restart
+alternately. Joining takes a random time, so the result is the median of many restarts.
 """
 
 import http.client
@@ -19,22 +20,20 @@ import time
 TURNS = 31
 
 
-def ask(connection, method, path, body=None):
+def send(connection, method, path, body=None):
     connection.request(method, path, body)
-    answer = connection.getresponse()
-    answer.read()
-    return answer.status
+    response = connection.getresponse()
+    response.read()
+    return response.status
 
 
 class Cluster:
     """The processes 1 to 3 are servers, and 4 is the client agent."""
 
     def __init__(self, binary, first_host):
-        self.binary, self.first_host, self.folder = (
-            binary,
-            first_host,
-            tempfile.TemporaryDirectory(),
-        )
+        self.binary = binary
+        self.first_host = first_host
+        self.folder = tempfile.TemporaryDirectory()
         self.processes = {number: self.start(number) for number in (1, 2, 3, 4)}
         self.requests = dict.fromkeys(self.processes, 0)
 
@@ -76,12 +75,12 @@ class Cluster:
             stdout=subprocess.DEVNULL,
         )
 
-    def await_answer(self):
+    def wait_until_ready(self):
         """Waits until the client agent has read a key from the servers."""
         end = time.monotonic() + 120
         while time.monotonic() < end:
             try:
-                if ask(
+                if send(
                     http.client.HTTPConnection(self.address(4), 8500, timeout=120),
                     "GET",
                     "/v1/kv/0",
@@ -89,17 +88,19 @@ class Cluster:
                     return
             except (OSError, http.client.HTTPException):
                 pass
+
             time.sleep(0.002)
-        raise SystemExit("the client agent does not answer")
+
+        raise SystemExit("the client agent is not responding")
 
     def restart(self):
-        """Returns the seconds until the client agent answers again."""
+        """Returns the seconds until the client agent responds again."""
         self.processes[4].kill()
         self.processes[4].wait()
         time.sleep(1)
         begin = time.monotonic()
         self.processes[4] = self.start(4)
-        self.await_answer()
+        self.wait_until_ready()
         return time.monotonic() - begin
 
     def work(self, number, end):
@@ -107,7 +108,7 @@ class Cluster:
         while time.monotonic() < end:
             count = self.requests[number] = self.requests[number] + 1
             is_write = count % 3 == 0
-            ask(
+            send(
                 connection,
                 "PUT" if is_write else "GET",
                 "/v1/kv/%d" % (count % 100),
@@ -115,15 +116,17 @@ class Cluster:
             )
 
     def load(self, seconds):
-        """Returns the most memory that a server has had, in MB."""
+        """Runs the load, and returns the peak memory of any server, in MB."""
         clients = [
             threading.Thread(target=self.work, args=(number, time.monotonic() + seconds))
             for number in self.processes
         ]
         for client in clients:
             client.start()
+
         for client in clients:
             client.join()
+
         return (
             int(
                 open("/proc/%d/status" % self.processes[1].pid).read().split("VmHWM:")[1].split()[0]
@@ -133,17 +136,23 @@ class Cluster:
 
 
 def measure(binary, minutes):
-    """Returns the seconds of a restart without and after the load, the requests, and a server's most MB after each half of it."""
+    """Returns the restart times, the request count, and peak server memory.
+
+    The times are in seconds, without and after the load. The memory is in MB, after each half of
+    the load.
+    """
     with Cluster(binary, 0) as old:
-        old.await_answer()
+        old.wait_until_ready()
+
         memory = [old.load(minutes * 30), old.load(minutes * 30)]
         with Cluster(binary, 10) as new:
-            new.await_answer()
+            new.wait_until_ready()
             turns = []
             for _ in range(TURNS):
                 turns.append((new.restart(), old.restart()))
                 # A restart leaves a checkpoint, which must not help the next one.
                 old.load(5)
+
         return (*map(statistics.median, zip(*turns)), sum(old.requests.values()), memory)
 
 
@@ -155,4 +164,4 @@ if __name__ == "__main__":
         "restart in a new cluster: %.3f s; after %d requests: %.3f s, %.1f ×"
         % (new, requests, old, old / new)
     )
-    print("most memory of a server: %d MB after half of them, %d MB after all" % tuple(memory))
+    print("peak memory of a server: %d MB after half of them, %d MB after all" % tuple(memory))

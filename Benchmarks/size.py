@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: MIT
-"""Costs of large clusters and of scenarios, beside those of an older build. Linux only.
+"""Measures the cost of large clusters and of scenarios, compared with an older build. Linux only.
 
 usage: size.py OLD NEW [MINUTES]
 
-Measures processor time, which depends less on other programs than real time. The builds take turns, and the median of each counts. The
-older one only gets the sizes that it can simulate. MINUTES is the length of the load before a restart, 5 by default (see restart.py).
+Measures CPU time, which depends less on other programs than wall-clock time. The builds run
+alternately, and the result is the median of each. The older build only runs the sizes that it can
+simulate. MINUTES is the duration of the load before a restart, 5 by default (see restart.py).
 """
 
 import collections
@@ -22,9 +23,10 @@ import time
 import restart
 
 OLD, NEW = sys.argv[1:3]
-# The processor time of the start in seconds, the process's own memory after it in KB, and the processor time of each request in µs.
+# The CPU time of startup in seconds, the private memory after it in KB, and the CPU time per
+# request in µs.
 Agent = collections.namedtuple("Agent", "start memory request")
-# The processor time, the real time and the virtual time in seconds, and the most memory in MB.
+# CPU time, wall-clock time and virtual time in seconds, and peak memory in MB.
 Play = collections.namedtuple("Play", "seconds real virtual memory")
 
 
@@ -78,6 +80,7 @@ def agent(binary, servers, clients, request=None, requests=0):
             if process.poll() is not None:
                 raise SystemExit("%s did not start with %d clients" % (binary, clients))
             time.sleep(0.01)
+
         start = seconds(process)
         memory = int(
             re.search(r"RssAnon:\s+(\d+)", open("/proc/%d/status" % process.pid).read())[1]
@@ -86,6 +89,7 @@ def agent(binary, servers, clients, request=None, requests=0):
         for number in range(requests):
             connection.request(*request(number))
             connection.getresponse().read()
+
         used = seconds(process) - start
         process.kill()
         process.wait()
@@ -104,6 +108,7 @@ def play(binary, *arguments):
     _, status, usage = os.wait4(process.pid, 0)
     if status != 0:
         raise SystemExit("%s failed with %s" % (binary, " ".join(arguments)))
+
     # The table of `-vary` has no virtual time.
     virtual = sum(map(float, re.findall(r"([\d.]+)s of virtual time", output)[:1]))
     return Play(
@@ -111,7 +116,7 @@ def play(binary, *arguments):
     )
 
 
-def in_turns(turns, measure, *cases):
+def interleaved(turns, measure, *cases):
     """Measures each case several times, and returns the medians for each."""
     rounds = [[measure(*case) for case in cases] for _ in range(turns)]
     return [type(results[0])(*map(statistics.median, zip(*results))) for results in zip(*rounds)]
@@ -126,16 +131,17 @@ def row(what, old, new, unit, wanted):
 
 
 def both(turns, measure, *arguments):
-    return in_turns(turns, measure, (OLD, *arguments), (NEW, *arguments))
+    return interleaved(turns, measure, (OLD, *arguments), (NEW, *arguments))
 
 
-print("| | before | now | ratio | wanted |\n|---|---|---|---|---|")
+print("| | before | now | ratio | target |\n|---|---|---|---|---|")
 row(
     "start of 3 servers and 800 clients",
     *[each.start for each in both(3, agent, 3, 800)],
     "s",
     "≤ 0.025",
 )
+
 sizes = zip(both(1, agent, 3, 990), both(1, agent, 3, 0))
 row(
     "memory of each idle agent, at 1,000",
@@ -145,54 +151,57 @@ row(
 )
 for name in ("leader-loss", "split-brain", "thundering-herd"):
     row(
-        "seeds a second of `%s`" % name,
+        "seeds per second of `%s`" % name,
         *[100 / each.seconds for each in both(5, play, name, "-seeds", "1..100")],
         "",
         "≥ 1.5",
     )
+
 single = both(25, agent, 1, 0, write_or_read, 2_000)
 row("a single agent's start", *[each.start * 1e3 for each in single], "ms", "≤ 1")
 row("a single agent's own memory", *[each.memory for each in single], "KB", "≤ 1")
 row(
-    "a single agent's KV writes and reads a second",
+    "a single agent's KV writes and reads per second",
     *[1e6 / each.request for each in single],
     "",
     "≥ 1",
 )
 
 print(
-    "\nThe new build alone:\n\n| | beside | 10,000 agents | ratio | wanted |\n|---|---|---|---|---|"
+    "\nThe new build alone:\n\n| | baseline | 10,000 agents | ratio | target |\n|---|---|---|---|---|"
 )
-ten, thousand, most = in_turns(
+
+ten, thousand, most = interleaved(
     3, agent, *[(NEW, 3, clients, registration, 2_000) for clients in (7, 997, 9_997)]
 )
-row("start, beside 1,000 agents", thousand.start, most.start, "s", "≤ 12")
-row("a registration, beside 10 agents", ten.request, most.request, "µs", "≤ 1.2")
+row("start, vs. 1,000 agents", thousand.start, most.start, "s", "≤ 12")
+row("a registration, vs. 10 agents", ten.request, most.request, "µs", "≤ 1.2")
 with tempfile.NamedTemporaryFile("w", suffix=".hcl") as file:
-    story = open(
+    scenario = open(
         os.path.join(
             os.path.dirname(os.path.abspath(__file__)),
             "../Sources/Scenarios/Library/leader-loss.hcl",
         )
     ).read()
-    file.write(re.sub(r"\b(clients|watchers) *= *\d+", r"\1 = 10000", story))
+    file.write(re.sub(r"\b(clients|watchers) *= *\d+", r"\1 = 10000", scenario))
     file.flush()
     loss = play(NEW, file.name)
+
 row(
-    "`leader-loss` with 10,000 watchers, beside its virtual time",
+    "`leader-loss` with 10,000 watchers, vs. its virtual time",
     loss.virtual,
     loss.real,
     "s",
     "< 1",
 )
-row("its memory, beside 2 GB", 2_000, loss.memory, "MB", "< 1")
+row("its memory, vs. 2 GB", 2_000, loss.memory, "MB", "< 1")
 for name, load in (("mass-registration", "registrars"), ("large-cluster", "watchers")):
     few, many = [
         play(NEW, name, "-vary", "clients=%d" % size, "-vary", "%s=%d" % (load, size))
         for size in (2_500, 10_000)
     ]
     row(
-        "`%s` with as many %s, beside 2,500 agents" % (name, load),
+        "`%s` with as many %s, vs. 2,500 agents" % (name, load),
         few.seconds,
         many.seconds,
         "s",
@@ -201,14 +210,15 @@ for name, load in (("mass-registration", "registrars"), ("large-cluster", "watch
     row("its memory", few.memory, many.memory, "MB", "about 4")
 
 print(
-    "\nA process for each agent:\n\n| | beside | after the load | ratio | wanted |\n|---|---|---|---|---|"
+    "\nA process for each agent:\n\n| | baseline | after the load | ratio | target |\n|---|---|---|---|---|"
 )
+
 new, old, requests, memory = restart.measure(NEW, float(sys.argv[3]) if len(sys.argv) > 3 else 5)
 row(
-    "restart of a client agent after {:,} requests, beside a new cluster".format(requests),
+    "restart of a client agent after {:,} requests, vs. a new cluster".format(requests),
     new,
     old,
     "s",
     "≤ 2",
 )
-row("most memory of a server, beside that after half of them", *memory, "MB", "about 1")
+row("peak memory of a server, vs. after half of them", *memory, "MB", "about 1")

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# Prometheus 2.42.0 as Debian 12 packages it: the service discovery of Consul is missing.
+# Prometheus 2.42.0 as Debian 12 packages it: Consul service discovery is missing.
 #
-# Debian builds it without the discoveries whose libraries it does not package. A valid configuration is refused as if
-# the name were misspelt: "field consul_sd_configs not found in type config.ScrapeConfig". The official builds take the
+# Debian builds it without the discoveries whose libraries it does not package. A valid configuration is rejected as if
+# the name were misspelt: "field consul_sd_configs not found in type config.ScrapeConfig". The official builds accept the
 # same file. So alerts and targets that depend on Consul need Prometheus from elsewhere, for example its container image.
 #
-# Needs Debian 12. Ends with 1 if the package takes the file.
+# Needs Debian 12. Exits with 1 if the package accepts the file.
 set -euo pipefail
 folder=$(mktemp -d)
 trap 'rm -r "$folder"' EXIT

@@ -1,15 +1,15 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# libpq 18: `target_session_attrs=read-write` asks one address of a name for its role, and gives up.
+# libpq 18: `target_session_attrs=read-write` checks only one address of a name, and gives up.
 #
 # Consul's DNS has all servers of a database behind one name, db.service.consul. If the first address refuses the
-# connection, libpq goes on to the next one. If it is a standby, libpq fails with "session is read-only", though the next
+# connection, libpq moves on to the next one. If it is a standby, libpq fails with "session is read-only", though the next
 # address is the primary. With five servers, 80 % of the connections fail. `load_balance_hosts=random` changes nothing.
 # With a name for each server it works: host=db1.node.consul,db2.node.consul
 #
 # Here a name has two addresses: a standby, which comes first, and a primary. Both speak just enough of PostgreSQL's
 # protocol to say which they are. Needs Debian 12, whose nss_wrapper gives the name its addresses.
-# Ends with 1 if libpq asks the second address, too.
+# Exits with 1 if libpq tries the second address, too.
 set -euo pipefail
 folder=$(mktemp -d)
 trap 'rm -r "$folder"' EXIT

@@ -8,7 +8,7 @@
 # at its start, and the variable gets these addresses, too. There is no DNS query any more, and no warning.
 #
 # Here the name is localhost, which nginx finds at its start without Consul. Its resolver has another address for it.
-# Needs Debian 12. Ends with 1 if the resolver is asked in both cases.
+# Needs Debian 12. Exits with 1 if the resolver is queried in both cases.
 set -euo pipefail
 folder=$(mktemp -d)
 trap 'rm -r "$folder"' EXIT

@@ -3,11 +3,11 @@
 # PowerDNS Recursor 4.8.8: after a restart of Consul that takes 3 seconds, its names stay unknown for two minutes.
 #
 # With `forward-zones=consul=127.0.0.1:8600`, each query fails while Consul is down. The recursor then throttles the server
-# and the name, and keeps its SERVFAIL. It goes on to say SERVFAIL, without asking, long after Consul is back.
-# With `dont-throttle-netmasks=127.0.0.0/8` and `packetcache-servfail-ttl=0`, it is right again at once.
+# and the name, and caches the SERVFAIL. It keeps returning SERVFAIL, without querying, long after Consul is back.
+# With `dont-throttle-netmasks=127.0.0.0/8` and `packetcache-servfail-ttl=0`, it recovers immediately.
 #
 # Here a small DNS server that knows one name takes Consul's place. Needs Debian 12, and takes two minutes.
-# Ends with 1 if the name is back within a minute, or if the two settings don't help.
+# Exits with 1 if the name is back within a minute, or if the two settings don't help.
 set -euo pipefail
 folder=$(mktemp -d)
 trap 'rm -r "$folder"' EXIT

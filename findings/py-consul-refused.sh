@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# py-consul 1.8.0: a refused connection is no ConsulException.
+# py-consul 1.8.0: a refused connection is not a ConsulException.
 #
 # The library has an exception for each status of Consul, all below ConsulException. When the agent itself is gone, the
 # exception of the library underneath comes through: requests.exceptions.ConnectionError. So a program that catches
-# ConsulException survives every error that Consul reports, and ends when Consul restarts.
+# ConsulException survives every error that Consul reports, and crashes when Consul restarts.
 #
-# Ends with 1 if ConsulException covers this, too.
+# Exits with 1 if ConsulException covers this, too.
 set -euo pipefail
 folder=$(mktemp -d)
 trap 'rm -r "$folder"' EXIT
@@ -19,7 +19,7 @@ from importlib.metadata import version
 
 import consul
 
-# A port at which nobody listens.
+# A port with no listener.
 with socket.socket() as free:
     free.bind(("127.0.0.1", 0))
     port = free.getsockname()[1]
@@ -29,5 +29,5 @@ try:
 except consul.ConsulException as error:
     sys.exit("ConsulException: %r" % error)
 except Exception as error:
-    print("%s.%s" % (type(error).__module__, type(error).__qualname__), "is no ConsulException")
+    print("%s.%s" % (type(error).__module__, type(error).__qualname__), "is not a ConsulException")
 END

@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# SwiftPM, Swift 6.3.1: `swift build` ends with status 0 if its compiler was killed, as Linux does when memory is short.
+# SwiftPM, Swift 6.3.1: `swift build` exits with status 0 if its compiler was killed, as Linux does when memory is short.
 #
-# It prints "Build cancelled!", and there is no binary. A script that goes by the exit status goes on without one, or with
+# It prints "Build cancelled!", and there is no binary. A script that relies on the exit status continues without one, or with
 # the binary of an earlier build. Look for the words "Build complete!", or for the file.
 #
-# Ends with 1 if the status is no longer 0.
+# Exits with 1 if the status is no longer 0.
 set -euo pipefail
 folder=$(mktemp -d)
 trap 'rm -r "$folder"' EXIT

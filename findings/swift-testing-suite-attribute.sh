@@ -8,7 +8,7 @@
 #
 # Seen with 300 suites of 20 lines in other files, for a file with one empty test:
 #     without @Suite: 103 ms, with @Suite: 4330 ms
-# Ends with 1 if the attribute no longer costs at least three times as much.
+# Exits with 1 if the attribute no longer costs at least three times as much.
 set -euo pipefail
 folder=$(mktemp -d)
 trap 'rm -r "$folder"' EXIT
@@ -17,7 +17,7 @@ cd "$folder"
 tools=$(dirname "$(realpath "$(command -v swiftc)")")
 plugins=$tools/../lib/swift/host
 
-# Prints the processor time in milliseconds that one file takes beside 300 suites: ATTRIBUTE
+# Prints the CPU time in milliseconds that one file takes next to 300 suites: ATTRIBUTE
 measure() {
     local number
     for number in $(seq 300); do

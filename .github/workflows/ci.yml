@@ -41,5 +41,5 @@ jobs:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
-      - name: Type the commands of the compose file
+      - name: Run the commands in the compose file
         run: bash -exc "$(sed -n 's/^#  *\(docker compose .*\)/\1/p' docs/compose.yaml)"

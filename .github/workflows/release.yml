@@ -10,7 +10,7 @@ on:
 permissions: {}
 
 env:
-  # Each gets an image that answers as that release.
+  # Each gets an image that behaves like that release.
   CONSUL_VERSIONS: "1.16 1.17 1.18 1.19 1.20 1.21 1.22 2.0 2.1"
 
 defaults:
@@ -36,7 +36,7 @@ jobs:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
-      - name: Build the image, and take the binary out of it
+      - name: Build the image, and extract the binary
         run: |
           image=ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}-$MACHINE
           docker build --tag "$image" .
@@ -96,7 +96,7 @@ jobs:
     env:
       TOKEN: ${{ github.token }}
     steps:
-      - name: Join the images of both machines under one name
+      - name: Create a multi-platform manifest
         run: |
           image=ghcr.io/${GITHUB_REPOSITORY,,}
           version=${GITHUB_REF_NAME#v}

@@ -7,22 +7,26 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 class ColorTest {
-    @RegisterExtension static final FakeConsul consul = new FakeConsul("-sim-servers", "3", "-sim-clients", "1");
+    @RegisterExtension
+    static final FakeConsul consul = new FakeConsul("-sim-servers", "3", "-sim-clients", "1");
 
     final HttpClient client = HttpClient.newHttpClient();
     final HttpRequest.Builder color = HttpRequest.newBuilder(
         URI.create("http://" + consul.address + "/v1/kv/config/color?raw"));
 
-    /** The code under test. It has to try again while there is no leader. */
+    /** The code under test. It must retry while there is no leader. */
     String readColor() throws Exception {
         while (true) {
-            var answer = client.send(color.GET().build(), HttpResponse.BodyHandlers.ofString());
-            if (answer.statusCode() == 200) return answer.body();
+            var response = client.send(color.GET().build(), HttpResponse.BodyHandlers.ofString());
+            if (response.statusCode() == 200) {
+                return response.body();
+            }
             Thread.sleep(100);
         }
     }
 
-    @Test void colorCanBeReadAfterTheLeaderIsLost() throws Exception {
+    @Test
+    void colorCanBeReadAfterTheLeaderIsLost() throws Exception {
         var blue = HttpRequest.BodyPublishers.ofString("blue");
         client.send(color.PUT(blue).build(), HttpResponse.BodyHandlers.discarding());
         consul.sim("/faults", "{\"kind\":\"crash\",\"selector\":\"leader\"}");

@@ -5,7 +5,7 @@ import java.net.http.*;
 import java.util.*;
 import org.junit.jupiter.api.extension.*;
 
-/** A JUnit 5 extension: a simulated Consul for the tests of a class. Each test finds it without data. */
+/** A JUnit 5 extension: a simulated Consul for the tests of a class. Its data is reset before each test. */
 public final class FakeConsul implements BeforeAllCallback, BeforeEachCallback, AfterAllCallback {
     private final List<String> command = new ArrayList<>(List.of("fake-consul", "run"));
     private Process process;
@@ -16,31 +16,40 @@ public final class FakeConsul implements BeforeAllCallback, BeforeEachCallback, 
     /** Takes the options of {@code fake-consul agent}. */
     public FakeConsul(String... options) {
         command.addAll(List.of(options));
-        // Prints the addresses. Ends with its standard input, and so with the JVM.
+        // Prints the addresses. Exits when its standard input closes, and therefore with the JVM.
         command.addAll(List.of("--", "sh", "-c", "echo $CONSUL_HTTP_ADDR $CONSUL_SIM_ADDR && cat"));
     }
 
-    @Override public void beforeAll(ExtensionContext context) throws IOException {
+    @Override
+    public void beforeAll(ExtensionContext context) throws IOException {
         process = new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.INHERIT).start();
         String line = process.inputReader().readLine();
-        if (line == null) throw new IOException("fake-consul did not start; it says why on standard error");
+        if (line == null) {
+            throw new IOException("fake-consul did not start; see its standard error");
+        }
         address = line.split(" ")[0];
         control = line.split(" ")[1];
     }
 
-    @Override public void beforeEach(ExtensionContext context) throws Exception { sim("/reset", "{}"); }
+    @Override
+    public void beforeEach(ExtensionContext context) throws Exception {
+        sim("/reset", "{}");
+    }
 
-    @Override public void afterAll(ExtensionContext context) throws Exception {
+    @Override
+    public void afterAll(ExtensionContext context) throws Exception {
         process.getOutputStream().close();
         process.waitFor();
     }
 
-    /** Posts to the control port: {@code sim("/faults", "{\"kind\":\"crash\",\"selector\":\"leader\"}")}. */
+    /** Posts to the control API: {@code sim("/faults", "{\"kind\":\"crash\",\"selector\":\"leader\"}")}. */
     public String sim(String path, String json) throws IOException, InterruptedException {
         var request = HttpRequest.newBuilder(URI.create("http://" + control + "/sim/v1" + path))
             .POST(HttpRequest.BodyPublishers.ofString(json)).build();
-        var answer = HttpClient.newHttpClient().send(request, HttpResponse.BodyHandlers.ofString());
-        if (answer.statusCode() != 200) throw new IOException(answer.body());
-        return answer.body();
+        var response = HttpClient.newHttpClient().send(request, HttpResponse.BodyHandlers.ofString());
+        if (response.statusCode() != 200) {
+            throw new IOException(response.body());
+        }
+        return response.body();
     }
 }

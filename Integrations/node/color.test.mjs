@@ -6,12 +6,12 @@ import { setTimeout } from "node:timers/promises";
 
 const color = `http://${process.env.CONSUL_HTTP_ADDR}/v1/kv/config/color`;
 
-// The code under test. It has to try again while there is no leader.
+// The code under test. It must retry while there is no leader.
 async function readColor() {
   for (;;) {
-    const answer = await fetch(`${color}?raw`);
-    if (answer.ok) {
-      return answer.text();
+    const response = await fetch(`${color}?raw`);
+    if (response.ok) {
+      return response.text();
     }
     await setTimeout(100);
   }
@@ -19,9 +19,9 @@ async function readColor() {
 
 async function sim(path, body) {
   const url = `http://${process.env.CONSUL_SIM_ADDR}/sim/v1${path}`;
-  const answer = await fetch(url, { method: "POST", body: JSON.stringify(body) });
-  if (!answer.ok) {
-    throw new Error(await answer.text());
+  const response = await fetch(url, { method: "POST", body: JSON.stringify(body) });
+  if (!response.ok) {
+    throw new Error(await response.text());
   }
 }
 

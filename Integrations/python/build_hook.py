@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
-"""Puts a built `fake-consul` into the wheel, and names the platforms that it runs on.
+"""Adds a built `fake-consul` binary to the wheel, and sets the wheel's platform tag.
 
-Usage: FAKE_CONSUL_BINARY=path/to/fake-consul pip wheel --no-deps --wheel-dir dist Integrations/python
+Usage: FAKE_CONSUL_BINARY=path/to/fake-consul pip wheel --no-deps -w dist Integrations/python
 """
 
 import os
@@ -16,7 +16,7 @@ MACH_O_64 = b"\xcf\xfa\xed\xfe"
 MACH_O_MACHINES = {0x01000007: "x86_64", 0x0100000C: "arm64"}
 BUILD_VERSION = 0x32  # the load command LC_BUILD_VERSION
 
-# The libraries that every Linux has which the manylinux tags stand for (PEP 600).
+# The libraries that a manylinux wheel may rely on (PEP 600).
 MANYLINUX_LIBRARIES = re.compile(r"(ld-linux.*|lib(c|dl|gcc_s|m|pthread|rt|stdc\+\+))\.so\.\d+")
 
 
@@ -33,39 +33,40 @@ class BinaryHook(BuildHookInterface):
 
 
 def platform_tag(binary: Path) -> str:
-    """The wheel tag of the systems that can run the binary."""
+    """Returns the wheel's platform tag for the binary."""
     with binary.open("rb") as file:
         is_mac = file.read(4) == MACH_O_64
     return macos_tag(binary.read_bytes()) if is_mac else linux_tag(describe(binary))
 
 
 def describe(binary: Path) -> str:
-    """What `objdump` says of the binary's format and the libraries that it needs."""
-    done = subprocess.run(["objdump", "-p", str(binary)], capture_output=True, text=True)
-    if done.returncode != 0:
-        raise SystemExit(f"{binary} is not a program: {done.stderr.strip()}")
-    return done.stdout
+    """Returns the `objdump` output that shows the binary's format and its required libraries."""
+    result = subprocess.run(["objdump", "-p", str(binary)], capture_output=True, text=True)
+    if result.returncode != 0:
+        raise SystemExit(f"{binary} is not an executable: {result.stderr.strip()}")
+    return result.stdout
 
 
 def linux_tag(description: str) -> str:
-    """The oldest glibc that has every symbol the binary asks for.
+    """Returns the tag of the oldest glibc that has every symbol the binary needs.
 
-    A binary that needs more libraries, such as Swift's own, gets a tag that PyPI refuses.
+    A binary that needs other libraries, such as Swift's runtime, gets a tag that PyPI rejects.
     """
     machine = "aarch64" if "littleaarch64" in description else "x86_64"
-    foreign = [
+    extra_libraries = [
         name
         for name in re.findall(r"NEEDED\s+(\S+)", description)
         if not MANYLINUX_LIBRARIES.fullmatch(name)
     ]
-    if foreign:
+    if extra_libraries:
         return "linux_" + machine
+
     minor = max(int(version) for version in re.findall(r"GLIBC_2\.(\d+)", description))
     return f"manylinux_2_{minor}_{machine}"
 
 
 def macos_tag(binary: bytes) -> str:
-    """The oldest macOS that the binary was built for, from its Mach-O header."""
+    """Returns the tag of the binary's minimum macOS version, from its Mach-O header."""
     machine, _, _, count = struct.unpack_from("<4I", binary, 4)
     offset = 32
     for _ in range(count):
@@ -73,4 +74,4 @@ def macos_tag(binary: bytes) -> str:
         if command == BUILD_VERSION:
             return f"macosx_{oldest >> 16}_0_{MACH_O_MACHINES[machine]}"
         offset += size
-    raise SystemExit("The binary does not say which macOS it needs.")
+    raise SystemExit("The binary has no minimum macOS version.")

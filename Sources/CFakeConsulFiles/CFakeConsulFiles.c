@@ -19,7 +19,7 @@
       && __has_include("../../FakeConsul/Shell/WebUI/clock.js") \
       && __has_include("../../FakeConsul/Shell/WebUI/consul.js") \
       && __has_include("../../FakeConsul/Shell/WebUI/controls.js") \
-      && __has_include("../../FakeConsul/Shell/WebUI/copies.js") \
+      && __has_include("../../FakeConsul/Shell/WebUI/snippets.js") \
       && __has_include("../../FakeConsul/Shell/WebUI/dom.js") \
       && __has_include("../../FakeConsul/Shell/WebUI/drawing.js") \
       && __has_include("../../FakeConsul/Shell/WebUI/exam.html") \
@@ -31,11 +31,11 @@
       && __has_include("../../FakeConsul/Shell/WebUI/lanes.js") \
       && __has_include("../../FakeConsul/Shell/WebUI/map.js") \
       && __has_include("../../FakeConsul/Shell/WebUI/openapi.json") \
-      && __has_include("../../FakeConsul/Shell/WebUI/page.css") \
-      && __has_include("../../FakeConsul/Shell/WebUI/page.js") \
+      && __has_include("../../FakeConsul/Shell/WebUI/main.css") \
+      && __has_include("../../FakeConsul/Shell/WebUI/main.js") \
       && __has_include("../../FakeConsul/Shell/WebUI/parts.js") \
-      && __has_include("../../FakeConsul/Shell/WebUI/picture.css") \
-      && __has_include("../../FakeConsul/Shell/WebUI/picture.js") \
+      && __has_include("../../FakeConsul/Shell/WebUI/diagram.css") \
+      && __has_include("../../FakeConsul/Shell/WebUI/diagram.js") \
       && __has_include("../../FakeConsul/Shell/WebUI/report.html") \
       && __has_include("../../FakeConsul/Shell/WebUI/requests.js") \
       && __has_include("../../FakeConsul/Shell/WebUI/run.js") \
@@ -43,7 +43,7 @@
       && __has_include("../../FakeConsul/Shell/WebUI/schema.js") \
       && __has_include("../../FakeConsul/Shell/WebUI/services.js") \
       && __has_include("../../FakeConsul/Shell/WebUI/simulation.js") \
-      && __has_include("../../FakeConsul/Shell/WebUI/story.js") \
+      && __has_include("../../FakeConsul/Shell/WebUI/status.js") \
       && __has_include("../../FakeConsul/Shell/WebUI/summary.js") \
       && __has_include("../../FakeConsul/Shell/WebUI/swift.js") \
       && __has_include("../../FakeConsul/Shell/WebUI/table.js") \
@@ -171,7 +171,7 @@
     EACH(clock_js, "clock.js") \
     EACH(consul_js, "consul.js") \
     EACH(controls_js, "controls.js") \
-    EACH(copies_js, "copies.js") \
+    EACH(snippets_js, "snippets.js") \
     EACH(dom_js, "dom.js") \
     EACH(drawing_js, "drawing.js") \
     EACH(exam_html, "exam.html") \
@@ -183,11 +183,11 @@
     EACH(lanes_js, "lanes.js") \
     EACH(map_js, "map.js") \
     EACH(openapi_json, "openapi.json") \
-    EACH(page_css, "page.css") \
-    EACH(page_js, "page.js") \
+    EACH(main_css, "main.css") \
+    EACH(main_js, "main.js") \
     EACH(parts_js, "parts.js") \
-    EACH(picture_css, "picture.css") \
-    EACH(picture_js, "picture.js") \
+    EACH(diagram_css, "diagram.css") \
+    EACH(diagram_js, "diagram.js") \
     EACH(report_html, "report.html") \
     EACH(requests_js, "requests.js") \
     EACH(run_js, "run.js") \
@@ -195,7 +195,7 @@
     EACH(schema_js, "schema.js") \
     EACH(services_js, "services.js") \
     EACH(simulation_js, "simulation.js") \
-    EACH(story_js, "story.js") \
+    EACH(status_js, "status.js") \
     EACH(summary_js, "summary.js") \
     EACH(swift_js, "swift.js") \
     EACH(table_js, "table.js") \

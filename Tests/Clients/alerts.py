@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""Judges published alerts, and has a real Prometheus and Alertmanager watch a simulated cluster lose its leader.
+"""Tests published alert rules, then has a real Prometheus and Alertmanager monitor a leader loss.
 
-Usage: alerts.py BINARY. Needs promtool, prometheus and an Alertmanager on PATH.
+usage: alerts.py BINARY
+
+Needs promtool, prometheus and an Alertmanager on PATH.
 """
 
 import pathlib
@@ -30,30 +32,33 @@ def run(*arguments, statuses=(0,)):
     return result.stdout
 
 
-def judge_published_rules():
+def test_published_rules():
     rules = root / "fixtures/alerts"
     assert len(run("lint", rules / "deployment-guide.yml", statuses=(2,)).splitlines()) == 3
     scraped = ["-exporter", "-disable-hostname"]
     for name in ["awesome-prometheus-alerts", "consul-mixin", "consul-documentation"]:
         run("lint", rules / f"{name}.yml", *scraped)
+
     # Without the exporter and with host names, none of the guide's alerts works.
     scenarios = ["-scenario", "leader-loss,quorum-loss", "-seeds", "1"]
     run("test", rules / "deployment-guide.yml", *scenarios, statuses=(2,))
     for file in sorted(rules.glob("*.yml")):
         # Not every published alert is about a lost leader or quorum.
         run("test", file, *scenarios, *scraped, statuses=(0, 2))
+
     documented = root / "docs/alerts/consul-alerts.yml"
     run("lint", documented, "-prometheus", root / "docs/alerts/prometheus.yml", "-disable-hostname")
     run("test", documented, *scraped)
-    # With some seeds, this alert is silent.
+
+    # With some seeds, this alert never fires.
     broken = "groups: [{name: a, rules: [{alert: A, expr: max(consul_raft_state_leader) == 0}]}]"
     with tempfile.NamedTemporaryFile("w", suffix=".yml") as file:
         print(broken, file=file, flush=True)
         run("test", file.name, "-scenario", "quorum-loss", statuses=(2,))
 
 
-def watch_a_cluster(cluster, folder):
-    """Runs the set-up of docs/alerts.md on free ports, with alerts that wait for a shorter time."""
+def monitor_cluster(cluster, folder):
+    """Runs the setup from docs/alerts.md on free ports, with shorter `for` durations."""
     web, alertmanager = free_ports(2)
     places = dict(
         zip(["127.0.0.1:8500", "127.0.0.1:9500", "127.0.0.1:10500"], cluster.agents.values())
@@ -65,9 +70,12 @@ def watch_a_cluster(cluster, folder):
     for old, new in places.items():
         assert old in settings, old
         settings = settings.replace(f'"{old}"', f'"{new}"')
+
     (folder / "prometheus.yml").write_text(settings)
+
     rules = (root / "docs/alerts/consul-alerts.yml").read_text()
     (folder / "consul-alerts.yml").write_text(rules.replace("for: 1m", "for: 5s"))
+
     programs = []
 
     def start(*arguments):
@@ -98,6 +106,7 @@ def watch_a_cluster(cluster, folder):
         )
         wait_for("scrapes of all agents and the exporter", 60, all_up)
         cluster.sim("crash", "leader")
+
         begin = time.monotonic()
         alert = wait_for("an alert in Alertmanager", 90, arrived)[0]
         print(
@@ -110,7 +119,8 @@ def watch_a_cluster(cluster, folder):
             program.wait(timeout=30)
 
 
-judge_published_rules()
+test_published_rules()
+
 telemetry = 'telemetry { prometheus_retention_time = "1h" disable_hostname = true }'
 with Cluster(binary, "-hcl", telemetry) as cluster, tempfile.TemporaryDirectory() as name:
-    watch_a_cluster(cluster, pathlib.Path(name))
+    monitor_cluster(cluster, pathlib.Path(name))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Drives a real Chromium without a window, through chromedriver and the WebDriver protocol."""
+"""Drives a headless Chromium through chromedriver and the WebDriver protocol."""
 
 import json
 import os
@@ -14,11 +14,11 @@ import urllib.request
 CHROMIUM = (
     shutil.which("chromium") or shutil.which("chromium-browser") or shutil.which("google-chrome")
 )
-IS_HERE = bool(CHROMIUM and shutil.which("chromedriver"))
+IS_INSTALLED = bool(CHROMIUM and shutil.which("chromedriver"))
 
 KEYS = {"Control": "\ue009", "Enter": "\ue007"}
 
-# The name that a WebDriver answer has for a reference to an element.
+# The key of an element reference in a WebDriver response.
 ELEMENT = "element-6066-11e4-a52e-4f735466cecf"
 
 # Finds the first visible element whose text, or else its label, contains all the given words.
@@ -30,13 +30,13 @@ return [...document.querySelectorAll(selector)].find(element =>
 """
 
 
-class Refusal(SystemExit):
-    """An error from chromedriver, which ends the test if nobody catches it."""
+class WebDriverError(SystemExit):
+    """An error from chromedriver. If uncaught, it ends the test."""
 
 
 def start_driver(folder):
-    """Returns the process of chromedriver, and its port. All its files are in the folder."""
-    # Sometimes it chooses a port that is free for IPv6 only, and ends.
+    """Starts chromedriver with its files in the folder, and returns its process and port."""
+    # Sometimes it chooses a port that is free for IPv6 only, and exits.
     for _ in range(10):
         driver = subprocess.Popen(
             ["chromedriver", "--port=0"],
@@ -48,15 +48,18 @@ def start_driver(folder):
         for line in driver.stdout:
             if found := re.search(r"started successfully on port (\d+)", line):
                 return driver, found.group(1)
+
         driver.wait()
+
     raise SystemExit("browser: chromedriver does not start")
 
 
 class Browser:
-    """A browser with an empty profile. Use it in a `with` statement, so that it ends in any case."""
+    """A browser with an empty profile. Use it in a `with` statement, so that it always exits."""
 
     def __init__(self, width=1200, height=900, scheme="light"):
-        self.folder, self.session = tempfile.mkdtemp(), None
+        self.folder = tempfile.mkdtemp()
+        self.session = None
         self.driver, port = start_driver(self.folder)
         try:
             self.start_session("http://127.0.0.1:%s/session" % port)
@@ -67,7 +70,7 @@ class Browser:
             raise
 
     def start_session(self, url):
-        # Root has no sandbox. With a pipe, Chromium ends when chromedriver does.
+        # The sandbox doesn't work as root. With a pipe, Chromium exits when chromedriver does.
         arguments = [
             "--headless=new",
             "--no-sandbox",
@@ -82,15 +85,15 @@ class Browser:
             "goog:loggingPrefs": {"browser": "ALL"},
             "timeouts": {"script": 10000, "pageLoad": 10000},
         }
-        answer = self.send("POST", url, {"capabilities": {"alwaysMatch": wanted}})
-        self.session = "%s/%s" % (url, answer["sessionId"])
+        response = self.send("POST", url, {"capabilities": {"alwaysMatch": wanted}})
+        self.session = "%s/%s" % (url, response["sessionId"])
 
     def stop(self):
         if self.session:
             try:
                 self.send("DELETE", self.session)
-            except (OSError, Refusal):
-                pass  # Chromium ends with its driver.
+            except (OSError, WebDriverError):
+                pass  # Chromium exits with its driver.
         self.driver.kill()
         self.driver.wait()
         self.driver.stdout.close()
@@ -108,21 +111,21 @@ class Browser:
             url, data, {"Content-Type": "application/json"}, method=method
         )
         try:
-            with urllib.request.urlopen(request, timeout=30) as answer:
-                return json.load(answer)["value"]
+            with urllib.request.urlopen(request, timeout=30) as response:
+                return json.load(response)["value"]
         except urllib.error.HTTPError as error:
-            raise Refusal("browser: " + json.load(error)["value"]["message"]) from None
+            raise WebDriverError("browser: " + json.load(error)["value"]["message"]) from None
 
-    def ask(self, path, body=None):
+    def command(self, path, body=None):
         return self.send("GET" if body is None else "POST", self.session + path, body)
 
-    def tell_chromium(self, command, **parameters):
-        return self.ask("/goog/cdp/execute", {"cmd": command, "params": parameters})
+    def devtools(self, name, **parameters):
+        return self.command("/goog/cdp/execute", {"cmd": name, "params": parameters})
 
     # What the user sees
 
     def resize(self, width, height):
-        self.tell_chromium(
+        self.devtools(
             "Emulation.setDeviceMetricsOverride",
             width=width,
             height=height,
@@ -131,33 +134,33 @@ class Browser:
         )
 
     def prefer(self, scheme):
-        """Chooses the colours: light or dark."""
-        self.tell_chromium(
+        """Sets the preferred color scheme: light or dark."""
+        self.devtools(
             "Emulation.setEmulatedMedia",
             features=[{"name": "prefers-color-scheme", "value": scheme}],
         )
 
     def open(self, url):
-        self.ask("/url", {"url": url})
+        self.command("/url", {"url": url})
 
     def screenshot(self):
-        """The window as a PNG file in base64."""
-        return self.ask("/screenshot")
+        """Returns the window as a base64-encoded PNG."""
+        return self.command("/screenshot")
 
     def errors(self):
-        """The errors in the console since the last call."""
+        """Returns the console errors since the last call."""
         return [
             entry["message"]
-            for entry in self.ask("/se/log", {"type": "browser"})
+            for entry in self.command("/se/log", {"type": "browser"})
             if entry["level"] == "SEVERE"
         ]
 
     def run(self, script, *arguments):
         """Runs JavaScript in the page. A promise is awaited."""
-        return self.ask("/execute/sync", {"script": script, "args": arguments})
+        return self.command("/execute/sync", {"script": script, "args": arguments})
 
     def wait(self, what, condition, seconds=15):
-        """Waits until the condition returns something true, and returns that."""
+        """Waits until the condition returns a truthy value, and returns it."""
         until = time.monotonic() + seconds
         while not (result := condition()):
             if time.monotonic() > until:
@@ -166,6 +169,7 @@ class Browser:
                     % (seconds, what, self.run("return document.body.innerText.slice(0, 2000)"))
                 )
             time.sleep(0.05)
+
         return result
 
     def find(self, selector, *words):
@@ -176,11 +180,11 @@ class Browser:
     # What the user does
 
     def act(self, action, body, selector, words):
-        # The page may replace the element in this moment, so a second attempt can succeed.
+        # The element may be replaced at this very moment, so retry.
         for attempt in range(3):
             try:
-                return self.ask("/element/%s/%s" % (self.find(selector, *words), action), body)
-            except Refusal:
+                return self.command("/element/%s/%s" % (self.find(selector, *words), action), body)
+            except WebDriverError:
                 if attempt == 2:
                     raise
 
@@ -188,11 +192,15 @@ class Browser:
         self.act("click", {}, selector, words)
 
     def type(self, text, selector, *words):
-        """Types into a field, or chooses the option that begins so. For a file, the text is its path."""
+        """Types into a field, selects the option with this prefix, or uploads the file at this
+        path.
+        """
         self.act("value", {"text": text}, selector, words)
 
     def press(self, *keys):
         """Presses keys together, such as Control and Enter."""
         down = [{"type": "keyDown", "value": KEYS.get(key, key)} for key in keys]
         up = [{"type": "keyUp", "value": KEYS.get(key, key)} for key in reversed(keys)]
-        self.ask("/actions", {"actions": [{"type": "key", "id": "keyboard", "actions": down + up}]})
+        self.command(
+            "/actions", {"actions": [{"type": "key", "id": "keyboard", "actions": down + up}]}
+        )

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""A naive deployment under load breaks as many calls in real time as in a scenario's virtual time.
+"""Checks that a naive deployment under load fails as many calls in real time as in virtual time.
 
 usage: deployment.py BINARY
 """
@@ -15,7 +15,9 @@ import time
 
 from simulated_cluster import Cluster
 
-CALLERS, RATE, LASTS = 20, 10, 40
+CALLERS = 20
+RATE = 10
+LASTS = 40
 INSTANCES = 'instances "web" { count = 24  starts_in = "3s"  check { interval = "2s" } }'
 SCENARIO = f"""
 servers = 3
@@ -27,7 +29,7 @@ step {{ at = "2s"  deploy = "web"  deregister = false  parallel = 6 }}
 
 
 def resolve(dns):
-    """The first address of `web` in Consul's answer."""
+    """Returns the first address of `web` in Consul's DNS answer."""
     host, port = dns.split(":")
     with socket.socket(type=socket.SOCK_DGRAM) as client:
         client.settimeout(2)
@@ -41,11 +43,11 @@ def call(dns):
     with socket.create_connection((resolve(dns), 8080), timeout=1) as client:
         client.sendall(b"GET / HTTP/1.1\r\nHost: web\r\nConnection: close\r\n\r\n")
         if not client.recv(4096).startswith(b"HTTP/1.1 200"):
-            raise OSError("no answer")
+            raise OSError("no response")
 
 
 def real_failures(binary):
-    """Runs the deployment against an agent, and returns the failed calls and all."""
+    """Runs the deployment against an agent, and returns the numbers of failed and total calls."""
     results = []
 
     def work(dns, begin, end):
@@ -70,24 +72,28 @@ def real_failures(binary):
         ]
         for caller in callers:
             caller.start()
+
         time.sleep(2)
         cluster.sim("deploy", "web", "-deregister=false", "-parallel", "6")
         for caller in callers:
             caller.join()
+
     return results.count(False), len(results)
 
 
 def virtual_failures(binary, folder):
-    """Plays the same as a scenario, and returns the median number of failed calls."""
-    story, table = os.path.join(folder, "story.hcl"), os.path.join(folder, "table.json")
-    with open(story, "w") as file:
+    """Runs the same deployment as a scenario, and returns the median number of failed calls."""
+    scenario = os.path.join(folder, "scenario.hcl")
+    table = os.path.join(folder, "table.json")
+    with open(scenario, "w") as file:
         file.write(SCENARIO)
+
     subprocess.run(
         [
             binary,
             "scenario",
             "run",
-            story,
+            scenario,
             "-vary",
             f"load.shop.rate={RATE}/s",
             "-seeds",
@@ -99,7 +105,8 @@ def virtual_failures(binary, folder):
     )
     with open(table) as file:
         median = json.load(file)[0]["median"]
-    # Callers ask Consul before each call.
+
+    # Callers query Consul before each call.
     return median["shop failed"] * median["requests to Consul"] / 100
 
 
@@ -108,6 +115,7 @@ failed, calls = real_failures(binary)
 print(f"real time: {failed} of {calls} calls failed", flush=True)
 with tempfile.TemporaryDirectory() as folder:
     virtual = virtual_failures(binary, folder)
+
 print(f"virtual time: {virtual:.0f}")
 assert min(failed, virtual) >= 100, "too few calls failed to compare them"
 assert 2 / 3 <= failed / virtual <= 3 / 2, "the numbers differ by more than a third"

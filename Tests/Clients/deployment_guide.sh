@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# Carries out the commands of a deployment guide in order, from the encryption key to the restored snapshot, on a cluster
-# of three servers with access control. They call `consul`, which is a link to our binary. usage: deployment_guide.sh BINARY
+# Runs the commands of a deployment guide in order, from the encryption key to the restored snapshot, on a cluster
+# of three servers with ACLs. They call `consul`, which is a link to our binary. usage: deployment_guide.sh BINARY
 set -euo pipefail
 binary=$(realpath "$1")
 folder=$(mktemp -d)

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# Asks an agent's DNS server with dig. Needs dig and curl. usage: fake-consul run -- dns_dig.sh
+# Queries an agent's DNS server with dig. Needs dig and curl. usage: fake-consul run -- dns_dig.sh
 set -euo pipefail
 host=${CONSUL_DNS_ADDR%:*}
 port=${CONSUL_DNS_ADDR##*:}
@@ -16,7 +16,7 @@ for number in $(seq 1 60); do
     put /v1/catalog/register "{\"Node\":\"m$number\",\"Address\":\"10.6.0.$number\",\"Service\":{\"Service\":\"many\"}}"
 done
 
-# expect TRANSPORT WANTED ARGUMENTS...: what dig prints, its lines sorted, with commas between them.
+# expect TRANSPORT WANTED ARGUMENTS...: WANTED is dig's output, sorted and joined by commas.
 expect() {
     local transport=$1 wanted=$2 got
     shift 2
@@ -56,11 +56,11 @@ for transport in +notcp +tcp; do
     status NOTIMP "$transport" +opcode=STATUS consul
 done
 
-# How much comes: three answers to a plain client, what fits to one with EDNS, all over TCP.
+# Response size: three records for a plain client, as many as fit with EDNS, and all over TCP.
 count() { dig "@$host" -p "$port" +tries=1 +time=5 +short "$@" | wc -l; }
 [ "$(count +noedns +notcp many.service.consul)" = 3 ] || { echo "a plain client does not get three answers"; exit 1; }
 [ "$(count +bufsize=4096 +notcp many.service.consul)" = 60 ] || { echo "EDNS does not get all"; exit 1; }
 [ "$(count +tcp many.service.consul)" = 60 ] || { echo "TCP does not get all"; exit 1; }
 dig "@$host" -p "$port" +tries=1 +subnet=192.0.2.0/24 dig.service.consul | grep -q "CLIENT-SUBNET: 192.0.2.0/24/0" \
     || { echo "the client subnet is not echoed"; exit 1; }
-echo "dig is content"
+echo "dig: passed"

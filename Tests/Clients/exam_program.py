@@ -1,14 +1,17 @@
 # SPDX-License-Identifier: MIT
-"""A small program for an exam: it follows a service and calls its instances, and does a job while it holds a lock.
+"""A small program to run exams against.
 
-usage: exam_program.py good|bad|keep-alive|FLAW
+It watches a service and calls its instances, and runs a job while it holds a lock.
 
-The bad one has four flaws towards Consul: it does not pause after errors, has no timeout, ignores an index that goes back, and works on
-without its lock. The program keep-alive has no flaw: it makes all its calls over one connection. The others have one flaw in their calls:
+usage: exam_program.py good|bad|keep-alive|BUG
+
+`bad` has four bugs in its use of Consul: it doesn't back off after errors, has no timeout, ignores
+an index that goes backwards, and keeps working without its lock. `keep-alive` has no bug: it makes
+all its calls over one connection. The others each have one bug in their calls:
   keeps-dead      never removes an instance from its list
   one-only        takes the first instance of its list
   never-returns   never again calls an instance that has failed
-  no-timeout      waits for an answer for ever
+  no-timeout      waits forever for a response
   no-retry        does not try another instance
   old-addresses   looks up each instance's address once
 """
@@ -27,25 +30,27 @@ TTL = 15
 instances = {}
 
 
-def ask(method, path, body=None, wait=0):
-    """Returns an answer's body and its index, or raises an OSError."""
+def request_consul(method, path, body=None, wait=0):
+    """Returns the response's body and index, or raises OSError."""
     connection = http.client.HTTPConnection(
         os.environ["CONSUL_HTTP_ADDR"], timeout=wait + 5 if GOOD else None
     )
     try:
         connection.request(method, path, body)
-        answer = connection.getresponse()
-        text = answer.read().decode()
+        response = connection.getresponse()
+        text = response.read().decode()
     except http.client.HTTPException as error:
         raise OSError(repr(error))
     finally:
         connection.close()
-    if answer.status != 200:
-        raise OSError("%d %s" % (answer.status, text))
-    return text, int(answer.getheader("X-Consul-Index", 0))
+
+    if response.status != 200:
+        raise OSError("%d %s" % (response.status, text))
+
+    return text, int(response.getheader("X-Consul-Index", 0))
 
 
-def rest(failures):
+def back_off(failures):
     if GOOD:
         time.sleep(min(2**failures, 10) * random.uniform(0.5, 1))
 
@@ -54,19 +59,19 @@ def follow(service):
     index = failures = 0
     while True:
         try:
-            text, new = ask(
+            text, new = request_consul(
                 "GET", "/v1/health/service/%s?passing&wait=10s&index=%d" % (service, index), wait=11
             )
-            note([entry["Service"] for entry in json.loads(text)])
+            update_instances([entry["Service"] for entry in json.loads(text)])
             index = new if new >= index else 0 if GOOD else index
             failures = 0
         except OSError:
             failures += 1
-            rest(failures)
+            back_off(failures)
 
 
-def note(services):
-    """Keeps the latest list of instances. An empty one is more often Consul's mistake than true."""
+def update_instances(services):
+    """Stores the latest list of instances. Ignores an empty list, which is usually an error."""
     global instances
     if services:
         new = {service["ID"]: (service["Address"], service["Port"]) for service in services}
@@ -86,9 +91,11 @@ def call():
     open_connection = None
     while True:
         time.sleep(0.2)
+
         places = sorted(set(instances.values()) - failed)
         if FLAW != "one-only":
             random.shuffle(places)
+
         for host, port in places[:1] if FLAW == "no-retry" else places:
             timeout = None if FLAW == "no-timeout" else 2
             connection = open_connection or http.client.HTTPConnection(host, port, timeout=timeout)
@@ -107,20 +114,20 @@ def call():
                     connection.close()
 
 
-def until_it_works(*request):
+def retry(*request):
     failures = 0
     while True:
         try:
-            return ask(*request)[0]
+            return request_consul(*request)[0]
         except OSError:
             failures += 1
-            rest(failures)
+            back_off(failures)
 
 
 def take_lock():
     """Returns a session that holds the lock."""
-    session = until_it_works("PUT", "/v1/session/create", '{"TTL": "%ds"}' % TTL).split('"')[3]
-    while until_it_works("PUT", "/v1/kv/jobs/lock?acquire=" + session, "x").strip() != "true":
+    session = retry("PUT", "/v1/session/create", '{"TTL": "%ds"}' % TTL).split('"')[3]
+    while retry("PUT", "/v1/kv/jobs/lock?acquire=" + session, "x").strip() != "true":
         time.sleep(3)
     return session
 
@@ -128,20 +135,23 @@ def take_lock():
 def work():
     """Writes its progress each second, and renews its session every five seconds."""
     while True:
-        session, renewed, turn = take_lock(), time.monotonic(), 0
+        session = take_lock()
+        renewed = time.monotonic()
+        turn = 0
         while not GOOD or time.monotonic() - renewed < TTL:
             time.sleep(1)
             turn += 1
             try:
-                ask("PUT", "/v1/kv/jobs/progress", str(turn))
+                request_consul("PUT", "/v1/kv/jobs/progress", str(turn))
                 if turn % 5 == 0:
-                    ask("PUT", "/v1/session/renew/" + session)
+                    request_consul("PUT", "/v1/session/renew/" + session)
                     renewed = time.monotonic()
             except OSError as error:
                 if GOOD and str(error).startswith("404"):
                     break
+
         try:
-            ask("PUT", "/v1/session/destroy/" + session)
+            request_consul("PUT", "/v1/session/destroy/" + session)
         except OSError:
             pass
 

@@ -27,10 +27,10 @@ def free_ports(names):
 
 def known_leader(port):
     try:
-        with urllib.request.urlopen("http://127.0.0.1:%d/v1/catalog/nodes" % port) as answer:
+        with urllib.request.urlopen("http://127.0.0.1:%d/v1/catalog/nodes" % port) as response:
             return (
-                answer.headers["X-Consul-KnownLeader"] == "true"
-                and int(answer.headers["X-Consul-Index"]) >= 2
+                response.headers["X-Consul-KnownLeader"] == "true"
+                and int(response.headers["X-Consul-Index"]) >= 2
             )
     except urllib.error.URLError:
         return False
@@ -39,6 +39,7 @@ def known_leader(port):
 with tempfile.TemporaryDirectory() as folder:
     consul = os.path.join(folder, "consul")
     os.symlink(os.path.abspath(sys.argv[1]), consul)
+
     version = json.loads(subprocess.check_output([consul, "version", "-format=json"]))["Version"]
     node = str(uuid.uuid4())
     ports = free_ports(
@@ -70,6 +71,7 @@ with tempfile.TemporaryDirectory() as folder:
             },
             file,
         )
+
     agent = subprocess.Popen(
         [consul, "agent", "-config-file", file.name], stdout=subprocess.DEVNULL
     )
@@ -77,10 +79,11 @@ with tempfile.TemporaryDirectory() as folder:
         until = time.monotonic() + 10
         while not known_leader(ports["http"]):
             if agent.poll() is not None or time.monotonic() > until:
-                sys.exit("go testutil: the agent does not lead within 10 s")
+                sys.exit("go testutil: the agent is not the leader after 10s")
             time.sleep(0.02)
         agent.send_signal(signal.SIGINT)
         agent.wait(10)
     finally:
         agent.kill()
-print("go testutil: starts, leads and stops")
+
+print("go testutil: the agent starts, becomes the leader and stops")

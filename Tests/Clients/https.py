@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""HTTPS as the deployment guide sets it up: its openssl commands word for word, then a real client.
+"""Sets up HTTPS with the deployment guide's exact openssl commands, and tests it with curl.
 
 usage: https.py BINARY
 """
@@ -49,8 +49,10 @@ class Agent:
         ready = os.path.join(folder, "ready.json")
         if os.path.exists(ready):
             os.remove(ready)
+
         with open(os.path.join(folder, "agent.hcl"), "w") as file:
             file.write(configuration)
+
         ports = ["-http-port=0", "-dns-port=-1", "-grpc-port=-1"]
         self.process = subprocess.Popen(
             [
@@ -70,6 +72,7 @@ class Agent:
                 break
             assert self.process.poll() is None, self.process.stdout.read()
             time.sleep(0.05)
+
         self.address = json.load(open(ready))["agents"][0]["https"][0]
 
     def curl(self, *arguments, host="localhost"):
@@ -117,7 +120,7 @@ def break_handshakes(address):
     host, port = address.rsplit(":", 1)
     for number in range(100):
         with socket.create_connection((host, int(port)), timeout=5) as client:
-            # The head of a TLS record, then noise; every third only connects.
+            # A TLS record header, then random bytes. Every third client only connects.
             if number % 3:
                 client.sendall(b"\x16\x03\x01\x02\x00" + os.urandom(number * 13))
             elif number % 2:
@@ -125,7 +128,7 @@ def break_handshakes(address):
 
 
 def check_auto_encrypt(binary, folder):
-    """A client agent without a certificate of its own serves one from the Connect CA."""
+    """A client agent without its own certificate serves one from the Connect CA."""
     ca = f'ca_file = "{folder}/ca.pem"\nverify_outgoing = true\n'
     serf, rpc, http, https = free_ports(4)
     ports = (
@@ -157,13 +160,16 @@ def check_auto_encrypt(binary, folder):
                     stdout=subprocess.DEVNULL,
                 )
             )
+
             roots = wait_for(
                 "the Connect CA",
                 60,
                 lambda: get(f"http://127.0.0.1:{http}/v1/connect/ca/roots")["Roots"],
             )
+
         with open(os.path.join(folder, "root.pem"), "w") as file:
             file.write(roots[0]["RootCert"])
+
         command = [
             "curl",
             "-fsS",
@@ -189,13 +195,16 @@ def check_auto_encrypt(binary, folder):
 def main(binary):
     for tool in ["openssl", "curl"]:
         if shutil.which(tool) is None:
-            print(f"there is no {tool} here; HTTPS is left out")
+            print(f"HTTPS: skipped, {tool} is not installed")
             return
+
     with tempfile.TemporaryDirectory() as folder:
         subprocess.run(["bash", "-euc", GUIDE], cwd=folder, check=True, capture_output=True)
+
         agent = Agent(binary, folder, configuration(folder, "false"))
         for host in ["localhost", "127.0.0.1"]:
             expect_leader(agent.curl("--cacert", "ca.pem", host=host))
+
         expect_leader(agent.curl("--cacert", "ca.pem", "--tls-max", "1.2"))
         assert agent.curl().returncode == 60, (
             "a client that does not know the authority is not to trust it"
@@ -211,6 +220,7 @@ def main(binary):
                 refused.returncode,
                 refused.stdout,
             )
+
         expect_leader(
             agent.curl("--cacert", "ca.pem", "--cert", "client.pem", "--key", "client-key.pem")
         )
@@ -219,6 +229,7 @@ def main(binary):
         mismatched = configuration(folder, "true").replace("server-key.pem", "client-key.pem")
         with open(os.path.join(folder, "agent.hcl"), "w") as file:
             file.write(mismatched)
+
         refused = subprocess.run(
             [binary, "agent", "-dev", f"-config-file={folder}/agent.hcl"],
             capture_output=True,
@@ -231,7 +242,8 @@ def main(binary):
             refused.stderr,
         )
         check_auto_encrypt(binary, folder)
-    print("HTTPS: curl is served, and refused without a certificate where one is required")
+
+    print("HTTPS: curl is served, and rejected without a certificate where one is required")
 
 
 main(sys.argv[1])

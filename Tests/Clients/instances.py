@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: MIT
-"""Real load balancers in front of five instances: whom they call, and what they do when one dies.
+"""Checks which of five instances real load balancers call, and what they do when one crashes.
 
-usage: instances.py BINARY    Needs Debian's packages haproxy and nginx, and grpcio.
+usage: instances.py BINARY
+
+Needs Debian's packages haproxy and nginx, and grpcio.
 """
 
 import collections
@@ -23,7 +25,8 @@ import grpc
 
 from simulated_cluster import Cluster, free_ports, wait_for
 
-# `large` reads answers of any size. `web` has the usual settings, and gets three of five instances.
+# `large` accepts DNS responses of any size. `web` has the default settings, and gets three of the
+# five instances.
 HAPROXY = """
 resolvers consul
     nameserver consul {dns}
@@ -61,10 +64,12 @@ http {{
 
 
 class Caller:
-    """Calls something all the time, and notes who answered. Errors are numbers."""
+    """Makes calls continuously, and records which instance responded. Errors are numbers."""
 
     def __init__(self, call):
-        self.call, self.calls, self.runs = call, [], True
+        self.call = call
+        self.calls = []
+        self.runs = True
         threading.Thread(target=self.run, daemon=True).start()
 
     def run(self):
@@ -73,30 +78,32 @@ class Caller:
             self.calls.append((begin, self.call()))
             time.sleep(0.01)
 
-    def answers(self, since):
-        """How often each one answered."""
+    def responses(self, since):
+        """Returns the number of responses from each instance."""
         return collections.Counter(who for when, who in list(self.calls) if when >= since)
 
     def latest(self):
-        return self.answers(time.monotonic() - 1.5)
+        return self.responses(time.monotonic() - 1.5)
 
     def errors(self, since):
-        return [who for who in self.answers(since) if not isinstance(who, str)]
+        return [who for who in self.responses(since) if not isinstance(who, str)]
 
     def shares(self, since):
-        answers = self.answers(since)
-        return {who: round(100 * count / answers.total()) for who, count in sorted(answers.items())}
+        responses = self.responses(since)
+        return {
+            who: round(100 * count / responses.total()) for who, count in sorted(responses.items())
+        }
 
-    def at_once(self, since):
-        """How many instances get calls in turn: the usual number in six calls that follow each other."""
+    def in_rotation(self, since):
+        """Returns how many instances are in rotation: the usual number in six consecutive calls."""
         who = [who for when, who in list(self.calls) if when >= since]
         return statistics.median(len(set(who[index : index + 6])) for index in range(len(who) - 5))
 
 
-def ask(port):
+def fetch(port):
     try:
-        with urllib.request.urlopen(f"http://127.0.0.1:{port}/", timeout=10) as answer:
-            return json.load(answer)["instance"]
+        with urllib.request.urlopen(f"http://127.0.0.1:{port}/", timeout=10) as response:
+            return json.load(response)["instance"]
     except urllib.error.HTTPError as error:
         return error.code
     except OSError:
@@ -104,7 +111,7 @@ def ask(port):
 
 
 class Shop:
-    """One gRPC program. Its answer says through which connection the call came."""
+    """A gRPC server. Its response identifies the connection that the call came through."""
 
     def __init__(self):
         self.server = grpc.server(futures.ThreadPoolExecutor(4))
@@ -138,16 +145,18 @@ def check(cluster, callers):
         15,
         lambda: len(large.latest()) == 5 and len(nginx.latest()) >= 3 and len(shop.latest()) == 3,
     )
+
     begin = time.monotonic()
-    wait_for("nginx has called each instance", 15, lambda: len(nginx.answers(begin)) == 5)
+    wait_for("nginx has called each instance", 15, lambda: len(nginx.responses(begin)) == 5)
     time.sleep(2)
     for name, caller in callers.items():
         print(
-            f"{name}: {caller.at_once(begin):g} of 5 at once; in percent {caller.shares(begin)}",
+            f"{name}: {caller.in_rotation(begin):g} of 5 at once; in percent {caller.shares(begin)}",
             flush=True,
         )
-    assert large.at_once(begin) == 5 and max(large.shares(begin).values()) <= 25
-    assert haproxy.at_once(begin) <= 3 and nginx.at_once(begin) <= 3
+
+    assert large.in_rotation(begin) == 5 and max(large.shares(begin).values()) <= 25
+    assert haproxy.in_rotation(begin) <= 3 and nginx.in_rotation(begin) <= 3
     assert max(shop.shares(begin).values()) <= 38
 
     death = time.monotonic()
@@ -158,9 +167,11 @@ def check(cluster, callers):
         time.sleep(2)
         if len(shop.latest()) < 3:
             break
+
     assert len(shop.latest()) == 2 and len(shop.errors(begin)) <= 1, shop.latest()
     wait_for("HAProxy has called the dead one in vain", 15, lambda: large.errors(death))
     cluster.sim("advance", "10s")
+
     alive = {"web-1", "web-3", "web-4", "web-5"}
     wait_for("HAProxy calls the others only", 15, lambda: set(large.latest()) == alive)
     assert not nginx.errors(begin), "nginx goes on to the next address"
@@ -183,6 +194,7 @@ def main(binary, folder):
         web, large, nginx = free_ports(3)
         (folder / "haproxy.cfg").write_text(HAPROXY.format(dns=cluster.dns, web=web, large=large))
         (folder / "nginx.conf").write_text(NGINX.format(dns=cluster.dns, port=nginx))
+
         balancers = [
             subprocess.Popen(
                 command, stdout=(folder / "log").open("a"), stderr=subprocess.STDOUT, cwd=folder
@@ -193,8 +205,10 @@ def main(binary, folder):
             )
         ]
         try:
-            callers = {"HAProxy": web, "HAProxy, large answers": large, "nginx": nginx}
-            callers = {name: Caller(functools.partial(ask, port)) for name, port in callers.items()}
+            callers = {"HAProxy": web, "HAProxy, large DNS responses": large, "nginx": nginx}
+            callers = {
+                name: Caller(functools.partial(fetch, port)) for name, port in callers.items()
+            }
             callers["gRPC"] = grpc_client(cluster.dns)
             check(cluster, callers)
         except BaseException:

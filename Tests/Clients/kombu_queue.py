@@ -1,10 +1,13 @@
 # SPDX-License-Identifier: MIT
-"""kombu, the messaging library of Celery, keeps a queue in Consul's KV store.
+"""Tests kombu, Celery's messaging library, with a queue in Consul's KV store.
 
-Usage: kombu_queue.py BINARY. Needs kombu and python-consul from PyPI.
+usage: kombu_queue.py BINARY
 
-A waiting consumer gets every message, in order. If a consumer cannot release its lock, the next one has to wait until
-the session has expired and the lock-delay is over. That takes 75 seconds, which the test skips.
+Needs kombu and python-consul from PyPI.
+
+A waiting consumer gets every message, in order. If a consumer cannot release its lock, the next one
+must wait for the session to expire and the lock delay to pass. That takes 75 seconds, which the
+test skips by advancing the clock.
 """
 
 import json
@@ -20,12 +23,12 @@ from simulated_cluster import Cluster
 
 
 def open_queue(cluster):
-    """A queue with a connection of its own, as another process has it."""
+    """Returns a queue with its own connection, as if in another process."""
     return kombu.Connection(f"consul://{cluster.agents['c1']}/").SimpleQueue("orders")
 
 
 def take(source, seconds):
-    """The next message, or None if none comes in time."""
+    """Returns the next message, or None after the timeout."""
     try:
         message = source.get(timeout=seconds)
     except queue.Empty:
@@ -35,7 +38,9 @@ def take(source, seconds):
 
 
 def delivers(cluster):
-    producer, consumer, taken = open_queue(cluster), open_queue(cluster), []
+    producer = open_queue(cluster)
+    consumer = open_queue(cluster)
+    taken = []
     thread = threading.Thread(
         target=lambda: taken.extend(take(consumer, 15) for _ in range(5)), daemon=True
     )
@@ -43,6 +48,7 @@ def delivers(cluster):
     time.sleep(0.5)
     for number in range(5):
         producer.put(number)
+
     thread.join(60)
     assert taken == [0, 1, 2, 3, 4], taken
 
@@ -65,10 +71,13 @@ def survives_a_lock(cluster):
         raise AssertionError(f"the lock was released: {take(first, 15)}")
     except ConsulException as error:
         assert "No cluster leader" in str(error), error
+
     producer.put("late")
+
     early = take(second, 2)
     assert early is None, f"the second consumer got {early} despite the lock"
     cluster.sim("advance", "80s")
+
     late = take(second, 15)
     assert late == "late", f"after the lock has expired: {late}"
 
@@ -76,4 +85,5 @@ def survives_a_lock(cluster):
 with Cluster(sys.argv[1], "-sim-clients", "1") as running:
     delivers(running)
     survives_a_lock(running)
+
 print("kombu: every message arrived, and a lock that was left behind expired")

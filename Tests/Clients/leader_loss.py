@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: MIT
-"""What clients see when a cluster loses its leader, and when it is cut in two.
+"""Checks what clients see when a cluster loses its leader, and during a partition.
 
 usage: leader_loss.py BINARY
 
-python-consul writes through a follower while the leader is killed: it gets Consul's errors, and then the writes go on. `curl`
-reads stale values on the isolated side of a partition. Ends with status 1 at the first thing that is not as with Consul.
+python-consul writes through a follower while the leader is killed: it gets Consul's errors, and
+then writes succeed again. `curl` reads stale values on the isolated side of a partition. Exits with
+status 1 at the first difference from Consul.
 """
 
 import json
@@ -17,9 +18,9 @@ import consul
 from simulated_cluster import Cluster
 
 
-def check(what, holds, *facts):
-    if not holds:
-        sys.exit("leader loss: %s does not hold %s" % (what, facts))
+def check(description, condition, *details):
+    if not condition:
+        sys.exit("leader loss: check failed: %s %s" % (description, details))
 
 
 def client(address):
@@ -27,17 +28,17 @@ def client(address):
     return consul.Consul(host=host, port=int(port))
 
 
-def leader_of(cluster, asked):
-    """The name of the leader, found by who answers for its address."""
-    told = client(cluster.agents[asked]).status.leader()
+def leader_of(cluster, agent_name):
+    """Returns the leader's name, according to the given agent."""
+    address = client(cluster.agents[agent_name]).status.leader()
     members = {
-        "%s:8300" % m["Addr"]: m["Name"] for m in client(cluster.agents[asked]).agent.members()
+        "%s:8300" % m["Addr"]: m["Name"] for m in client(cluster.agents[agent_name]).agent.members()
     }
-    return members.get(told)
+    return members.get(address)
 
 
 def write(c, key, value):
-    """Nil where it was written, else the error's text."""
+    """Returns None if the write succeeded, or else the error message."""
     try:
         return None if c.kv.put(key, value) else "false"
     except consul.ConsulException as error:
@@ -45,7 +46,7 @@ def write(c, key, value):
 
 
 def curl(address, path):
-    """The headers and the body of an answer."""
+    """Returns the response's headers and body."""
     done = subprocess.run(
         ["curl", "-s", "-i", "-m", "20", "http://%s%s" % (address, path)],
         capture_output=True,
@@ -56,14 +57,17 @@ def curl(address, path):
     return headers, body
 
 
-def loses_its_leader(cluster):
+def test_leader_loss(cluster):
     first = leader_of(cluster, "s1")
     check("there is a leader", first is not None)
+
     survivors = [name for name in cluster.agents if name != first]
     c = client(cluster.agents[survivors[0]])
     check("a follower takes writes", write(c, "color", "red") is None)
     cluster.sim("crash", "leader")
-    errors, begin = set(), time.monotonic()
+
+    errors = set()
+    begin = time.monotonic()
     while True:
         error = write(c, "color", "green")
         if error is None:
@@ -71,32 +75,36 @@ def loses_its_leader(cluster):
         errors.add(error)
         check("the writes go on", time.monotonic() - begin < 20, errors)
         time.sleep(0.05)
+
     check(
         "the errors are Consul's", any("connect: connection refused" in e for e in errors), errors
     )
     check("the errors are server errors", all("500" in e for e in errors), errors)
     check("another leads", leader_of(cluster, survivors[0]) in survivors)
     cluster.sim("heal")
+
     returned = client(cluster.agents[first])
     until = time.monotonic() + 20
     while time.monotonic() < until:
         try:
             if returned.kv.get("color")[1]["Value"] == b"green":
                 return
-        except Exception:  # its port opens again in its own time
+        except Exception:  # its port takes a moment to reopen
             pass
         time.sleep(0.05)
+
     sys.exit("leader loss: the old leader does not come back")
 
 
-def is_cut_in_two(cluster):
+def test_partition(cluster):
     alone = leader_of(cluster, "s1") or leader_of(cluster, "s2")
     others = [name for name in cluster.agents if name != alone]
     c = client(cluster.agents[others[0]])
     check("the cluster writes before the cut", write(c, "color", "before") is None)
     cluster.sim("partition", alone, ",".join(others))
+
     until = time.monotonic() + 20
-    # Calls that went to the lost leader hang: the client gives them up and asks anew.
+    # Calls to the lost leader hang, so the client times out and retries.
     while True:
         done = subprocess.run(
             [
@@ -115,7 +123,9 @@ def is_cut_in_two(cluster):
         )
         if done.stdout.strip() == "true":
             break
+
         check("the majority goes on", time.monotonic() < until, done.stdout)
+
     headers, body = curl(cluster.agents[alone], "/v1/kv/color?stale&raw")
     check("the isolated side is stale", body == "before", body)
     check("it knows of no leader", headers.get("X-Consul-Knownleader") == "false", headers)
@@ -129,6 +139,7 @@ def is_cut_in_two(cluster):
         json.loads(curl(cluster.agents[alone], "/v1/status/leader")[1]) == "",
     )
     cluster.sim("heal")
+
     until = time.monotonic() + 60
     while curl(cluster.agents[alone], "/v1/kv/color?stale&raw")[1] != "after":
         check("the isolated side catches up", time.monotonic() < until)
@@ -136,7 +147,9 @@ def is_cut_in_two(cluster):
 
 
 with Cluster(sys.argv[1]) as running:
-    loses_its_leader(running)
+    test_leader_loss(running)
+
 with Cluster(sys.argv[1]) as running:
-    is_cut_in_two(running)
-print("leader loss: clients see what Consul's see")
+    test_partition(running)
+
+print("leader loss: clients see the same as with Consul")

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: MIT
-"""Nomad with workload identities runs a job against a simulated Consul with ACLs, and then Consul's leader crashes.
+"""Runs a Nomad job with workload identities against a simulated Consul with ACLs.
 
-The running job is not affected. A system job that starts during the election fails to log in, and stays dead until it
-is evaluated again. This was measured with a real Consul 1.22.7.
+Then Consul's leader crashes. The running job is not affected. A system job that starts during the
+election fails to log in, and stays dead until it is evaluated again. This was measured with a real
+Consul 1.22.7.
 
-Usage: nomad.py BINARY NOMAD
+usage: nomad.py BINARY NOMAD
 """
 
 import json
@@ -112,6 +113,7 @@ class Nomad:
         file.write_text(
             AGENT % dict(folder=folder, http=http, rpc=rpc, serf=serf, consul=consul, token=TOKEN)
         )
+
         self.log = folder / "nomad.log"
         with open(self.log, "w") as log:
             self.process = subprocess.Popen(
@@ -197,6 +199,7 @@ def run_job(nomad, consul):
     consul_request(consul, "PUT", "kv/color", b"blue")
     nomad.submit(nomad.parse("web", "service"))
     wait_for("the job serves its template", 90, lambda: served_color(consul, "web") == "blue")
+
     tokens = consul_request(consul, "GET", "acl/tokens?authmethod=nomad-workloads")
     assert len(tokens) == 2, f"the service and the task should each have logged in: {tokens}"
     print("a job with a service and a template runs with workload identities")
@@ -209,6 +212,7 @@ def crash_leader(nomad, consul, cluster):
     wait_for(
         "the system job fails twice", 60, lambda: nomad.states("exporter") == ["failed", "failed"]
     )
+
     events = json.dumps([allocation["TaskStates"] for allocation in nomad.allocations("exporter")])
     assert "Unexpected response code: 500" in events, events
 
@@ -218,6 +222,7 @@ def crash_leader(nomad, consul, cluster):
     wait_for(
         "the running job has the new value", 90, lambda: served_color(consul, "web") == "green"
     )
+
     [web] = nomad.allocations("web")
     assert web["TaskStates"]["server"]["Restarts"] == 0, web
     time.sleep(20)
@@ -243,6 +248,7 @@ def main(binary, program):
     with tempfile.TemporaryDirectory() as folder, Cluster(binary, *flags) as cluster:
         if USER:
             shutil.chown(folder, USER)
+
         consul = cluster.agents["c1"]
         nomad = Nomad(program, pathlib.Path(folder), consul)
         try:

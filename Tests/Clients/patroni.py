@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: MIT
-"""Patroni keeps its leader lock in a simulated Consul: two PostgreSQL servers, of which one takes over.
+"""Tests the failover of two PostgreSQL servers whose Patroni lock is in a simulated Consul.
 
-Usage: patroni.py BINARY. Needs Debian's packages patroni, python3-consul and postgresql.
+usage: patroni.py BINARY
+
+Needs Debian's packages patroni, python3-consul and postgresql.
 """
 
 import glob
@@ -24,7 +26,8 @@ USER = "postgres" if os.geteuid() == 0 else None
 
 class Node:
     def __init__(self, name, folder, consul):
-        self.name, self.data = name, folder / name
+        self.name = name
+        self.data = folder / name
         self.rest, self.port = free_ports(2)
         login = {
             "superuser": {"username": "postgres", "password": "p"},
@@ -57,25 +60,27 @@ class Node:
         }
         file = folder / f"{name}.yml"
         file.write_text(json.dumps(settings))
+
         self.log = open(folder / f"{name}.log", "w")
         self.process = subprocess.Popen(
             ["patroni", str(file)], user=USER, cwd=folder, stdout=self.log, stderr=subprocess.STDOUT
         )
 
     def role(self):
-        """`master`, `replica`, or an empty text if PostgreSQL does not run yet."""
+        """Returns `master`, `replica`, or an empty string if PostgreSQL isn't running yet."""
         assert self.process.poll() is None, f"Patroni ended with status {self.process.returncode}"
         try:
             with urllib.request.urlopen(
                 f"http://127.0.0.1:{self.rest}/patroni", timeout=2
-            ) as answer:
-                state = json.load(answer)
+            ) as response:
+                state = json.load(response)
         except OSError:
             return ""
+
         return state["role"] if state["state"] == "running" else ""
 
     def kill(self):
-        """Ends the node like a lost machine."""
+        """Kills the node, as if its machine had failed."""
         self.process.kill()
         self.process.wait()
         postmaster = self.data / "postmaster.pid"
@@ -84,7 +89,7 @@ class Node:
 
 
 def fail_over(cluster, folder):
-    # A client agent, as beside a real database: a crashed server would take its own port with it.
+    # Use a client agent, as a real database would. A crashed server's port would be closed.
     consul = cluster.agents["c1"]
     nodes = []
     try:
@@ -93,17 +98,21 @@ def fail_over(cluster, folder):
         nodes.append(Node("second", folder, consul))
         wait_for("the second node follows", 60, lambda: nodes[1].role() == "replica")
         cluster.sim("crash", "leader", "-for", "5s")
+
         until = time.monotonic() + 10
         while time.monotonic() < until:
             roles = [node.role() for node in nodes]
             assert roles == ["master", "replica"], f"after a crash of Consul's leader: {roles}"
             time.sleep(0.5)
+
         nodes[0].kill()
+
         begin = time.monotonic()
         wait_for("the second node leads", 60, lambda: nodes[1].role() == "master")
         print(
             f"Patroni: the second node leads {time.monotonic() - begin:.0f} s after the end of the first"
         )
+
         found = wait_for(
             "Consul lists the new primary",
             30,
@@ -123,6 +132,7 @@ def fail_over(cluster, folder):
 folder = pathlib.Path(tempfile.mkdtemp(prefix="patroni-"))
 if USER:
     shutil.chown(folder, USER)
+
 try:
     with Cluster(sys.argv[1], "-sim-clients", "1") as cluster:
         fail_over(cluster, folder)

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
-"""Every command returns while the simulation's clock is paused, unless docs/time.md says that it waits for time.
+"""Checks that every command returns while the clock is paused, except as listed in docs/time.md.
 
-Usage: paused_clock.py BINARY
+usage: paused_clock.py BINARY
 """
 
 import os
@@ -27,7 +27,7 @@ FILES = {
     "ca.json": '{"Provider": "consul", "Config": {"LeafCertTTL": "24h"}}',
 }
 
-# These run in order. A leading "!" marks a command that must end with an error.
+# These run in order. A leading "!" marks a command that must fail.
 COMMANDS = f"""
 acl bootstrap root.token
 acl policy create -name p
@@ -127,7 +127,8 @@ sim reset
 """
 
 WAIT_FOR_TIME = ["debug", "exec", "leave", "monitor"]
-# These need no agent, start their own, or run until they are stopped. The other commands of `sim` send one request.
+# These need no agent, start their own, or run until they are stopped. The other `sim` commands send
+# a single request.
 NOT_CLIENTS = [
     "agent",
     "alerts",
@@ -183,6 +184,7 @@ def run(binary, commands, agent):
     with tempfile.TemporaryDirectory() as folder, Cluster(binary, *flags) as cluster:
         for name, text in FILES.items():
             pathlib.Path(folder, name).write_text(text)
+
         environment = dict(
             os.environ,
             CONSUL_HTTP_ADDR=cluster.agents[agent],
@@ -203,11 +205,14 @@ def run(binary, commands, agent):
             except subprocess.TimeoutExpired:
                 problems.append(f"at {agent}, {command} does not return")
                 continue
+
             if (done.returncode != 0) != command.startswith("!"):
                 problems.append(
                     f"at {agent}, {command} ends with status {done.returncode}: {done.stderr}"
                 )
+
             environment["CONSUL_HTTP_TOKEN"] = FILES["root.token"]
+
     return problems
 
 

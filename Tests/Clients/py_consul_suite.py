@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Fixtures for the test suite of py-consul, in place of its own, which start containers.
+"""Fixtures for the test suite of py-consul, replacing its own, which start containers.
 
 usage: see py_consul_suite.sh
 """
@@ -63,4 +63,4 @@ def pytest_collection_modifyitems(items):
         elif "templated" in item.name and release.startswith("1.16"):
             item.add_marker(pytest.mark.skip("Consul 1.16 has no templated policies"))
         elif item.name == "test_agent_metrics" and release.startswith("2.0"):
-            item.add_marker(pytest.mark.skip("Consul 2.0 answers 500 right after its start"))
+            item.add_marker(pytest.mark.skip("Consul 2.0 returns 500 right after its start"))

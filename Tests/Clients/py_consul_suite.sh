@@ -5,7 +5,7 @@ set -euo pipefail
 folder=$(mktemp -d)
 trap 'rm -r "$folder"' EXIT
 
-# An environment of its own, as python-consul has a module of the same name.
+# A separate virtual environment, because python-consul has a module of the same name.
 python3 -m venv "$folder"
 "$folder/bin/pip" install --quiet "pytest==7.4.4" "pytest-rerunfailures==14.0" "requests==2.34.2"
 "$folder/bin/pip" download --quiet --no-deps --no-binary py-consul --dest "$folder" "py-consul==1.8.0"

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: MIT
-"""Uses an agent through python-consul, the client that the deployment guide pins.
+"""Tests an agent with python-consul, the client that the deployment guide pins.
 
 usage: fake-consul run -- python3 python_consul.py
 
-Registers services with TTL and HTTP checks, reads health with blocking queries from two threads, takes and loses a lock,
-and writes keys with CAS. Ends with status 1 at the first thing that is not as with Consul.
+Registers services with TTL and HTTP checks, reads health with blocking queries from two threads,
+acquires and loses a lock, and writes keys with CAS. Exits with status 1 at the first difference
+from Consul.
 """
 
 import http.server
@@ -17,14 +18,14 @@ import consul
 done = []
 
 
-def check(what, holds):
-    if not holds:
-        sys.exit("python-consul: %s does not hold" % what)
+def check(what, condition):
+    if not condition:
+        sys.exit("python-consul: check failed: %s" % what)
     done.append(what)
 
 
 def eventually(what, probe, seconds=15):
-    """Polls what the agent does in its own time: its probes run once a second."""
+    """Polls until the probe succeeds. The agent's health checks run once a second."""
     until = time.monotonic() + seconds
     while time.monotonic() < until:
         if probe():
@@ -34,7 +35,7 @@ def eventually(what, probe, seconds=15):
 
 
 class Target(http.server.BaseHTTPRequestHandler):
-    """A service whose health the test decides."""
+    """A service whose health the test controls."""
 
     status = 200
 
@@ -48,8 +49,9 @@ class Target(http.server.BaseHTTPRequestHandler):
 
 
 def watch(service, wanted, results):
-    """Follows a service with blocking queries until it has the wanted number of passing instances."""
-    c, index = consul.Consul(), None
+    """Watches a service with blocking queries until it has enough passing instances."""
+    c = consul.Consul()
+    index = None
     for _ in range(50):
         index, nodes = c.health.service(service, index=index, wait="10s", passing=True)
         if len(nodes) == wanted:
@@ -58,15 +60,17 @@ def watch(service, wanted, results):
 
 
 def watched(service, wanted, change):
-    """Two threads block on the service while it changes; both must see what comes of it."""
+    """Two threads block on the service while it changes. Both must see the result."""
     results = []
     threads = [threading.Thread(target=watch, args=(service, wanted, results)) for _ in range(2)]
     for t in threads:
         t.start()
+
     time.sleep(0.2)
     change()
     for t in threads:
         t.join(30)
+
     check(
         "two blocking threads see %d of %s" % (wanted, service),
         len(results) == 2 and results[0] == results[1],
@@ -94,11 +98,13 @@ def services(c):
 
     server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Target)
     threading.Thread(target=server.serve_forever, daemon=True).start()
+
     url = "http://127.0.0.1:%d/health" % server.server_port
     agent.service.register(
         "web", service_id="web-2", port=8001, check=consul.Check.http(url, "1s", timeout="2s")
     )
     eventually("an HTTP check passes", lambda: len(c.health.service("web", passing=True)[1]) == 2)
+
     Target.status = 500
     eventually(
         "an HTTP check turns critical", lambda: len(c.health.service("web", passing=True)[1]) == 1
@@ -108,6 +114,7 @@ def services(c):
     watched("web", 0, lambda: agent.check.ttl_fail("service:web-1"))
     for service in ("web-1", "web-2"):
         agent.service.deregister(service)
+
     check("a deregistered service is gone", c.catalog.service("web")[1] == [])
     server.shutdown()
 
@@ -117,8 +124,10 @@ def lock(c):
     second = c.session.create(name="second", lock_delay=0, behavior="release", ttl=10)
     check("the first session takes the lock", c.kv.put("lock/leader", "1", acquire=first))
     check("the second does not", not c.kv.put("lock/leader", "2", acquire=second))
+
     index, pair = c.kv.get("lock/leader")
     check("the holder is named", pair["Session"] == first)
+
     seen = []
 
     def follow():
@@ -140,6 +149,7 @@ def lock(c):
 
 def kv(c):
     check("put", c.kv.put("app/color", "blue"))
+
     index, pair = c.kv.get("app/color")
     check("get", pair["Value"] == b"blue")
     check(
@@ -155,8 +165,8 @@ def kv(c):
 
 c = consul.Consul()
 check("a leader is known", ":" in c.status.leader())
-check("the agent answers", c.agent.self()["Config"]["NodeName"] != "")
+check("the agent responds", c.agent.self()["Config"]["NodeName"] != "")
 services(c)
 lock(c)
 kv(c)
-print("python-consul: %d checks hold" % len(done))
+print("python-consul: %d checks passed" % len(done))

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: MIT
-"""Same seed, same calls: the same trace hash, whichever build runs.
+"""Checks that the same seed and the same calls produce the same trace hash in every build.
 
 usage: same_trace.py BINARY...
 
-Plays a story of faults, writes and time to each binary twice, the clock standing between the calls. Ends with status 1 where two
-hashes differ.
+Runs a sequence of faults, writes and clock advances twice against each binary, with the clock
+paused between calls. Exits with status 1 if two hashes differ.
 """
 
 import subprocess
@@ -22,12 +22,13 @@ def curl(address, *arguments):
 
 
 def play(binary, seed):
-    """The trace's end after the story."""
+    """Runs the sequence, and returns the end of the trace."""
     with Cluster(binary, "-sim-paused", "-sim-seed", str(seed)) as cluster:
         for number in range(20):
             curl(
                 cluster.agents["s2"], "-X", "PUT", "-d", str(number), "/v1/kv/key-%d" % (number % 5)
             )
+
         for order in (
             ["crash", "s1"],
             ["advance", "20s"],
@@ -42,17 +43,19 @@ def play(binary, seed):
             ["advance", "60s"],
         ):
             cluster.sim(*order)
+
         curl(cluster.agents["s2"], "-X", "PUT", "-d", "last", "/v1/kv/last")
         return cluster.sim("trace")
 
 
 for seed in (1, 2):
-    told = {}
+    traces = {}
     for binary in sys.argv[1:]:
         for _ in range(2):
-            told.setdefault(play(binary, seed), []).append(binary)
-    if len(told) != 1:
-        for text, binaries in told.items():
+            traces.setdefault(play(binary, seed), []).append(binary)
+    if len(traces) != 1:
+        for text, binaries in traces.items():
             print(binaries, text[-3000:])
-        sys.exit("same trace: seed %d gave %d different traces" % (seed, len(told)))
+        sys.exit("same trace: seed %d gave %d different traces" % (seed, len(traces)))
+
 print("same trace: the same in %d builds" % len(sys.argv[1:]))

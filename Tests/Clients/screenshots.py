@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Takes the screenshots in docs/images: a cluster that has just lost its leader, and a scenario as a film. Both have
-service instances.
+"""Takes the screenshots in docs/images: a cluster after a leader crash, and a scenario playback.
 
 usage: screenshots.py BINARY
 """
@@ -16,13 +15,13 @@ import urllib.error
 import urllib.request
 import zlib
 
-from browser import IS_HERE, Browser
+from browser import IS_INSTALLED, Browser
 from simulated_cluster import Cluster
 
 IMAGES = os.path.join(os.path.dirname(__file__), "../../docs/images")
 WIDTH = 1200
 
-# The requests of each program, who gets them, and how likely the program sends one in a tenth of a second.
+# Each program's request, its target, and the probability that it is sent in a tenth of a second.
 REQUESTS = [
     ("orders/2.4", "PUT", "s2", "/v1/kv/orders/last", 0.9),
     ("web-shop/3.0", "GET", "s3", "/v1/health/service/api?stale", 0.7),
@@ -45,21 +44,22 @@ def send(method, url, body, program="screenshots"):
     try:
         urllib.request.urlopen(request, timeout=20).close()
     except urllib.error.URLError:
-        pass  # What is broken answers with errors, or not at all.
+        pass  # Crashed targets return errors or don't respond.
 
 
-def use(cluster, workers, seconds):
-    """Lets the programs use a cluster with a paused clock, so that the same happens each time."""
-    with urllib.request.urlopen("http://%s/sim/v1/instances" % cluster.sim_addr) as answer:
+def generate_load(cluster, workers, seconds):
+    """Sends requests while advancing a paused clock, so that every run is the same."""
+    with urllib.request.urlopen("http://%s/sim/v1/instances" % cluster.sim_addr) as response:
         addresses = {
             **cluster.agents,
-            **{instance["name"]: instance["address"] for instance in json.load(answer)},
+            **{instance["name"]: instance["address"] for instance in json.load(response)},
         }
+
     requests = {}
     for _ in range(seconds * 10):
-        for program, method, name, path, chance in REQUESTS:
+        for program, method, name, path, probability in REQUESTS:
             is_waiting = name + path in requests and not requests[name + path].done()
-            if random.random() < chance and not is_waiting:
+            if random.random() < probability and not is_waiting:
                 requests[name + path] = workers.submit(
                     send, method, addresses[name] + path, b"1", program
                 )
@@ -73,18 +73,20 @@ def are_similar(a, b):
 
 
 def write_png(path, pixels, width):
-    """Writes a PNG file in which similar colours are the same. That makes it three times smaller."""
-    palette, places = [], {}
+    """Writes a PNG file with similar colours merged, which makes it three times smaller."""
+    palette = []
+    indexes = {}
     for pixel, _ in collections.Counter(pixels).most_common():
         colour = struct.pack("<I", pixel)[:3]
-        places[pixel] = next(
-            (place for place, known in enumerate(palette) if are_similar(colour, known)),
+        indexes[pixel] = next(
+            (index for index, known in enumerate(palette) if are_similar(colour, known)),
             len(palette),
         )
-        if places[pixel] == len(palette):
+        if indexes[pixel] == len(palette):
             palette.append(colour)
+
     rows = [
-        b"\0" + bytes(places[pixel] for pixel in pixels[start : start + width])
+        b"\0" + bytes(indexes[pixel] for pixel in pixels[start : start + width])
         for start in range(0, len(pixels), width)
     ]
     chunks = {
@@ -105,7 +107,7 @@ def write_png(path, pixels, width):
 
 
 def save(browser, name, selector, edge):
-    """Saves the page down to this edge of an element."""
+    """Saves a screenshot down to this edge of an element."""
     measure = "return Math.ceil(document.querySelector(arguments[0]).getBoundingClientRect()[arguments[1]])"
     browser.resize(WIDTH, browser.run(measure, selector, edge))
     write_png(os.path.join(IMAGES, name), browser.run(READ_PIXELS, browser.screenshot()), WIDTH)
@@ -113,15 +115,16 @@ def save(browser, name, selector, edge):
 
 def take_cluster(browser, cluster):
     with concurrent.futures.ThreadPoolExecutor() as workers:
-        use(cluster, workers, 8)
+        generate_load(cluster, workers, 8)
         cluster.sim("crash", "api-2")
-        use(cluster, workers, 4)
+        generate_load(cluster, workers, 4)
         browser.open("http://%s/" % cluster.sim_addr)
         browser.click("button", "Whole run")
         browser.click("[role=button]", "s1", "leader")
         browser.click("button", "Crash")
-        browser.click("h1")  # Takes the mouse away.
-        use(cluster, workers, 5)
+        browser.click("h1")  # Moves the mouse away.
+        generate_load(cluster, workers, 5)
+
     cluster.sim("clock", "resume")
     browser.find("button", "Pause")
     save(browser, "cluster.png", "body", "bottom")
@@ -133,15 +136,17 @@ def take_scenario(browser, cluster):
     browser.click("#runs button", "Play")
     browser.click("#runs button", "Pause")
     lane = "#runs [aria-label^='Client agents']"
-    browser.click(lane)  # Jumps to the middle of the film.
+    browser.click(lane)  # Jumps to the middle of the playback.
     browser.click("h1")
     save(browser, "scenario.png", lane, "top")
 
 
-if not IS_HERE:
-    sys.exit("screenshots: there is no Chromium or no chromedriver")
+if not IS_INSTALLED:
+    sys.exit("screenshots: Chromium or chromedriver is not installed")
+
 random.seed(1)
 os.makedirs(IMAGES, exist_ok=True)
+
 flags = [
     "-dev",
     "-sim-seed",

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Starts three servers in one process; what it needs of them the other clients here share."""
+"""Shared helpers for the client tests, including a cluster of three servers in one process."""
 
 import json
 import os
@@ -49,13 +49,14 @@ class Cluster:
                 self.log.flush()
                 raise SystemExit("the cluster did not start: " + open(self.log.name).read()[-2000:])
             time.sleep(0.02)
-        facts = json.load(open(ready))
-        self.agents = {a["node"]: a["http"][0] for a in facts["agents"]}
-        self.dns = "".join(facts["agents"][0]["dns"])
-        self.sim_addr = facts["sim_addr"]
+
+        info = json.load(open(ready))
+        self.agents = {a["node"]: a["http"][0] for a in info["agents"]}
+        self.dns = "".join(info["agents"][0]["dns"])
+        self.sim_addr = info["sim_addr"]
 
     def sim(self, *arguments):
-        """A `fake-consul sim` command."""
+        """Runs a `fake-consul sim` command, and returns its output."""
         done = subprocess.run(
             [self.binary, "sim", *arguments, "-sim-addr", self.sim_addr],
             capture_output=True,
@@ -101,9 +102,10 @@ def wait_for(what, seconds, probe):
         except OSError:
             pass
         time.sleep(0.5)
-    sys.exit(f"{what}: not after {seconds} s")
+
+    sys.exit(f"{what}: timed out after {seconds}s")
 
 
 def get(address):
-    with urllib.request.urlopen(address, timeout=5) as answer:
-        return json.load(answer)
+    with urllib.request.urlopen(address, timeout=5) as response:
+        return json.load(response)

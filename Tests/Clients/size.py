@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: MIT
-"""The cost of a cluster grows with the number of its agents, and not faster.
+"""Checks that a cluster's cost grows at most linearly with the number of agents.
 
 usage: size.py BINARY
 
-Counts the events and the memory of a new cluster with 2,000 client agents, and of one with 8,000. Ends with status 1 if the larger
-one has much more than four times as much.
+Counts the events and the memory of new clusters with 2,000 and with 8,000 client agents. Exits with
+status 1 if the larger one needs much more than four times as much.
 """
 
 import re
@@ -22,7 +22,9 @@ def cost(clients):
         return events, int(re.search(r"VmRSS:\s+(\d+)", status).group(1))
 
 
-empty, small, large = cost(1), cost(2_000), cost(8_000)
+empty = cost(1)
+small = cost(2_000)
+large = cost(8_000)
 for what, alone, few, many in zip(("events", "KB of memory"), empty, small, large):
     growth = (many - alone) / (few - alone)
     print(

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: MIT
-"""Two Vault servers store their data in a simulated Consul, and the active one's agent is restarted gracefully.
+"""Tests two Vault servers with Consul storage, while the active one's agent restarts gracefully.
 
-The agent leaves the cluster, which ends Vault's session, so no Vault is active during the lock-delay of 15 seconds.
-With leave_on_terminate = false, Vault stays active. Both were measured with a real Consul 1.22.7.
+The agent leaves the cluster, which invalidates Vault's session, so no Vault is active during the
+lock delay of 15 seconds. With leave_on_terminate = false, Vault stays active. Both were measured
+with a real Consul 1.22.7.
 
-Usage: vault.py BINARY VAULT
+usage: vault.py BINARY VAULT
 """
 
 import contextlib
@@ -41,6 +42,7 @@ class Vault:
         }
         file = folder / f"{agent}.json"
         file.write_text(json.dumps(settings))
+
         self.log = folder / f"{agent}.log"
         with open(self.log, "w") as log:
             self.process = subprocess.Popen(
@@ -74,16 +76,21 @@ class Vault:
 
 @contextlib.contextmanager
 def two_vaults(binary, program, *flags):
-    """Yields the cluster, an active Vault and a standby, and the root token. The secret secret/color exists."""
+    """Yields the cluster, the active and standby Vaults, and the root token.
+
+    The secret secret/color already exists.
+    """
     production = ["-sim-clients", "2", "-hcl", "performance { raft_multiplier = 5 }"]
     with tempfile.TemporaryDirectory() as folder, Cluster(binary, *production, *flags) as cluster:
         vaults = []
         try:
             for agent in ["c1", "c2"]:
                 vaults.append(Vault(program, pathlib.Path(folder), agent, cluster.agents[agent]))
+
             active, standby = vaults
             for vault in vaults:
                 wait_for("Vault listens", 120, vault.health)
+
             keys = active.request("PUT", "sys/init", {"secret_shares": 1, "secret_threshold": 1})
             token = keys["root_token"]
             active.request("PUT", "sys/unseal", {"key": keys["keys"][0]})
@@ -125,15 +132,16 @@ def fail_over(binary, program):
             30,
             lambda: not any(vault.is_active() for vault in vaults),
         )
+
         # Either Vault can get the lock.
         active = wait_for(
             "a Vault is active again", 60, lambda: next(filter(Vault.is_active, vaults), None)
         )
         gap = time.monotonic() - start
-        assert gap >= LOCK_DELAY, f"a Vault was active after {gap:.1f} s, within the lock-delay"
+        assert gap >= LOCK_DELAY, f"a Vault was active after {gap:.1f}s, within the lock-delay"
         assert lock_session(cluster) not in [None, session]
         expect_service(active, token)
-        print(f"graceful restart of c1: the Vault at {active.agent} is active after {gap:.1f} s")
+        print(f"graceful restart of c1: the Vault at {active.agent} is active after {gap:.1f}s")
 
 
 def stay_active(binary, program):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The wheel's platform tag follows from the binary."""
+"""The wheel's platform tag is derived from the binary."""
 
 import struct
 import sys

@@ -6,7 +6,7 @@ from urllib.request import urlopen
 
 
 def read_color():
-    """The code under test. It has to try again while there is no leader."""
+    """The code under test. It must retry while there is no leader."""
     while True:
         try:
             return urlopen(f"http://{os.environ['CONSUL_HTTP_ADDR']}/v1/kv/config/color?raw").read()

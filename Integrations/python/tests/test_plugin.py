@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The plugin in pytest runs of its own."""
+"""Tests the plugin in separate pytest runs."""
 
 import http.client
 import os
@@ -42,12 +42,13 @@ def test_a_failure_shows_how_to_repeat_it(pytester):
             assert False
         """
     )
+
     result = pytester.runpytest_subprocess("--consul-seed=42")
     result.assert_outcomes(failed=1)
     result.stdout.fnmatch_lines(
         [
             "*fake-consul*",
-            "Seed 42. To repeat: pytest 'test_a_failure_shows_how_to_repeat_it.py::test_fails' --consul-seed=42",
+            "Seed 42. To reproduce: pytest 'test_a_failure_shows_how_to_repeat_it.py::test_fails' --consul-seed=42",
             "Fault: <crash of s2>",
             "Last requests:",
             "*PUT /v1/kv/color*200*",
@@ -55,7 +56,7 @@ def test_a_failure_shows_how_to_repeat_it(pytester):
     )
 
 
-def test_a_simulation_that_dies_takes_one_test_along(pytester):
+def test_a_simulation_that_dies_fails_only_one_test(pytester):
     pytester.makepyfile(
         """
         import os, signal
@@ -69,9 +70,12 @@ def test_a_simulation_that_dies_takes_one_test_along(pytester):
             consul.clock.pause()
         """
     )
+
     result = pytester.runpytest_subprocess()
     result.assert_outcomes(failed=1, passed=1)
-    result.stdout.fnmatch_lines(["*The simulation does not answer*Its process ended with status*"])
+    result.stdout.fnmatch_lines(
+        ["*The simulation is not responding*Its process exited with status*"]
+    )
 
 
 def test_workers_have_a_process_each(pytester):
@@ -100,21 +104,23 @@ def test_nothing_outlives_a_killed_run(pytester):
             time.sleep(60)
         """
     )
+
     run = subprocess.Popen([sys.executable, "-m", "pytest", "-q"], cwd=pytester.path)
     addresses = pytester.path / "addresses"
     while not (addresses.exists() and addresses.read_text().endswith("\n")):
         assert run.poll() is None
         time.sleep(0.02)
+
     os.kill(run.pid, signal.SIGKILL)
     run.wait()
     for address in addresses.read_text().split():
         end = time.monotonic() + 10
-        while answers(address):
-            assert time.monotonic() < end, f"{address} still answers"
+        while responds(address):
+            assert time.monotonic() < end, f"{address} still responds"
             time.sleep(0.02)
 
 
-def answers(address: str) -> bool:
+def responds(address: str) -> bool:
     try:
         http.client.HTTPConnection(address, timeout=5).request("GET", "/v1/status/leader")
     except OSError:

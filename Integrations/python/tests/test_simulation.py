@@ -19,14 +19,14 @@ from fake_consul import FakeConsul, FakeConsulError, actions
 from fake_consul.faults import Faults
 
 
-def ask(consul: FakeConsul, method: str, path: str) -> int:
-    """A client's request. Returns the status."""
+def send(consul: FakeConsul, method: str, path: str) -> int:
+    """Sends a request as a client, and returns the status."""
     connection = http.client.HTTPConnection(consul.address, timeout=30)
     connection.request(method, path)
     return connection.getresponse().status
 
 
-def test_a_cluster_survives_its_leader(consul_cluster):
+def test_a_cluster_survives_leader_loss(consul_cluster):
     consul_cluster.kv["config/color"] = "blue"
     with consul_cluster.faults.crash("leader") as crash:
         assert consul_cluster.wait_for_leader() not in crash.agents
@@ -35,13 +35,13 @@ def test_a_cluster_survives_its_leader(consul_cluster):
 
 
 @pytest.mark.fake_consul(servers=5, clients=0, seed=7)
-def test_a_marker_shapes_the_cluster(consul_cluster):
+def test_a_marker_configures_the_cluster(consul_cluster):
     assert list(consul_cluster.agents) == ["s1", "s2", "s3", "s4", "s5"]
     assert consul_cluster.seed == 7
 
 
 @pytest.mark.fake_consul(servers=1, clients=60)
-def test_agents_of_a_large_cluster_get_ports_when_asked(consul_cluster):
+def test_agents_of_a_large_cluster_get_ports_on_first_access(consul_cluster):
     assert "c50" in consul_cluster.agents and "c60" not in consul_cluster.agents
     url = consul_cluster.agents["c60"].url
     assert json.load(urlopen(f"{url}/v1/agent/self", timeout=10))["Config"]["NodeName"] == "c60"
@@ -51,7 +51,7 @@ def test_agents_of_a_large_cluster_get_ports_when_asked(consul_cluster):
 
 
 @pytest.mark.fake_consul(instances={"web": 2, "db": 1})
-def test_instances_answer_and_count_calls_after_their_death(consul_cluster):
+def test_instances_respond_and_count_calls_after_a_crash(consul_cluster):
     first, second = (consul_cluster.instances[name] for name in ("web-1", "web-2"))
     assert (first.service, first.agent, first.process) == ("web", "c1", "running")
     assert json.load(urlopen(first.url, timeout=10))["instance"] == "web-1"
@@ -63,6 +63,7 @@ def test_instances_answer_and_count_calls_after_their_death(consul_cluster):
         dead = consul_cluster.instances["web-2"]
         assert (dead.process, dead.calls) == ("dead", 1)
         assert dead.note.startswith("1 call after its death")
+
     consul_cluster.faults.scale("web", 3)
     consul_cluster.wait_until(
         lambda: all(one.process == "running" for one in consul_cluster.instances.values())
@@ -124,7 +125,7 @@ LOCKED = 'acl { enabled = true, default_policy = "deny", tokens { initial_manage
 def test_options_reach_the_agent(consul):
     consul.kv["color"] = "blue"
     assert consul.environment["CONSUL_HTTP_TOKEN"] == "root"
-    assert ask(consul, "GET", "/v1/kv/color") == 403
+    assert send(consul, "GET", "/v1/kv/color") == 403
 
 
 @pytest.mark.parametrize("color", ["blue", "green"])
@@ -140,13 +141,13 @@ def test_each_test_begins_without_data(consul, color):
     consul.wire.add(actions.html_page())
 
 
-def test_the_clock_moves_when_told(consul):
+def test_the_clock_advances(consul):
     consul.register("web", port=8000, tags=["v1"])
     consul.clock.pause()
     before = consul.clock.now()
     assert consul.clock.advance("1m30s") - before == timedelta(seconds=90)
     assert consul.clock.advance(0.5) == consul.clock.now()
-    assert ask(consul, "GET", "/v1/health/service/web?passing") == 200
+    assert send(consul, "GET", "/v1/health/service/web?passing") == 200
 
 
 def sessions(consul: FakeConsul, *new: str) -> "list[str]":
@@ -159,7 +160,7 @@ def sessions(consul: FakeConsul, *new: str) -> "list[str]":
     return sorted(session["Name"] for session in json.load(connection.getresponse()))
 
 
-def test_a_healthy_client_outlives_a_jump_and_a_dead_one_does_not(consul):
+def test_an_advance_expires_only_the_sessions_of_dead_clients(consul):
     consul.clock.pause()
     assert sessions(consul, "alice", "bob") == ["alice", "bob"]
     consul.clock.advance("60s", heartbeats="all", dead=["bob"])
@@ -177,9 +178,9 @@ def test_a_client_can_sleep_in_virtual_time(consul):
     consul.wait_until(lambda: consul.clock.advance("1s") and not sleeper.is_alive())
 
 
-def test_a_wait_says_what_is_in_its_way(consul):
+def test_a_timeout_mentions_the_paused_clock(consul):
     consul.clock.pause()
-    with pytest.raises(TimeoutError, match="within 0.05 s. The clock is paused."):
+    with pytest.raises(TimeoutError, match="within 0.05s. The clock is paused."):
         consul.wait_until(lambda: False, timeout=0.05)
 
 
@@ -187,8 +188,8 @@ def test_rules_break_what_clients_see(consul):
     with consul.wire.add(
         actions.delay("1ms"), actions.answer(500, "boom"), path="/v1/kv/*", count=1
     ) as rule:
-        assert ask(consul, "GET", "/v1/kv/color") == 500
-        assert ask(consul, "GET", "/v1/kv/color") == 404
+        assert send(consul, "GET", "/v1/kv/color") == 500
+        assert send(consul, "GET", "/v1/kv/color") == 404
         assert rule.acted() == 1
     consul.wire.add(actions.hang(), lifetime="1h", also_waiting=True).undo()
     assert consul.wire.rules() == []
@@ -217,6 +218,7 @@ def test_faults_and_actions_are_those_that_the_simulation_describes(consul):
     described = defaultdict(set)
     for form in schemas["Fault"]["anyOf"]:
         described[form["properties"]["kind"]["enum"][0]] |= set(form["properties"])
+
     sent = defaultdict(set)
 
     class Listener:
@@ -227,6 +229,7 @@ def test_faults_and_actions_are_those_that_the_simulation_describes(consul):
     for name, method in inspect.getmembers(Faults(Listener()), inspect.ismethod):
         if not name.startswith("_") and method.__annotations__["return"] == "Fault":
             method(**arguments(method))
+
     assert sent == described
 
     names, *forms = schemas["WireAction"]["anyOf"]
@@ -234,10 +237,12 @@ def test_faults_and_actions_are_those_that_the_simulation_describes(consul):
     for form in forms:
         for name, settings in form["properties"].items():
             described[name] |= set(settings["properties"])
+
     sent = defaultdict(set)
     for make in ACTIONS:
         action = make(**arguments(make))
         sent[action.name] |= set(action.settings)
+
     assert sent == described
 
 
@@ -255,6 +260,7 @@ def test_every_action_is_accepted(consul):
     for make in ACTIONS:
         if make is not actions.refuse:
             consul.wire.add(make(*examples.get(make, ())), path="/v1/kv/*").undo()
+
     consul.wire.add(actions.refuse(), agent=next(iter(consul.agents)))
 
 
@@ -266,37 +272,39 @@ def test_named_failures(consul):
         consul.fail("bad-weather")
 
 
-def test_the_journal_judges_clients(consul):
+def test_the_journal_verifies_client_requests(consul):
     for _ in range(3):
-        ask(consul, "GET", "/v1/kv/color?raw")
+        send(consul, "GET", "/v1/kv/color?raw")
+
     consul.journal.verify(exactly=3, path="/v1/kv/*", status=404)
     with pytest.raises(
         AssertionError, match=r"(?s)3 requests.*GET /v1/kv/color\?raw at .*: 404 in"
     ):
         consul.journal.verify(at_most=1, path="/v1/kv/*")
+
     [last] = consul.journal.requests(limit=1)
     assert (last.method, last.query, last.status) == ("GET", "raw", 404)
     consul.journal.clear()
     assert consul.journal.requests() == []
 
 
-def test_a_refusal_says_why(consul_cluster):
+def test_a_rejected_request_has_a_reason(consul_cluster):
     with pytest.raises(FakeConsulError, match='no agent matches "s9"; the agents are s1'):
         consul_cluster.faults.crash("s9")
 
 
-def test_a_start_that_fails_says_why():
+def test_a_failed_start_has_a_reason():
     with pytest.raises(FakeConsulError, match="did not start: .*no-such-option"):
         fake_consul.start(options=["-no-such-option"])
 
 
-def test_a_start_without_end_is_given_up(monkeypatch, tmp_path):
+def test_a_start_times_out(monkeypatch, tmp_path):
     binary = tmp_path / "fake-consul"
     binary.write_text("#!/bin/sh\nexec sleep 60\n")
     binary.chmod(0o755)
     monkeypatch.setenv("FAKE_CONSUL_BINARY", str(binary))
     monkeypatch.setattr(fake_consul._process, "START_TIMEOUT", 0.1)
-    with pytest.raises(FakeConsulError, match="no leader after 0.1 s"):
+    with pytest.raises(FakeConsulError, match="no leader after 0.1s"):
         fake_consul.start()
 
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""`python -m fake_consul` becomes the program `fake-consul`."""
+"""`python -m fake_consul` runs the `fake-consul` binary."""
 
 import os
 import sys
@@ -11,4 +11,5 @@ try:
     binary = find_binary()
 except FakeConsulError as error:
     sys.exit(str(error))
+
 os.execv(binary, [binary, *sys.argv[1:]])

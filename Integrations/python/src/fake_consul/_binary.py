@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Finds the `fake-consul` program that the wheel installed."""
+"""Finds the `fake-consul` binary that the wheel installed."""
 
 from __future__ import annotations
 
@@ -14,26 +14,30 @@ NAME = "fake-consul"
 
 
 def find_binary() -> str:
-    """Returns the path of the `fake-consul` program.
+    """Returns the path of the `fake-consul` binary.
 
-    The environment variable `FAKE_CONSUL_BINARY` overrides it, for instance with a build of your own.
+    The environment variable `FAKE_CONSUL_BINARY` overrides it, for example with your own build.
     """
     override = os.environ.get("FAKE_CONSUL_BINARY")
     if override:
         if not os.access(override, os.X_OK):
-            raise FakeConsulError(f"FAKE_CONSUL_BINARY is {override}, which is not a program.")
+            raise FakeConsulError(f"FAKE_CONSUL_BINARY is {override}, which is not executable.")
         return override
+
     try:
         installed = [Path(str(file.locate())) for file in files(NAME) or [] if file.name == NAME]
     except PackageNotFoundError:
         installed = []
+
     installed.append(Path(__file__).parents[1] / "bin" / NAME)  # pip install --target
     for path in installed:
         if os.access(path, os.X_OK):
             return str(path)
+
     found = shutil.which(NAME)
     if found is None:
         raise FakeConsulError(
-            f"The program {NAME} is missing. Install it again: pip install --force-reinstall {NAME}"
+            f"The {NAME} binary is missing. Reinstall it: pip install --force-reinstall {NAME}"
         )
+
     return found

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Calls the simulation's control address, which no fault closes."""
+"""Client for the simulation's control API, which faults never affect."""
 
 from __future__ import annotations
 
@@ -10,14 +10,14 @@ from urllib.parse import quote, urlencode
 from ._http import request
 from .errors import FakeConsulError
 
-__tracebackhide__ = True  # pytest shows the test's own line instead of ours
+__tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
 Json = dict[str, Any]
 
 
 class Control:
     def __init__(self, address: str, explain: Callable[[], str]) -> None:
-        """`explain` says what became of the process when it no longer answers."""
+        """`explain` describes the state of the process if it stops responding."""
         self._address = address
         self._explain = explain
 
@@ -25,31 +25,31 @@ class Control:
         self, method: str, path: str, body: Json | None = None, *, query: Json | None = None
     ) -> Any:
         status, text = self._send(
-            method, path + ("?" + urlencode(_given(query)) if query else ""), body
+            method, path + ("?" + urlencode(_without_none(query)) if query else ""), body
         )
         if status != 200:
             raise FakeConsulError(text.strip())
         return json.loads(text)
 
     def undo(self, path: str) -> None:
-        """Deletes a fault, a rule or a failure. One that has already ended is fine."""
+        """Deletes a fault, rule or failure. Succeeds if it has already ended."""
         status, text = self._send("DELETE", path, None)
         if status not in (200, 404):
             raise FakeConsulError(text.strip())
 
     def _send(self, method: str, target: str, body: Json | None) -> tuple[int, str]:
         try:
-            text = None if body is None else json.dumps(_given(body))
-            status, answer = request(self._address, method, "/sim/v1" + target, text)
+            text = None if body is None else json.dumps(_without_none(body))
+            status, content = request(self._address, method, "/sim/v1" + target, text)
         except OSError as error:
             raise FakeConsulError(
-                f"The simulation does not answer ({error}). {self._explain()}"
+                f"The simulation is not responding ({error}). {self._explain()}"
             ) from None
-        return status, answer.decode()
+        return status, content.decode()
 
 
-def _given(fields: Json | None) -> Json:
-    """The fields that are not `None`."""
+def _without_none(fields: Json | None) -> Json:
+    """Returns the fields that are not `None`."""
     return {name: value for name, value in (fields or {}).items() if value is not None}
 
 
@@ -57,7 +57,7 @@ Self = TypeVar("Self", bound="Undoable")
 
 
 class Undoable:
-    """Lasts until `undo()`, or until the end of a `with` block."""
+    """Something that is active until `undo()` is called or its `with` block ends."""
 
     def __init__(self, control: Control, collection: str, name: str) -> None:
         self._control = control

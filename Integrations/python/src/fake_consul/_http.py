@@ -1,20 +1,20 @@
 # SPDX-License-Identifier: MIT
-"""One HTTP request. Unlike `urllib`, it never goes through a proxy."""
+"""A minimal HTTP client. Unlike `urllib`, it never uses a proxy."""
 
 from __future__ import annotations
 
 import http.client
 
-__tracebackhide__ = True  # pytest shows the test's own line instead of ours
+__tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
-# Moving the clock by years takes a while. Everything else is answered much sooner.
+# Advancing the clock by years takes a while. All other requests are much faster.
 _TIMEOUT = 300
 
 
 def request(
     address: str, method: str, target: str, body: str | bytes | None = None, *, token: str = ""
 ) -> tuple[int, bytes]:
-    """Returns the status and the body of the answer. Raises an `OSError` if there is none."""
+    """Returns the response's status and body. Raises `OSError` if there is no response."""
     connection = http.client.HTTPConnection(address, timeout=_TIMEOUT)
     try:
         data = body.encode() if isinstance(body, str) else body

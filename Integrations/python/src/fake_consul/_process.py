@@ -14,21 +14,21 @@ from typing import Any
 from ._binary import find_binary
 from .errors import FakeConsulError
 
-__tracebackhide__ = True  # pytest shows the test's own line instead of ours
+__tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
-# `fake-consul run` keeps the simulation alive as long as its command runs. This command prints the variables that
-# clients need. It ends when its standard input does, a pipe from this process. So the simulation stops even if this
-# process is killed.
+# `fake-consul run` keeps the simulation alive while its command runs. This command prints the
+# variables that clients need, and exits when its standard input, a pipe from this process, closes.
+# The simulation therefore stops even if this process is killed.
 _COMMAND = ["/bin/sh", "-c", "env | grep ^CONSUL_; echo; exec cat > /dev/null"]
 
 START_TIMEOUT = 60
 
 
 class Process:
-    """Runs from the moment it is made until `stop()`."""
+    """A `fake-consul` process that runs until `stop()` is called."""
 
     environment: dict[str, str]
-    """Variables through which clients find the simulation."""
+    """The environment variables that point clients to the simulation."""
     ready: dict[str, Any]
     """The content of the ready file."""
 
@@ -45,7 +45,8 @@ class Process:
                 "--",
                 *_COMMAND,
             ]
-            # In a session of its own, so that Ctrl-C ends the tests first and lets their fixtures clean up.
+            # Use a new session, so that Ctrl-C interrupts the tests first and their fixtures can
+            # clean up.
             self._process = subprocess.Popen(
                 command,
                 stdin=subprocess.PIPE,
@@ -57,8 +58,9 @@ class Process:
             if not select.select([self._process.stdout], [], [], START_TIMEOUT)[0]:
                 self.stop()
                 raise FakeConsulError(
-                    f"The simulation has no leader after {START_TIMEOUT} s. {self.log_tail()}"
+                    f"The simulation has no leader after {START_TIMEOUT}s. {self.log_tail()}"
                 )
+
             self.environment = {}
             for line in self._process.stdout:
                 if line == b"\n":
@@ -68,25 +70,27 @@ class Process:
             else:
                 self.stop()
                 raise FakeConsulError(f"The simulation did not start: {self.log_tail()}")
+
             self.ready = json.loads(ready.read_text())
 
     def explain(self) -> str:
-        """Says whether the process runs. If not, how it ended and what it logged last."""
+        """Describes whether the process is running, or else its exit status and last log lines."""
         if self._process.poll() is None:
             return "Its process is running."
-        return f"Its process ended with status {self._process.returncode}: {self.log_tail()}"
+        return f"Its process exited with status {self._process.returncode}: {self.log_tail()}"
 
     def log_tail(self) -> str:
-        """The last lines that it wrote, without the usage text that comes before an error."""
+        """Returns the last log lines, without the usage text that precedes an error."""
         self._log.seek(0)
         _, _, text = self._log.read().decode(errors="replace").rpartition("==> ")
         return "\n".join(text.splitlines()[-10:])
 
     def stop(self) -> None:
-        """Stops the process. Does nothing if it has ended."""
+        """Stops the process. Does nothing if it has already exited."""
         for pipe in (self._process.stdin, self._process.stdout):
             assert pipe is not None
             pipe.close()
+
         self._process.terminate()
         try:
             self._process.wait(10)

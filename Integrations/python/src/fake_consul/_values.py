@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Durations and times as the simulation writes them."""
+"""Converts durations and times to and from the simulation's format."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def time_text(time: datetime | None) -> str | None:
 
 
 def parse_time(text: str) -> datetime:
-    """Reads RFC 3339 in UTC. Nanoseconds are cut to microseconds, the finest that `datetime` has."""
+    """Parses an RFC 3339 time in UTC. Truncates to microseconds, the precision of `datetime`."""
     whole, _, fraction = text.rstrip("Z").partition(".")
     microseconds = int(fraction[:6].ljust(6, "0"))
     return datetime.strptime(whole, "%Y-%m-%dT%H:%M:%S").replace(

@@ -10,53 +10,54 @@ from typing import Any, Literal
 from ._control import Control
 from ._values import Duration, duration_text, parse_time
 
-__tracebackhide__ = True  # pytest shows the test's own line instead of ours
+__tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
 Heartbeats = Literal["lapse", "keep", "all"]
-"""The clients that keep sending heartbeats while the clock jumps: none, those that have sent some before, or all."""
+"""Which clients keep sending heartbeats during an advance: none, previous senders, or all."""
 
 
 class Clock:
-    """The virtual clock. Sessions, TTL checks, elections and blocking queries follow it.
+    """The virtual clock, which drives sessions, TTL checks, elections and blocking queries.
 
-    It runs with the real time until a test pauses or moves it.
+    It runs in real time until a test pauses or advances it.
     """
 
     def __init__(self, control: Control) -> None:
         self._control = control
 
     def now(self) -> datetime:
-        """The virtual time, in UTC."""
+        """Returns the virtual time, in UTC."""
         return parse_time(self._control.call("GET", "/clock")["now"])
 
     def pause(self) -> None:
-        """Stops the clock. Requests are still answered."""
+        """Pauses the clock. Agents still respond to requests."""
         self._set(mode="paused")
 
     def resume(self, rate: float = 1) -> None:
-        """Lets the clock run, `rate` times as fast as real time."""
+        """Resumes the clock, at `rate` times real time."""
         self._set(mode="running", rate=rate)
 
     def advance(
         self, by: Duration, heartbeats: Heartbeats = "lapse", dead: Sequence[str] = ()
     ) -> datetime:
-        """Moves the clock forward. Everything that is due in between happens, in order. Returns the new time.
+        """Advances the clock, runs all events that become due, and returns the new time.
 
-        Clients live in real time, so their sessions and TTL checks expire during the jump. `heartbeats="keep"` renews
-        them, except those in `dead`: IDs or names of sessions, and IDs of checks.
+        Clients run in real time, so their sessions and TTL checks expire during an advance.
+        `heartbeats="keep"` renews them, except those in `dead`: session IDs or names, and check
+        IDs.
         """
         return self._advance(by=duration_text(by), heartbeats=heartbeats, dead=list(dead))
 
     def advance_to_next_event(self) -> datetime:
-        """Moves the clock to the next event, such as a session's end or an election. Returns the new time."""
+        """Advances to the next event, such as a session expiry, and returns the new time."""
         return self._advance(to_next_event=True)
 
     def sleep(self, duration: Duration) -> None:
-        """Returns when that much virtual time has passed. If the clock is paused, another thread has to advance it."""
+        """Waits for this much virtual time. A paused clock must be advanced by another thread."""
         self._control.call("POST", "/clock/sleep", {"for": duration_text(duration)})
 
-    def _advance(self, **how: Any) -> datetime:
-        return parse_time(self._control.call("POST", "/clock/advance", how)["now"])
+    def _advance(self, **fields: Any) -> datetime:
+        return parse_time(self._control.call("POST", "/clock/advance", fields)["now"])
 
     def _set(self, **setting: Any) -> None:
         self._control.call("PUT", "/clock", setting)

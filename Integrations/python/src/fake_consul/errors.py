@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
-"""What this package raises."""
+"""The exceptions of this package."""
 
 
 class FakeConsulError(Exception):
-    """The simulation could not start, has ended, or refused a request. The message says why."""
+    """The simulation failed to start, has stopped, or rejected a request."""

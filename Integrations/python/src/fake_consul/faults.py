@@ -9,44 +9,45 @@ from typing import Any, Union
 from ._control import Control, Json, Undoable
 from ._values import Duration, duration_text
 
-__tracebackhide__ = True  # pytest shows the test's own line instead of ours
+__tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
 Group = Union[str, Sequence[str]]
 """One selector, or several: `"leader"`, `["followers", "clients"]`."""
 
 
 class Fault(Undoable):
-    """A fault that holds until `undo()`, the end of its `with` block, or the end of its lifetime."""
+    """A fault that is active until `undo()`, the end of its `with` block, or its lifetime."""
 
-    def __init__(self, control: Control, answer: Json) -> None:
-        super().__init__(control, "faults", answer["id"])
-        self.id: str = answer["id"]
-        self.kind: str = answer["kind"]
-        self.agents: list[str] = answer["agents"]
-        """The names of the agents or service instances that it hits."""
+    def __init__(self, control: Control, response: Json) -> None:
+        super().__init__(control, "faults", response["id"])
+        self.id: str = response["id"]
+        self.kind: str = response["kind"]
+        self.agents: list[str] = response["agents"]
+        """The names of the affected agents or service instances."""
 
     def __repr__(self) -> str:
         return f"<{self.kind} of {', '.join(self.agents)}>"
 
 
 class Faults:
-    """Breaks machines and links.
+    """Injects faults into machines and links.
 
-    Selectors name the agents by role (`leader`, `followers`, `follower`, `servers`, `clients`, `all`, `minority`,
-    `majority`) or by name (`s2`). They can also name service instances: one (`web-2`), or all of a service (`web`).
-    Each method returns a `Fault`. A `with` block undoes it at the end:
+    Selectors name agents by role (`leader`, `followers`, `follower`, `servers`, `clients`, `all`,
+    `minority`, `majority`) or by name (`s2`). They can also name one service instance (`web-2`) or
+    all instances of a service (`web`). Each method returns a `Fault`, which a `with` block undoes
+    on exit:
 
         with consul.faults.crash("leader"):
             ...
 
-    A `lifetime` undoes the fault after that much virtual time.
+    With a `lifetime`, the fault is undone after that much virtual time.
     """
 
     def __init__(self, control: Control) -> None:
         self._control = control
 
     def crash(self, selector: str, *, lifetime: Duration | None = None) -> Fault:
-        """Kills processes and closes their ports. They start again when the fault is undone."""
+        """Kills processes and closes their ports. They restart when the fault is undone."""
         return self._inject("crash", selector=selector, lifetime=lifetime)
 
     def restart(
@@ -58,12 +59,14 @@ class Faults:
         wipe_data: bool = False,
         new_address: bool = False,
     ) -> Fault:
-        """Restarts processes with `kill -9`, or with SIGTERM if `graceful`, as `systemctl restart` does.
+        """Restarts processes with `kill -9`, or with SIGTERM if `graceful`.
 
-        On SIGTERM, a client agent leaves the cluster first, unless `leave_on_terminate` is false. `down` is the time
-        from the exit to the start: by default 1 s if graceful, otherwise none. Returns at once; the restart is among
-        the active faults until the processes run again. They can start with empty data directories, and client agents
-        at another address.
+        On SIGTERM, which `systemctl restart` sends, a client agent first leaves the cluster, unless
+        `leave_on_terminate` is false. `down` is the time from exit to start: by default 1s if
+        graceful, otherwise zero. `wipe_data` empties the data directories, and `new_address` gives
+        client agents a new address.
+
+        Returns immediately. The restart is an active fault until the processes run again.
         """
         return self._inject(
             "restart",
@@ -79,24 +82,24 @@ class Faults:
         return self._inject("pause", selector=selector, lifetime=lifetime)
 
     def resume(self, selector: str) -> Fault:
-        """Lets paused processes continue."""
+        """Resumes paused processes."""
         return self._inject("resume", selector=selector)
 
     def leave(self, selector: str, *, lifetime: Duration | None = None) -> Fault:
-        """Makes agents leave the cluster in good order, as `consul leave` does."""
+        """Makes agents leave the cluster gracefully, as `consul leave` does."""
         return self._inject("leave", selector=selector, lifetime=lifetime)
 
     def partition(self, *groups: Group, lifetime: Duration | None = None) -> Fault:
-        """Cuts the network between groups: `partition("leader", ["followers", "clients"])`.
+        """Partitions the network: `partition("leader", ["followers", "clients"])`.
 
-        Agents in none of the groups form a group of their own.
+        Agents that are in none of the groups form another group.
         """
         return self._inject(
             "partition", groups=[_group(group) for group in groups], lifetime=lifetime
         )
 
     def cut(self, *, sender: Group, receiver: Group, lifetime: Duration | None = None) -> Fault:
-        """Loses all messages in one direction."""
+        """Drops all messages in one direction."""
         return self._inject(
             "partition", **{"from": _group(sender)}, to=_group(receiver), lifetime=lifetime
         )
@@ -110,7 +113,7 @@ class Faults:
         to: str | None = None,
         lifetime: Duration | None = None,
     ) -> Fault:
-        """Delays every message on the agents' links by `latency`, and by a random time up to `jitter`."""
+        """Delays each message on the agents' links by `latency`, plus up to `jitter`."""
         return self._inject(
             "slow",
             selector=selector,
@@ -128,7 +131,7 @@ class Faults:
         to: str | None = None,
         lifetime: Duration | None = None,
     ) -> Fault:
-        """Loses some of the messages on the agents' links: a `ratio` of 0.1 loses one in ten."""
+        """Drops messages on the agents' links. A `ratio` of 0.1 drops one in ten."""
         return self._inject("lose", selector=selector, ratio=ratio, to=to, lifetime=lifetime)
 
     def lag(
@@ -145,11 +148,11 @@ class Faults:
         )
 
     def transfer_leadership(self, to: str | None = None) -> Fault:
-        """Hands leadership to another server."""
+        """Transfers leadership to another server."""
         return self._inject("transfer_leadership", to=to)
 
     def recover(self, selector: str) -> Fault:
-        """Recovers from the loss of a quorum: restarts these servers with a `peers.json` that lists only them."""
+        """Recovers from quorum loss: restarts these servers with a `peers.json` of only them."""
         return self._inject("recover", selector=selector)
 
     def skew_clock(
@@ -160,7 +163,7 @@ class Faults:
         rate: float | None = None,
         lifetime: Duration | None = None,
     ) -> Fault:
-        """Sets machines' clocks wrong: ahead by `offset`, or running `rate` times as fast."""
+        """Skews machines' clocks: ahead by `offset`, or running `rate` times as fast."""
         return self._inject(
             "skew_clock",
             selector=selector,
@@ -170,7 +173,7 @@ class Faults:
         )
 
     def fill_disk(self, selector: str, *, lifetime: Duration | None = None) -> Fault:
-        """Fills the disks of servers, so that they can write no log entry."""
+        """Fills the disks of servers, so that they can't write log entries."""
         return self._inject("fill_disk", selector=selector, lifetime=lifetime)
 
     def slow_disk(
@@ -189,16 +192,17 @@ class Faults:
         stall: Duration | None = None,
         lifetime: Duration | None = None,
     ) -> Fault:
-        """Makes agents look healthy to the cluster but fail their callers: with an `error`, or after a `stall`.
+        """Injects a gray failure: agents look healthy to the cluster, but fail requests.
 
-        A stall of `"forever"` never answers.
+        Requests fail with `error`, or are delayed by `stall`. With a stall of `"forever"`, the
+        agent never responds.
         """
         return self._inject(
             "gray", selector=selector, error=error, stall=duration_text(stall), lifetime=lifetime
         )
 
     def dns(self, selector: str, answers: str, *, lifetime: Duration | None = None) -> Fault:
-        """Breaks the DNS interface. `answers` is `servfail`, `nxdomain`, `empty`, `truncated` or `silence`."""
+        """Breaks DNS. `answers` is `servfail`, `nxdomain`, `empty`, `truncated` or `silence`."""
         return self._inject("dns", selector=selector, answers=answers, lifetime=lifetime)
 
     def scale(self, service: str, count: int) -> Fault:
@@ -214,11 +218,12 @@ class Faults:
         down: Duration | None = None,
         lifetime: Duration | None = None,
     ) -> Fault:
-        """Starts agents again with another Consul release, one after the other: followers, the leader, client agents.
+        """Performs a rolling upgrade: first the followers, then the leader, then client agents.
 
-        Returns at once. The upgrade is among the active faults until it is over, and `undo()` stops it. With
-        `waits=False`, the next agent stops although the one before has no vote yet. Each agent is away for the time
-        `down`: by default 20 s if several servers are upgraded, otherwise 1 s.
+        Returns immediately. The upgrade is an active fault until it finishes, and `undo()` aborts
+        it. With `waits=False`, the next agent stops before the previous one is a voter again.
+        `down` is each agent's downtime: by default 20s if several servers are upgraded, otherwise
+        1s.
         """
         return self._inject(
             "upgrade",
@@ -240,10 +245,11 @@ class Faults:
         tags: Sequence[str] | None = None,
         lifetime: Duration | None = None,
     ) -> Fault:
-        """Replaces service instances as an orchestrator does: each by one with its name and another address.
+        """Performs a rolling deploy: each instance gets a replacement at a new address.
 
-        Without arguments, an old instance deregisters, answers for 5 s more, and ends. The new one needs 2 s to start.
-        The next one follows when its check passes. `undo()` stops the deployment.
+        By default, an old instance deregisters, drains for 5s, and exits. Its replacement has the
+        same name and takes 2s to start. Once its check passes, the next instance follows. `undo()`
+        aborts the deployment.
         """
         return self._inject(
             "deploy",
@@ -257,8 +263,8 @@ class Faults:
         )
 
     def active(self) -> list[Fault]:
-        """The faults that hold, oldest first."""
-        return [Fault(self._control, answer) for answer in self._control.call("GET", "/faults")]
+        """Returns the active faults, oldest first."""
+        return [Fault(self._control, response) for response in self._control.call("GET", "/faults")]
 
     def heal(self) -> None:
         """Undoes all faults."""

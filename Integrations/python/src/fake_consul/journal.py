@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Every request that clients sent, and what became of it."""
+"""The journal of client requests and their outcomes."""
 
 from __future__ import annotations
 
@@ -10,12 +10,12 @@ from ._control import Control, Json
 from ._values import Duration, duration_text, parse_duration, parse_time, time_text
 from .wire import Query
 
-__tracebackhide__ = True  # pytest shows the test's own line instead of ours
+__tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
 
 @dataclass(frozen=True)
 class Request:
-    """A request, and what became of it."""
+    """A request and its outcome."""
 
     number: int
     at: datetime
@@ -26,20 +26,20 @@ class Request:
     path: str
     query: str
     status: int | str | None
-    """A name such as `NXDOMAIN` for DNS. `None` for a request that got no answer, or none yet."""
+    """The HTTP status, or for DNS a name such as `NXDOMAIN`. `None` if there is no response."""
     index_sent: int | None
     index_got: int | None
     took: timedelta | None
-    """Virtual time until the answer."""
+    """Virtual time until the response."""
     blocked_for: timedelta | None
     """How long a blocking query waited for a change."""
     rule: str | None
-    """The rule on the wire that acted."""
+    """The wire rule that was applied."""
 
     def __str__(self) -> str:
         target = self.path + ("?" + self.query if self.query else "")
-        outcome = "no answer" if self.status is None else str(self.status)
-        took = "" if self.took is None else f" in {self.took.total_seconds():.3f} s"
+        outcome = "no response" if self.status is None else str(self.status)
+        took = "" if self.took is None else f" in {self.took.total_seconds():.3f}s"
         return f"{self.at:%H:%M:%S.%f} {self.method} {target} at {self.agent}: {outcome}{took}"
 
 
@@ -65,7 +65,7 @@ def _request(entry: Json) -> Request:
 
 
 class Journal:
-    """The newest 10,000 requests that clients sent to the agents. Those of `consul.kv` are among them."""
+    """The last 10,000 requests that clients sent to the agents, including those of `consul.kv`."""
 
     def __init__(self, control: Control) -> None:
         self._control = control
@@ -80,10 +80,10 @@ class Journal:
         since: datetime | None = None,
         limit: int | None = None,
     ) -> list[Request]:
-        """The requests that match everything given, oldest first.
+        """Returns the requests that match all arguments, oldest first.
 
-        `*` in a path stands for anything. A status is a number, a class such as `"5xx"`, or for DNS a name such as
-        `"NXDOMAIN"`. A `limit` keeps the newest.
+        `*` in a path is a wildcard. A status is a number, a class such as `"5xx"`, or for DNS a
+        name such as `"NXDOMAIN"`. `limit` keeps only the newest requests.
         """
         match = {"method": method, "path": path, "agent": agent, "status": status}
         query = {**match, "since": time_text(since), "limit": limit}
@@ -104,11 +104,13 @@ class Journal:
         status: int | str | None = None,
         since: datetime | None = None,
     ) -> None:
-        """Raises an `AssertionError` unless the matching requests are as expected. Name one expectation:
+        """Raises `AssertionError` unless the matching requests meet the expectation.
 
-        consul.journal.verify(exactly=1, method="PUT", path="/v1/kv/*")     # one write
-        consul.journal.verify(at_most_per_second=5)                         # no retry storm
-        consul.journal.verify(no_index_older_than="10s")                    # no blocking query is behind
+        Pass exactly one expectation:
+
+            consul.journal.verify(exactly=1, method="PUT", path="/v1/kv/*")  # one write
+            consul.journal.verify(at_most_per_second=5)  # no retry storm
+            consul.journal.verify(no_index_older_than="10s")  # no blocking query is behind
         """
         match = {"method": method, "path": path, "query": query, "agent": agent, "status": status}
         check = {
@@ -130,5 +132,5 @@ class Journal:
             )
 
     def clear(self) -> None:
-        """Forgets all requests so far."""
+        """Clears the journal."""
         self._control.call("DELETE", "/journal")

@@ -10,20 +10,22 @@ from urllib.parse import quote
 
 from .errors import FakeConsulError
 
-__tracebackhide__ = True  # pytest shows the test's own line instead of ours
+__tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
 
 class KV(MutableMapping[str, bytes]):
-    """The KV store as a dictionary. It asks the leader, so it works while other agents are down.
+    """The KV store as a dictionary. Requests go to the leader, so other agents may be down.
 
-    consul.kv["config/color"] = "blue"
-    assert consul.kv["config/color"] == b"blue"
+    For example:
+
+        consul.kv["config/color"] = "blue"
+        assert consul.kv["config/color"] == b"blue"
     """
 
     def __init__(
-        self, ask_leader: Callable[[str, str, str | bytes | None], tuple[int, bytes]]
+        self, request_leader: Callable[[str, str, str | bytes | None], tuple[int, bytes]]
     ) -> None:
-        self._ask_leader = ask_leader
+        self._request_leader = request_leader
 
     def __getitem__(self, key: str) -> bytes:
         status, value = self._call("GET", f"{quote(key)}?raw&consistent")
@@ -52,9 +54,9 @@ class KV(MutableMapping[str, bytes]):
     def _call(
         self, method: str, target: str, value: str | bytes | None = None
     ) -> tuple[int, bytes]:
-        status, answer = self._ask_leader(method, "/v1/kv/" + target, value)
+        status, body = self._request_leader(method, "/v1/kv/" + target, value)
         if status not in (200, 404):
             raise FakeConsulError(
-                f"{method} /v1/kv/{target}: {status} {answer.decode(errors='replace')}"
+                f"{method} /v1/kv/{target}: {status} {body.decode(errors='replace')}"
             )
-        return status, answer
+        return status, body

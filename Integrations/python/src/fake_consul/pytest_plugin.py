@@ -12,27 +12,30 @@ import pytest
 from .errors import FakeConsulError
 from .simulation import FakeConsul, start
 
-__tracebackhide__ = True  # pytest shows the test's own line instead of ours
+__tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
 _used = pytest.StashKey[list[FakeConsul]]()
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.getgroup("fake-consul").addoption(
-        "--consul-seed", type=int, metavar="N", help="Repeat a run: the seed that its report shows."
+        "--consul-seed",
+        type=int,
+        metavar="N",
+        help="Reproduce a run with the seed from its report.",
     )
 
 
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line(
         "markers",
-        "fake_consul(servers, clients, datacenters, instances, consul_version, seed, paused, options): "
-        "gives the test a simulation of its own, made with these arguments of fake_consul.start().",
+        "fake_consul(servers, clients, datacenters, instances, consul_version, seed, paused, "
+        "options): start a separate simulation with these arguments of fake_consul.start().",
     )
 
 
 class _Session:
-    """The process that tests share. Each test gets it without data."""
+    """The process that tests share. It is reset before each test."""
 
     def __init__(self, seed: int | None) -> None:
         self._seed = seed
@@ -62,7 +65,7 @@ def _consul_session(request: pytest.FixtureRequest) -> Iterator[_Session]:
 
 @pytest.fixture
 def consul(request: pytest.FixtureRequest) -> Iterator[FakeConsul]:
-    """A simulated Consul agent without data.
+    """A simulated Consul agent with no data.
 
     During the test, `CONSUL_HTTP_ADDR` is its address. The tests of a session share one process.
     """
@@ -76,8 +79,8 @@ def consul(request: pytest.FixtureRequest) -> Iterator[FakeConsul]:
 def consul_cluster(request: pytest.FixtureRequest) -> Iterator[FakeConsul]:
     """A simulated cluster: three servers, and a client agent for your application.
 
-    During the test, `CONSUL_HTTP_ADDR` is the client agent's address. For another cluster, mark the test:
-    `@pytest.mark.fake_consul(servers=5, seed=7)`.
+    During the test, `CONSUL_HTTP_ADDR` is the client agent's address. To configure the cluster,
+    mark the test: `@pytest.mark.fake_consul(servers=5, seed=7)`.
     """
     yield from _start(request, servers=3)
 
@@ -91,7 +94,7 @@ def _start(request: pytest.FixtureRequest, **arguments: Any) -> Iterator[FakeCon
 
 
 def _serve(request: pytest.FixtureRequest, simulation: FakeConsul) -> Iterator[FakeConsul]:
-    """Points the test's clients to the simulation. Other variables for Consul's clients are hidden from them."""
+    """Points the test's clients to the simulation, and hides other `CONSUL_` variables."""
     request.node.stash.setdefault(_used, []).append(simulation)
     with pytest.MonkeyPatch.context() as patch:
         for name in list(os.environ):
@@ -113,7 +116,9 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
 
 
 def _describe(simulation: FakeConsul, test: str) -> str:
-    lines = [f"Seed {simulation.seed}. To repeat: pytest '{test}' --consul-seed={simulation.seed}"]
+    lines = [
+        f"Seed {simulation.seed}. To reproduce: pytest '{test}' --consul-seed={simulation.seed}"
+    ]
     try:
         lines += [f"Fault: {fault!r}" for fault in simulation.faults.active()]
         requests = [f"  {request}" for request in simulation.journal.requests(limit=10)]

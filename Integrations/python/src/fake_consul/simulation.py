@@ -22,12 +22,12 @@ from .journal import Journal
 from .kv import KV
 from .wire import Wire
 
-__tracebackhide__ = True  # pytest shows the test's own line instead of ours
+__tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
 
 @dataclass(frozen=True)
 class Agent:
-    """A simulated agent, and where it answers."""
+    """A simulated agent and its addresses."""
 
     name: str
     """The name that faults use: `s1`, `c1`."""
@@ -44,7 +44,7 @@ class Agent:
 
 
 class Agents(dict[str, Agent]):
-    """The agents by name. In a cluster of more than 60 agents, some have no ports until you ask for them by name."""
+    """The agents by name. With more than 60 agents, some get ports only on first access."""
 
     def __init__(self, control: Control, ready: Sequence[dict[str, Any]]) -> None:
         super().__init__((agent["name"], _agent(agent)) for agent in ready)
@@ -59,37 +59,37 @@ class Agents(dict[str, Agent]):
         return self[name]
 
 
-def _agent(facts: dict[str, Any]) -> Agent:
+def _agent(fields: dict[str, Any]) -> Agent:
     return Agent(
-        name=facts["name"],
-        datacenter=facts["datacenter"],
-        is_server=facts["server"],
-        address=facts["http"][0],
-        dns=next(iter(facts["dns"]), None),
+        name=fields["name"],
+        datacenter=fields["datacenter"],
+        is_server=fields["server"],
+        address=fields["http"][0],
+        dns=next(iter(fields["dns"]), None),
     )
 
 
 @dataclass(frozen=True)
 class Instance:
-    """A simulated program that belongs to a service, as it was when you asked for it."""
+    """A snapshot of a simulated service instance."""
 
     name: str
     """The name that faults use, and the ID of its registration: `web-2`."""
     service: str
     address: str
-    """Host and port at which it answers. A deployment changes them."""
+    """Its host and port. A deployment changes them."""
     agent: str
-    """The name of the agent that has its registration."""
+    """The name of the agent that it is registered with."""
     process: str
     """`starting`, `running`, `frozen` or `dead`."""
     since: datetime
-    """The virtual time since when the process has been in this state."""
+    """The virtual time at which the process entered this state."""
     calls: int
-    """The number of calls since then, also of those that found nobody."""
+    """The number of calls since then, including calls while it was down."""
     failed: int
-    """The number of calls without an answer or with an error, since the simulation began or the journal was cleared."""
+    """The number of failed calls since the simulation started or the journal was cleared."""
     note: str
-    """What is odd about the calls, such as `212 calls after its death, for 9s`; empty if nothing is."""
+    """A remark about unusual calls, such as calls after a crash. Empty if there is none."""
 
     @property
     def url(self) -> str:
@@ -97,26 +97,26 @@ class Instance:
 
 
 class Failure(Undoable):
-    """A named failure that holds until `undo()` or the end of its `with` block."""
+    """A named failure that is active until `undo()` or the end of its `with` block."""
 
-    def __init__(self, control: Control, answer: dict[str, Any]) -> None:
-        super().__init__(control, "failures", answer["name"])
-        self.name: str = answer["name"]
-        self.summary: str = answer["summary"]
+    def __init__(self, control: Control, response: dict[str, Any]) -> None:
+        super().__init__(control, "failures", response["name"])
+        self.name: str = response["name"]
+        self.summary: str = response["summary"]
         """What a client sees."""
 
 
 class FakeConsul:
-    """A running simulation: one agent, or a cluster. Made by `fake_consul.start()` and by the pytest fixtures."""
+    """A running simulation of one agent or a cluster, from `fake_consul.start()` or a fixture."""
 
     agents: Agents
     """The agents by name."""
     address: str
-    """Host and port for your application: those of the first client agent, or of the first server if there is none."""
+    """The address for your application: the first client agent's, or else the first server's."""
     environment: dict[str, str]
-    """Variables through which Consul's clients and `fake-consul sim` find this simulation: `CONSUL_HTTP_ADDR` ..."""
+    """The variables, such as `CONSUL_HTTP_ADDR`, that point clients and `fake-consul sim` here."""
     seed: int
-    """All randomness follows from it. The same seed and the same calls give the same run."""
+    """The random seed. The same seed and the same calls produce the same run."""
     clock: Clock
     faults: Faults
     journal: Journal
@@ -133,7 +133,7 @@ class FakeConsul:
         self.clock = Clock(self._control)
         self.faults = Faults(self._control)
         self.journal = Journal(self._control)
-        self.kv = KV(self._ask_leader)
+        self.kv = KV(self._request_leader)
         self.wire = Wire(self._control)
 
     @property
@@ -143,25 +143,25 @@ class FakeConsul:
 
     @property
     def leader(self) -> str | None:
-        """The name of the agent that leads the first datacenter, or `None` if nobody does."""
+        """The name of the first datacenter's leader, or `None` if it has none."""
         found = self._leader()
         return found["name"] if found else None
 
     @property
     def instances(self) -> dict[str, Instance]:
-        """The service instances by name, as they are now."""
+        """The current service instances by name."""
         found: list[dict[str, Any]] = self._control.call("GET", "/instances")
         return {
-            one["name"]: Instance(**{**one, "since": parse_time(one["since"])}) for one in found
+            item["name"]: Instance(**{**item, "since": parse_time(item["since"])}) for item in found
         }
 
     def cluster(self) -> dict[str, Any]:
-        """The state of the agents, as `/sim/v1/cluster` returns it. More than 60 are partly in `groups`."""
+        """Returns `/sim/v1/cluster`. With more than 60 agents, some are summarized in `groups`."""
         state: dict[str, Any] = self._control.call("GET", "/cluster")
         return state
 
     def wait_until(self, condition: Callable[[], object], timeout: float = 30) -> None:
-        """Waits until the condition is true, or raises a `TimeoutError` after this many real seconds."""
+        """Waits until the condition is true. Raises `TimeoutError` after `timeout` real seconds."""
         end = time.monotonic() + timeout
         while not condition():
             if time.monotonic() > end:
@@ -170,7 +170,7 @@ class FakeConsul:
                     if self._control.call("GET", "/clock")["mode"] == "paused"
                     else ""
                 )
-                raise TimeoutError(f"The condition did not hold within {timeout} s.{hint}")
+                raise TimeoutError(f"The condition was not met within {timeout}s.{hint}")
             time.sleep(0.02)
 
     def wait_for_leader(self, timeout: float = 30) -> str:
@@ -179,14 +179,11 @@ class FakeConsul:
         return self.leader or ""
 
     def fail(self, name: str) -> Failure:
-        """Produces a failure that clients of Consul are known to meet, such as `no-leader` or `index-goes-back`.
-
-        `failures()` lists them.
-        """
+        """Injects a named failure, such as `no-leader`. `failures()` lists all names."""
         return Failure(self._control, self._control.call("POST", "/failures", {"name": name}))
 
     def failures(self) -> dict[str, str]:
-        """The names that `fail` takes, with what a client sees."""
+        """Returns the names that `fail()` accepts, each with a description."""
         return {
             failure["name"]: failure["summary"]
             for failure in self._control.call("GET", "/failures")
@@ -201,7 +198,7 @@ class FakeConsul:
         tags: Sequence[str] = (),
         status: str = "passing",
     ) -> None:
-        """Registers a service whose check is `passing`, `warning` or `critical`. Call it again to change that."""
+        """Registers or updates a service whose check is `passing`, `warning` or `critical`."""
         check = {"TTL": "87600h", "Status": status}
         service = {
             "Name": name,
@@ -210,16 +207,16 @@ class FakeConsul:
             "Tags": list(tags),
             "Check": check,
         }
-        code, answer = self._ask(
+        code, body = self._request(
             self.address, "PUT", "/v1/agent/service/register", json.dumps(service)
         )
         if code != 200:
             raise FakeConsulError(
-                f"{name} was not registered: {code} {answer.decode(errors='replace')}"
+                f"{name} was not registered: {code} {body.decode(errors='replace')}"
             )
 
     def reset(self) -> None:
-        """Begins again with the same seed: no data, no faults, no rules, and a running clock."""
+        """Restarts with the same seed: no data, no faults, no rules, and a running clock."""
         self._control.call("POST", "/reset", {})
         self.clock.resume()
 
@@ -243,13 +240,15 @@ class FakeConsul:
         )
         return next(leaders, None)
 
-    def _ask_leader(self, method: str, target: str, body: str | bytes | None) -> tuple[int, bytes]:
+    def _request_leader(
+        self, method: str, target: str, body: str | bytes | None
+    ) -> tuple[int, bytes]:
         leader = self._leader()
         if leader is None:
-            raise FakeConsulError("There is no leader to ask. Wait for one with wait_for_leader().")
-        return self._ask(leader["http"], method, target, body)
+            raise FakeConsulError("There is no leader. Wait for one with wait_for_leader().")
+        return self._request(leader["http"], method, target, body)
 
-    def _ask(
+    def _request(
         self, address: str, method: str, target: str, body: str | bytes | None
     ) -> tuple[int, bytes]:
         return request(
@@ -273,31 +272,35 @@ def start(
         with fake_consul.start(servers=3) as consul:
             ...
 
-    A cluster gets a client agent for your application to talk to, as in production. So the crash of a server does not
-    cut your application off. `clients` gives it more of them, or none.
+    As in production, a cluster has a client agent for your application to talk to, so a server
+    crash doesn't disconnect it. Use `clients` to get more client agents, or none.
 
-    - `datacenters`: in place of servers and clients, `{"dc1": 3, "dc2": "3+1"}`: servers, or servers and clients.
-    - `instances`: simulated programs that answer, by service: `{"web": 5, "db": 2}`.
-    - `consul_version`: the Consul release that the agents behave as, such as `"1.22"`.
-    - `seed`: repeats a run. Drawn at random if left out.
-    - `paused`: starts with a stopped clock.
-    - `options`: of `fake-consul agent`, for instance `["-hcl", "acl { enabled = true }"]`.
+    - `datacenters`: replaces `servers` and `clients`. `{"dc1": 3, "dc2": "3+1"}` has three servers
+      in each datacenter, and a client agent in dc2.
+    - `instances`: the number of simulated instances per service: `{"web": 5, "db": 2}`.
+    - `consul_version`: the Consul release to simulate, such as `"1.22"`.
+    - `seed`: reproduces a run. Random by default.
+    - `paused`: starts with the clock paused.
+    - `options`: flags of `fake-consul agent`, such as `["-hcl", "acl { enabled = true }"]`.
     """
     if datacenters is not None:
-        shape = [
+        topology = [
             "-sim-datacenters",
             ",".join(f"{name}={size}" for name, size in datacenters.items()),
         ]
     else:
         clients = int(servers > 1) if clients is None else clients
-        shape = ["-sim-servers", str(servers), "-sim-clients", str(clients)]
+        topology = ["-sim-servers", str(servers), "-sim-clients", str(clients)]
+
     if instances:
-        shape += [
+        topology += [
             "-sim-instances",
             ",".join(f"{service}={count}" for service, count in instances.items()),
         ]
+
     if consul_version is not None:
-        shape += ["-sim-consul-version", consul_version]
+        topology += ["-sim-consul-version", consul_version]
     if paused:
-        shape.append("-sim-paused")
-    return FakeConsul([*shape, *options], secrets.randbelow(2**32) if seed is None else seed)
+        topology.append("-sim-paused")
+
+    return FakeConsul([*topology, *options], secrets.randbelow(2**32) if seed is None else seed)

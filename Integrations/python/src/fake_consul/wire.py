@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Rules between agents and their clients."""
+"""Wire rules, which intercept the traffic between agents and their clients."""
 
 from __future__ import annotations
 
@@ -9,30 +9,32 @@ from ._control import Control, Json, Undoable
 from ._values import Duration, duration_text
 from .actions import Action
 
-__tracebackhide__ = True  # pytest shows the test's own line instead of ours
+__tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
 Query = dict[str, Union[str, bool]]
-"""Query parameters: a value, `True` for a parameter that must be there, `False` for one that must not."""
+"""Query parameters to match: a value, `True` if it must be present, or `False` if absent."""
 
 
 class Rule(Undoable):
-    """A rule that acts until `undo()`, the end of its `with` block, or the end of its lifetime."""
+    """A rule that is active until `undo()`, the end of its `with` block, or its lifetime."""
 
-    def __init__(self, control: Control, answer: Json) -> None:
-        super().__init__(control, "wire", answer["id"])
-        self.id: str = answer["id"]
+    def __init__(self, control: Control, response: Json) -> None:
+        super().__init__(control, "wire", response["id"])
+        self.id: str = response["id"]
 
     def acted(self) -> int:
-        """How often the rule has acted."""
+        """Returns how many times the rule has been applied."""
         count: int = self._control.call("GET", self._path)["acted"]
         return count
 
 
 class Wire:
-    """Breaks what clients see of the agents. The first rule that matches a request applies.
+    """Injects faults into the agents' responses. The first rule that matches a request applies.
 
-    with consul.wire.add(actions.reset(), method="GET", path="/v1/kv/*"):
-        ...
+    For example:
+
+        with consul.wire.add(actions.reset(), method="GET", path="/v1/kv/*"):
+            ...
     """
 
     def __init__(self, control: Control) -> None:
@@ -40,7 +42,7 @@ class Wire:
 
     def add(
         self,
-        *what: Action,
+        *actions: Action,
         method: str | None = None,
         path: str | None = None,
         query: Query | None = None,
@@ -54,11 +56,12 @@ class Wire:
         carried_out: bool = False,
         also_waiting: bool = False,
     ) -> Rule:
-        """Adds a rule for the requests that match everything given. `*` in a path stands for anything.
+        """Adds a rule for the requests that match all arguments. `*` in a path is a wildcard.
 
-        The rule acts with a `probability`, lets the first `after` requests pass, acts at most `count` times, and ends
-        after its `lifetime`. If it replaces Consul's answer, the request has no effect unless `carried_out` is true.
-        It applies to new requests, and with `also_waiting` also to those that already wait, such as blocking queries.
+        The rule skips the first `after` requests, then applies with `probability`, at most `count`
+        times, and ends after its `lifetime`. If it replaces Consul's response, the request is not
+        executed unless `carried_out` is true. It applies to new requests, and with `also_waiting`
+        to pending ones too, such as blocking queries.
         """
         match = {
             "method": method,
@@ -70,7 +73,7 @@ class Wire:
         }
         rule = {
             "match": {name: value for name, value in match.items() if value is not None},
-            "actions": [{action.name: action.settings} for action in what],
+            "actions": [{action.name: action.settings} for action in actions],
             "probability": probability,
             "after": after,
             "count": count,
@@ -81,8 +84,8 @@ class Wire:
         return Rule(self._control, self._control.call("POST", "/wire", rule))
 
     def rules(self) -> list[Rule]:
-        """The rules in the order in which they are tried."""
-        return [Rule(self._control, answer) for answer in self._control.call("GET", "/wire")]
+        """Returns the rules in the order in which they are matched."""
+        return [Rule(self._control, response) for response in self._control.call("GET", "/wire")]
 
     def clear(self) -> None:
         """Removes all rules."""

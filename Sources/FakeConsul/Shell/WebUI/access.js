@@ -1,5 +1,6 @@
 import { add } from "./dom.js";
-import { addForm, ask, button, field, put, putLines } from "./parts.js";
+import { count } from "./format.js";
+import { addForm, askToConfirm, button, field, put, putLines } from "./parts.js";
 
 const links = (view, kind, namesOf) => (item, cell) => {
   for (const name of namesOf(item)) {
@@ -13,7 +14,7 @@ function putNameAndID(cell, name, id) {
   if (name) {
     put(cell, "div", name);
   }
-  put(cell, "span", id, { class: "soft" });
+  put(cell, "span", id, { class: "muted" });
 }
 
 export function showSessions(view) {
@@ -24,22 +25,22 @@ export function showSessions(view) {
   const show = view.addTable("sessions", (session) => session.ID, {
     Session: ({ Name, ID }, cell) => putNameAndID(cell, Name, ID),
     Node: links(view, "nodes", (session) => [session.Node]),
-    Holds: links(view, "keys", (session) => session.keys.map((entry) => entry.Key)),
+    Locks: links(view, "keys", (session) => session.keys.map((entry) => entry.Key)),
     TTL: (session) => session.TTL || "none",
-    "At its end": ({ Behavior, LockDelay }) =>
+    "On invalidation": ({ Behavior, LockDelay }) =>
       `${Behavior} the keys, lock delay ${LockDelay / 1e9}s`,
     Checks: ({ NodeChecks, ServiceChecks }) =>
       [...(NodeChecks ?? []), ...(ServiceChecks ?? []).map((check) => check.ID)].join(", "),
     Actions: ({ Name, ID }, cell) =>
       button(cell, "Invalidate", () =>
-        ask(view.content, `Invalidate session ${Name || ID}?`, "Invalidate", () =>
+        askToConfirm(view.content, `Invalidate session ${Name || ID}?`, "Invalidate", () =>
           view.consul.request("PUT", `/v1/session/destroy/${ID}`),
         ),
       ),
   });
 
-  view.watch("/v1/session/list", (answer) => {
-    sessions = answer;
+  view.watch("/v1/session/list", (list) => {
+    sessions = list;
     update();
   });
 
@@ -57,7 +58,7 @@ export function showSessions(view) {
 
 export const describeAction = ({ Action, Permissions }) =>
   ({ allow: "✓ allow", deny: "✗ deny" })[Action] ??
-  `${Permissions.length} rules for HTTP requests from`;
+  `${count(Permissions.length, "HTTP permission")} for`;
 
 export function showIntentions(view) {
   const path = "/v1/connect/intentions/exact";
@@ -91,7 +92,7 @@ export function showIntentions(view) {
       Description: (intention) => intention.Description,
       Actions: ({ SourceName, DestinationName }, cell) =>
         button(cell, "Delete", () =>
-          ask(
+          askToConfirm(
             view.content,
             `Delete the intention ${SourceName} → ${DestinationName}?`,
             "Delete",

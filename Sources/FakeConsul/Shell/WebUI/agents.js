@@ -3,8 +3,8 @@ import { add } from "./dom.js";
 import { field, put } from "./parts.js";
 import { headers } from "./simulation.js";
 
-// The catalog as one of the agents knows it. Its requests go by way of the simulation. Returns a function that ends
-// them.
+// Shows the catalog as one agent sees it. Requests go through the control API. Returns a function
+// that aborts them.
 export function showAgents(section, agents) {
   const select = field(add(section, "div", { class: "tools" }), "As seen by", {}, "select");
   const catalog = add(section, "div");

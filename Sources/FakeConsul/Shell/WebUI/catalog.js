@@ -1,11 +1,4 @@
-import {
-  showIntentions,
-  showPolicies,
-  showPolicy,
-  showRoles,
-  showSessions,
-  showTokens,
-} from "./access.js";
+import * as access from "./access.js";
 
 import { Consul } from "./consul.js";
 import { add } from "./dom.js";
@@ -18,14 +11,20 @@ const lists = {
   services: showServices,
   nodes: showNodes,
   keys: showFolder,
-  sessions: showSessions,
-  intentions: showIntentions,
-  tokens: showTokens,
-  policies: showPolicies,
-  roles: showRoles,
+  sessions: access.showSessions,
+  intentions: access.showIntentions,
+  tokens: access.showTokens,
+  policies: access.showPolicies,
+  roles: access.showRoles,
 };
 
-const items = { services: showService, nodes: showNode, keys: showKey, policies: showPolicy };
+const items = {
+  services: showService,
+  nodes: showNode,
+  keys: showKey,
+  policies: access.showPolicy,
+};
+
 const titleOf = (kind) => kind[0].toUpperCase() + kind.slice(1);
 
 function decode(text) {
@@ -36,7 +35,7 @@ function decode(text) {
   }
 }
 
-function readPlace(prefix) {
+function readRoute(prefix) {
   const hash = location.hash.startsWith(prefix) ? location.hash.slice(prefix.length) : "";
   const [path, query] = hash.split("?");
   const [kind, ...names] = path.split("/");
@@ -51,9 +50,9 @@ function readPlace(prefix) {
   };
 }
 
-// Shows the way to the place, such as Keys / orders/ 1.
+// Writes the breadcrumbs, such as Keys / orders/ 1.
 function writeHeading(view) {
-  const { kind, name } = view.place;
+  const { kind, name } = view.route;
   const parts = kind === "keys" ? name.split(/(?<=\/)/) : [name];
   if (!name) {
     return put(view.heading, "span", titleOf(kind));
@@ -72,8 +71,9 @@ function writeHeading(view) {
 
 let running = new AbortController();
 
-// Shows what the agent at `base` knows. Commands reach it at `address`. The place in the catalog is the part of
-// location.hash after `prefix`. Returns a function that ends all requests. Another call ends them, too.
+// Shows the catalog of the agent at `base`. `address` is the agent's address in displayed commands.
+// The route is the part of location.hash after `prefix`. Returns a function that aborts all
+// requests; calling showCatalog again also aborts them.
 export function showCatalog(
   element,
   { base = "", address = location.host, headers = () => ({}), prefix = "#" } = {},
@@ -83,15 +83,15 @@ export function showCatalog(
   const controller = (running = new AbortController());
   const { signal } = controller;
   const title = document.title;
-  let page = new AbortController();
-  let answers = new Map();
+  let viewController = new AbortController();
+  let responses = new Map();
 
   element.replaceChildren();
 
   const root = add(element, "div", { class: "catalog" });
   const header = add(root, "header");
   const navigation = add(header, "nav", { "aria-label": "Catalog" });
-  const choice = field(header, "Datacenter", {}, "select");
+  const datacenterSelect = field(header, "Datacenter", {}, "select");
   const login = addForm(header, useToken);
   const token = field(login, "ACL token", {
     type: "password",
@@ -110,19 +110,26 @@ export function showCatalog(
   function useToken() {
     sessionStorage.setItem("consul-token", token.value);
     token.defaultValue = token.value;
-    answers = new Map();
+    responses = new Map();
     open();
   }
 
   function open() {
-    const place = readPlace(prefix);
-    const { kind, name, datacenter } = place;
-    page.abort();
-    page = new AbortController();
+    const route = readRoute(prefix);
+    const { kind, name, datacenter } = route;
+    viewController.abort();
+    viewController = new AbortController();
     main.replaceChildren();
 
     const consul = new Consul({ base, headers: allHeaders, datacenter });
-    const view = new View(main, { consul, signal: page.signal, place, answers, address });
+    const view = new View(main, {
+      consul,
+      signal: viewController.signal,
+      route,
+      responses,
+      address,
+    });
+
     writeHeading(view);
     navigation.replaceChildren();
     for (const other in lists) {
@@ -132,7 +139,7 @@ export function showCatalog(
       }
     }
 
-    offerDatacenters(consul);
+    listDatacenters(consul);
     document.title = `${view.heading.textContent} - ${title}`;
 
     const isList = !name || (kind === "keys" && name.endsWith("/"));
@@ -141,22 +148,27 @@ export function showCatalog(
     return view;
   }
 
-  async function offerDatacenters(consul) {
+  async function listDatacenters(consul) {
     const { data } = await consul
       .request("GET", "/v1/catalog/datacenters")
       .catch(() => ({ data: [] }));
-    choice.replaceChildren();
+    datacenterSelect.replaceChildren();
     for (const name of data) {
-      put(choice, "option", name, { value: name });
+      put(datacenterSelect, "option", name, { value: name });
     }
 
-    choice.value = consul.datacenter || data[0];
-    choice.parentNode.hidden = data.length < 2;
+    datacenterSelect.value = consul.datacenter || data[0];
+    datacenterSelect.parentNode.hidden = data.length < 2;
   }
 
-  choice.onchange = () => {
-    location.hash = hrefOf({ prefix, kind: readPlace(prefix).kind, datacenter: choice.value });
+  datacenterSelect.onchange = () => {
+    location.hash = hrefOf({
+      prefix,
+      kind: readRoute(prefix).kind,
+      datacenter: datacenterSelect.value,
+    });
   };
+
   addEventListener(
     "hashchange",
     () => {
@@ -168,7 +180,7 @@ export function showCatalog(
   );
 
   signal.addEventListener("abort", () => {
-    page.abort();
+    viewController.abort();
     document.title = title;
   });
 

@@ -1,7 +1,7 @@
 import { add } from "./dom.js";
 import { time } from "./format.js";
 import { button, setText } from "./parts.js";
-import { ask } from "./simulation.js";
+import { callAPI } from "./simulation.js";
 
 const rates = [0.1, 0.5, 1, 2, 5, 10, 60, 600];
 
@@ -10,7 +10,7 @@ export class Clock {
   constructor(parent) {
     this.time = add(parent, "time", { title: "Virtual time, and time since the start" });
     this.pause = button(parent, "Pause", () =>
-      ask(
+      callAPI(
         "PUT",
         "clock",
         this.isPaused ? { mode: "running", rate: Number(this.rate.value) } : { mode: "paused" },
@@ -19,28 +19,28 @@ export class Clock {
 
     button(parent, "Next event", async () => {
       if (!this.isPaused) {
-        await ask("PUT", "clock", { mode: "paused" });
+        await callAPI("PUT", "clock", { mode: "paused" });
       }
-      await ask("POST", "clock/advance", { to_next_event: true, heartbeats: "keep" });
+      await callAPI("POST", "clock/advance", { to_next_event: true, heartbeats: "keep" });
     });
 
     for (const by of ["1s", "10s", "1m"]) {
-      button(parent, `+${by}`, () => ask("POST", "clock/advance", { by, heartbeats: "keep" }));
+      button(parent, `+${by}`, () => callAPI("POST", "clock/advance", { by, heartbeats: "keep" }));
     }
 
-    this.rate = add(parent, "select", { "aria-label": "Speed of the clock" });
+    this.rate = add(parent, "select", { "aria-label": "Clock speed" });
     for (const rate of rates) {
       add(this.rate, "option", { value: rate }, `${rate}× speed`);
     }
 
     this.rate.value = 1;
     this.rate.onchange = () =>
-      ask("PUT", "clock", { mode: "running", rate: Number(this.rate.value) });
+      callAPI("PUT", "clock", { mode: "running", rate: Number(this.rate.value) });
   }
 
   show({ mode, rate, now }, seconds) {
     this.isPaused = mode === "paused";
-    setText(this.pause, this.isPaused ? "Continue" : "Pause");
+    setText(this.pause, this.isPaused ? "Resume" : "Pause");
 
     const age = this.isPaused ? `paused at ${time(seconds, 3)}` : time(seconds, 0);
     setText(this.time, `${now.slice(11, 19)}, ${age}`);

@@ -1,6 +1,6 @@
 // Requests to the HTTP API of a Consul agent.
 
-const pause = (seconds) => new Promise((done) => setTimeout(done, seconds * 1000));
+const sleep = (seconds) => new Promise((done) => setTimeout(done, seconds * 1000));
 const becomeVisible = () =>
   new Promise((done) => document.addEventListener("visibilitychange", done, { once: true }));
 
@@ -29,14 +29,16 @@ export class Consul {
         body,
         headers: this.headers(),
         cache: "no-store",
-        // Consul redirects a/../b to b. Following would change the wrong key.
+        // Consul redirects a/../b to b. Following the redirect would change the wrong key.
         redirect: "manual",
         signal: AbortSignal.any(signal ? [signal, limit] : [limit]),
       });
 
       text = await response.text();
     } catch {
-      throw new Error(limit.aborted ? "The agent does not answer." : "The agent can't be reached.");
+      throw new Error(
+        limit.aborted ? "The agent is not responding." : "The agent can't be reached.",
+      );
     }
 
     if (response.type === "opaqueredirect") {
@@ -47,7 +49,7 @@ export class Consul {
     const isMissing = status === 404 && !text;
     if (!ok && !isMissing) {
       throw Object.assign(new Error(text || `HTTP status ${status}`), {
-        isRefusal: status === 401 || status === 403,
+        isDenied: status === 401 || status === 403,
       });
     }
 
@@ -61,7 +63,8 @@ export class Consul {
     };
   }
 
-  // Passes every answer to `show` until `signal` aborts. Blocking queries report changes at once.
+  // Passes every response to `show` until `signal` aborts. Uses blocking queries, so changes arrive
+  // immediately.
   async watch(path, { query, signal, show, fail }) {
     let index = 0;
     let failures = 0;
@@ -72,23 +75,24 @@ export class Consul {
 
       try {
         const blocking = index ? { query: { ...query, index, wait: "5s" }, timeout: 7 } : { query };
-        const answer = await this.request("GET", path, { ...blocking, signal });
-        show(answer);
+        const response = await this.request("GET", path, { ...blocking, signal });
+        show(response);
         failures = 0;
-        index = answer.index < index ? 0 : answer.index;
+        index = response.index < index ? 0 : response.index;
 
-        // Large answers are fetched less often, and those without an index are polled.
-        await pause(index ? 0.3 + answer.text.length / 1e6 : 2);
+        // Large responses are fetched less often, and those without an index are polled.
+        await sleep(index ? 0.3 + response.text.length / 1e6 : 2);
       } catch (error) {
         if (signal.aborted) {
           return;
         }
 
-        // A blocking query hangs if the clock is paused, so only the failure of a plain one counts.
+        // A blocking query hangs while the clock is paused, so only report failures of non-blocking
+        // requests.
         if (!index) {
           fail(error);
           failures += 1;
-          await pause(Math.min(failures, 5));
+          await sleep(Math.min(failures, 5));
         }
 
         index = 0;

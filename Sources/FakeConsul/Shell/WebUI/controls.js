@@ -1,58 +1,59 @@
-import { copiesOfFailure, copiesOfFault, copiesOfRule } from "./copies.js";
 import { add, clean } from "./dom.js";
 import { time } from "./format.js";
 import { machinesOf } from "./lanes.js";
 import { addForm, button, field, put, putCommand, setText, writeList } from "./parts.js";
 import { addObject, schemaNamed, useSchemas } from "./schema.js";
-import { ask } from "./simulation.js";
-import { faultsAt, instancesAt, nameOfFault, stateAt } from "./story.js";
+import { callAPI } from "./simulation.js";
+import { snippetsForFailure, snippetsForFault, snippetsForRule } from "./snippets.js";
+import { faultsAt, instancesAt, nameOfFault, stateAt } from "./status.js";
 import { roles } from "./swift.js";
 
-// What a click on an agent or a link offers.
-const serverFaults = {
+// The faults that can be injected into an agent or instance, by button label.
+const faultButtons = {
   Crash: { kind: "crash" },
   Freeze: { kind: "pause" },
   Restart: { kind: "restart" },
   "Restart gracefully": { kind: "restart", graceful: true },
-  "Cut off": { kind: "partition" },
-  "Slow down": { kind: "slow", latency: "200ms" },
-  "Fill its disk": { kind: "fill_disk" },
-  "Slow its disk": { kind: "slow_disk", latency: "500ms" },
-  "Fail its answers": { kind: "gray", error: "broken" },
+  Isolate: { kind: "partition" },
+  "Add latency": { kind: "slow", latency: "200ms" },
+  "Fail requests": { kind: "gray", error: "broken" },
 };
 
-const programFaults = ["Crash", "Freeze", "Restart", "Cut off", "Slow down", "Fail its answers"];
-const revive = { Start: { kind: "restart" } };
-const thaw = { Continue: { kind: "resume" }, Crash: { kind: "crash" } };
+const diskFaultButtons = {
+  "Fill disk": { kind: "fill_disk" },
+  "Slow disk": { kind: "slow_disk", latency: "500ms" },
+};
 
-function faultsFor(agent, kind) {
-  if (kind === "down") {
-    return revive;
+function faultsFor({ role }, state) {
+  if (state === "down") {
+    return { Start: { kind: "restart" } };
   }
-  if (kind === "frozen") {
-    return thaw;
-  }
-
-  const { "Fill its disk": full, "Slow its disk": slow, ...others } = serverFaults;
-  if (agent.role === "instance") {
-    return Object.fromEntries(programFaults.map((name) => [name, serverFaults[name]]));
-  }
-  if (agent.role === "client") {
-    return others;
+  if (state === "frozen") {
+    return { Resume: { kind: "resume" }, Crash: { kind: "crash" } };
   }
 
-  const next = kind === "leader" ? {} : { "Make it the leader": { kind: "transfer_leadership" } };
-  return { ...others, "Fill its disk": full, "Slow its disk": slow, ...next };
+  const faults = { ...faultButtons };
+  if (role === "instance") {
+    delete faults["Restart gracefully"];
+  }
+  if (role === "server") {
+    Object.assign(faults, diskFaultButtons);
+  }
+  if (role === "server" && state !== "leader") {
+    faults["Make leader"] = { kind: "transfer_leadership" };
+  }
+
+  return faults;
 }
 
-function aim({ kind, ...fault }, name) {
+function withTarget({ kind, ...fault }, name) {
   if (kind === "partition") {
     return { kind, groups: [[name]] };
   }
   return kind === "transfer_leadership" ? { kind, to: name } : { kind, selector: name, ...fault };
 }
 
-// What an orchestrator does with a service.
+// The orchestrator operations for a service.
 const deployments = (service, count) => ({
   [`Deploy ${service}`]: [{ kind: "deploy", selector: service }],
   [`Scale ${service} to ${count + 1}`]: [{ kind: "scale", service, count: count + 1 }],
@@ -66,11 +67,12 @@ const linkFaults = ([a, b]) => ({
   ],
   [`Cut to ${b} only`]: [{ kind: "partition", from: [a], to: [b] }],
   [`Cut to ${a} only`]: [{ kind: "partition", from: [b], to: [a] }],
-  "Slow down": [{ kind: "slow", selector: a, to: b, latency: "200ms" }],
-  "Lose messages": [{ kind: "lose", selector: a, to: b, ratio: 0.2 }],
+  "Add latency": [{ kind: "slow", selector: a, to: b, latency: "200ms" }],
+  "Drop messages": [{ kind: "lose", selector: a, to: b, ratio: 0.2 }],
 });
 
-// Returns the active faults, but one item for each known failure, because all of its faults end together.
+// Returns the active faults. The faults of a named failure form one item, because they end
+// together.
 function activeFaults(run) {
   const groups = Map.groupBy(faultsAt(run, run.seconds), ({ id, failure }) => failure ?? id);
   return [...groups.values()].map((faults) => {
@@ -87,42 +89,86 @@ function activeFaults(run) {
   });
 }
 
-// The controls beside the map: what is broken, what can be done to the picked agent, and everything else.
-export class Controls {
-  #offered = null;
-
-  constructor(parent) {
-    const broken = add(parent, "section", { class: "broken" });
-    this.title = add(broken, "h2");
-    this.faults = add(broken, "ul");
-    this.healButton = button(broken, "Repair everything", () => ask("DELETE", "faults"));
-
-    const picked = add(parent, "section");
-    this.picked = add(picked, "h2");
-    this.address = add(picked, "code");
-    this.actions = add(picked, "div", { class: "actions" });
-    this.copies = add(parent, "section", { class: "copies", hidden: "" });
-
-    const more = add(parent, "details");
-    add(more, "summary", {}, "Break something else");
-
-    const place = add(more, "div");
-    more.ontoggle = () => place.firstChild || this.#offerEverything(place);
+// Finds the agent, instance or service with this name. `clients@DC` stands for all client agents
+// of a datacenter.
+function findTarget(name, agents, instances) {
+  const machine = [...agents, ...instances].find((machine) => machine.name === name);
+  if (machine) {
+    return machine;
+  }
+  if (name?.startsWith("clients@")) {
+    return { name, role: "client", states: [] };
+  }
+  if (instances.some(({ service }) => service === name)) {
+    return { name, service: name, role: "instance", states: [] };
   }
 
-  show(run, picked) {
+  return null;
+}
+
+// Returns a heading and the faults, by button label, for the current selection.
+function actionsFor(run, selected) {
+  if (selected.length > 1) {
+    return { title: `Link between ${selected.join(" and ")}`, actions: linkFaults(selected) };
+  }
+
+  const instances = instancesAt(run, run.seconds).map(({ instance }) => instance);
+  const target = findTarget(selected[0], run.agents, instances);
+  if (!target) {
+    return { title: "Select an item to inject a fault", actions: {} };
+  }
+
+  const { name, service } = target;
+  const { kind } = stateAt(target, run.seconds);
+  const title = ["down", "frozen"].includes(kind)
+    ? `${name} is ${kind}`
+    : `Inject a fault into ${name}`;
+  const actions = faultsFor(target, kind);
+  if (service) {
+    const count = instances.filter((instance) => instance.service === service).length;
+    Object.assign(actions, deployments(service, count));
+  }
+
+  return { title, target, actions };
+}
+
+// The controls next to the map: active faults, actions for the selection, and a form for all other
+// faults.
+export class Controls {
+  #signature = null;
+
+  constructor(parent) {
+    const activeSection = add(parent, "section");
+    this.title = add(activeSection, "h2");
+    this.faults = add(activeSection, "ul");
+    this.healButton = button(activeSection, "Heal all faults", () => callAPI("DELETE", "faults"));
+
+    const selected = add(parent, "section");
+    this.selected = add(selected, "h2");
+    this.address = add(selected, "code");
+    this.actions = add(selected, "div", { class: "actions" });
+    this.snippets = add(parent, "section", { class: "snippets", hidden: "" });
+
+    const more = add(parent, "details");
+    add(more, "summary", {}, "More faults");
+
+    const container = add(more, "div");
+    more.ontoggle = () => container.firstChild || this.#showFaultForm(container);
+  }
+
+  show(run, selected) {
     this.names = new Set(
       machinesOf(run).flatMap(({ name, service }) => (service ? [service, name] : [name])),
     );
 
     const faults = activeFaults(run);
-    setText(this.title, faults.length ? "Broken now" : "Nothing is broken");
+    setText(this.title, faults.length ? "Active faults" : "No active faults");
     this.healButton.hidden = faults.length < 2;
     writeList(this.faults, faults, (element, { text, path, until }) => {
       if (!element.firstChild) {
         put(element, "span", text);
-        add(element, "span", { class: "soft" });
-        button(element, "Undo", () => ask("DELETE", path)).ariaLabel = clean(`Undo ${text}`);
+        add(element, "span", { class: "muted" });
+        button(element, "Undo", () => callAPI("DELETE", path)).ariaLabel = clean(`Undo ${text}`);
       }
 
       if (until) {
@@ -130,93 +176,63 @@ export class Controls {
       }
     });
 
-    this.#offer(run, picked);
+    this.#showActions(run, selected);
   }
 
-  #offer(run, picked) {
-    const instances = instancesAt(run, run.seconds).map(({ instance }) => instance);
-    const ofService = (name) => instances.filter(({ service }) => service === name);
-    const [name] = picked;
-    const isLink = picked.length > 1;
-    const agent =
-      !isLink &&
-      ([...run.agents, ...instances].find((agent) => agent.name === name) ??
-        (name?.startsWith("clients@")
-          ? { name, role: "client", states: [] }
-          : ofService(name).length && { name, service: name, role: "instance", states: [] }));
+  #showActions(run, selected) {
+    const { title, target, actions } = actionsFor(run, selected);
 
-    const kind = agent && stateAt(agent, run.seconds).kind;
-    const isRunning = !["down", "frozen"].includes(kind);
-    const service = agent?.service;
-    const scaling = service ? deployments(service, ofService(service).length) : {};
-    const offers = agent
-      ? { ...faultsFor(agent, kind), ...scaling }
-      : isLink
-        ? linkFaults(picked)
-        : {};
-
-    const title = agent
-      ? isRunning
-        ? `Break ${agent.name}`
-        : `${agent.name} is ${kind}`
-      : isLink
-        ? `Break the link between ${picked.join(" and ")}`
-        : "Click an item to break it";
-
-    // Buttons that stay the same keep the focus.
-    const offered = JSON.stringify([title, agent?.http, offers]);
-    if (this.#offered === offered) {
+    // Unchanged buttons are not rebuilt, so they keep the focus.
+    const signature = JSON.stringify([title, target?.http, actions]);
+    if (this.#signature === signature) {
       return;
     }
 
-    this.#offered = offered;
-    this.picked.textContent = clean(title);
-    this.address.textContent = agent?.http ? `http://${agent.http}` : "";
+    this.#signature = signature;
+    this.selected.textContent = clean(title);
+    this.address.textContent = target?.http ? `http://${target.http}` : "";
     this.actions.replaceChildren();
-    if (agent?.http === "") {
-      button(this.actions, "Open its ports", async () => {
-        [
-          {
-            http: [agent.http],
-          },
-        ] = await ask("POST", "listeners", { agents: [agent.name] });
-        this.#offer(run, picked);
+    if (target?.http === "") {
+      button(this.actions, "Open ports", async () => {
+        const [listeners] = await callAPI("POST", "listeners", { agents: [target.name] });
+        target.http = listeners.http[0];
+        this.#showActions(run, selected);
       });
     }
 
-    for (const [name, given] of Object.entries(offers)) {
-      const faults = Array.isArray(given) ? given : [aim(given, agent.name)];
+    for (const [name, action] of Object.entries(actions)) {
+      const faults = Array.isArray(action) ? action : [withTarget(action, target.name)];
       button(this.actions, name, () => this.#inject(faults));
     }
   }
 
   async #inject(faults) {
     for (const fault of faults) {
-      await ask("POST", "faults", fault);
+      await callAPI("POST", "faults", fault);
     }
 
-    const [first, ...others] = faults.map(copiesOfFault);
-    for (const copies of others) {
+    const [first, ...others] = faults.map(snippetsForFault);
+    for (const snippets of others) {
       for (const name in first) {
-        first[name] += `\n${copies[name]}`;
+        first[name] += `\n${snippets[name]}`;
       }
     }
 
-    this.#offerCopies(first);
+    this.#showSnippets(first);
   }
 
-  // Offers to copy what was just done in other forms.
-  #offerCopies(copies) {
-    this.copies.replaceChildren();
-    this.copies.hidden = false;
+  // Shows the last action as snippets that the user can copy.
+  #showSnippets(snippets) {
+    this.snippets.replaceChildren();
+    this.snippets.hidden = false;
 
-    const form = field(this.copies, "Copy as", {}, "select");
-    const text = add(this.copies, "code");
-    for (const name in copies) {
+    const form = field(this.snippets, "Copy as", {}, "select");
+    const text = add(this.snippets, "code");
+    for (const name in snippets) {
       add(form, "option", {}, name);
     }
 
-    const copy = button(this.copies, "Copy", () => {
+    const copy = button(this.snippets, "Copy", () => {
       // The clipboard API would need HTTPS.
       getSelection().selectAllChildren(text);
       document.execCommand("copy");
@@ -225,7 +241,7 @@ export class Controls {
 
     const show = () => {
       text.replaceChildren();
-      for (const line of copies[form.value].split("\n")) {
+      for (const line of snippets[form.value].split("\n")) {
         putCommand(add(text, "div"), line);
       }
       copy.textContent = "Copy";
@@ -235,24 +251,24 @@ export class Controls {
     show();
   }
 
-  // A form for every fault, wire rule and known failure, made from the descriptions that the simulation publishes.
-  async #offerEverything(place) {
+  // Builds a form for every fault, wire rule and named failure from the OpenAPI document.
+  async #showFaultForm(container) {
     const [{ components }, failures] = await Promise.all([
-      ask("GET", "openapi.json"),
-      ask("GET", "failures"),
+      callAPI("GET", "openapi.json"),
+      callAPI("GET", "failures"),
     ]);
 
-    place.replaceChildren();
+    container.replaceChildren();
 
-    const form = addForm(place, () => submit());
-    const select = add(add(form, "label", {}, "What"), "select");
+    const form = addForm(container, () => submit());
+    const select = add(add(form, "label", {}, "Type"), "select");
     const fields = add(form, "div", { class: "fields" });
     const selectors = add(form, "datalist", { id: "selectors" });
     for (const name of [...roles, ...this.names].slice(0, 500)) {
       add(selectors, "option", { value: name });
     }
 
-    add(form, "button", {}, "Break it");
+    add(form, "button", {}, "Inject");
     useSchemas(components.schemas);
 
     const choices = [];
@@ -266,40 +282,41 @@ export class Controls {
     addGroup(
       "Faults",
       schemaNamed("Fault").anyOf.map((schema) => {
-        const {
-          kind: {
-            enum: [kind],
-            description,
-          },
-        } = schema.properties;
+        const { enum: kinds, description } = schema.properties.kind;
 
         const options = schema.required
           .filter((name) => name !== "kind" && name !== "selector")
           .join(", ");
-        const name = kind.replaceAll("_", " ") + (options && ` (${options})`);
-        return { name, summary: `${description}.`, schema, path: "faults", copies: copiesOfFault };
+        const name = kinds[0].replaceAll("_", " ") + (options && ` (${options})`);
+        return {
+          name,
+          summary: `${description}.`,
+          schema,
+          path: "faults",
+          snippets: snippetsForFault,
+        };
       }),
     );
 
     const { actions, ...properties } = schemaNamed("WireRule").properties;
-    addGroup("Answers of agents", [
+    addGroup("Agent responses", [
       {
         name: "wire rule",
-        summary: "Changes or breaks the answers to some requests.",
+        summary: "Modifies or breaks the responses to matching requests.",
         schema: { properties, required: ["action"] },
         path: "wire",
-        copies: copiesOfRule,
+        snippets: snippetsForRule,
       },
     ]);
 
     addGroup(
-      "Known failures",
+      "Named failures",
       failures.map(({ name, summary }) => ({
         name,
         summary,
         schema: { properties: { name: { enum: [name] } } },
         path: "failures",
-        copies: () => copiesOfFailure(name),
+        snippets: () => snippetsForFailure(name),
       })),
     );
 
@@ -314,10 +331,10 @@ export class Controls {
     };
 
     const submit = async () => {
-      const { path, copies } = choices[select.value];
+      const { path, snippets } = choices[select.value];
       const value = read();
-      await ask("POST", path, value);
-      this.#offerCopies(copies(value));
+      await callAPI("POST", path, value);
+      this.#showSnippets(snippets(value));
     };
 
     select.onchange = choose;

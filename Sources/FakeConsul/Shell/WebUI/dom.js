@@ -1,12 +1,13 @@
-// Texts can contain anything. Control characters could reorder what stands beside them, and long texts would hide it.
-export const clean = (text, most = 500) =>
+// Sanitizes untrusted text. Control characters could reorder adjacent text, and long strings could
+// push it out of view.
+export const clean = (text, maxLength = 500) =>
   String(text)
     .replace(/[\p{Cc}\p{Bidi_Control}]/gu, " ")
-    .slice(0, most);
+    .slice(0, maxLength);
 
 export const $ = (id) => document.getElementById(id);
 
-// Texts only become text nodes and harmless attributes, never HTML.
+// Appends an element. Strings only become text nodes and harmless attributes, never HTML.
 export function add(parent, tag, attributes = {}, text = "") {
   const element = document.createElementNS(parent.namespaceURI, tag);
   for (const name in attributes) {
@@ -24,8 +25,8 @@ export function addSVG(parent, attributes) {
   return svg;
 }
 
-// Reads the data of a report. `longest` returns the greatest length of a text with this name.
-export const readData = (longest) =>
+// Parses the embedded data of a report. `maxLengthOf` returns the length limit for a JSON key.
+export const readData = (maxLengthOf) =>
   JSON.parse($("data").textContent, (name, value) =>
-    typeof value === "string" ? clean(value, longest(name)) : value,
+    typeof value === "string" ? clean(value, maxLengthOf(name)) : value,
   );

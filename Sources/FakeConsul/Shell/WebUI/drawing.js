@@ -1,8 +1,8 @@
 import { $, add, addSVG, clean } from "./dom.js";
 import { time } from "./format.js";
-import { columnsOf, hasContent, most, tellResults } from "./lanes.js";
+import { columnsOf, describeResults, hasContent, maxOf } from "./lanes.js";
 
-// The part of a run that is on the paper: `length` seconds between the pixels `left` and `width`.
+// Maps the visible part of a run, `length` seconds, to the pixels from `left` to `width`.
 export class Scale {
   constructor({ from, length }, left, width) {
     Object.assign(this, {
@@ -34,23 +34,23 @@ export class Scale {
 
 // Text
 
-const pen = document.createElement("canvas").getContext("2d");
-const measure = (text) => pen.measureText(text).width;
+const canvasContext = document.createElement("canvas").getContext("2d");
+const measure = (text) => canvasContext.measureText(text).width;
 export const useFontOf = (element) => {
-  pen.font = `12px ${getComputedStyle(element).fontFamily}`;
+  canvasContext.font = `12px ${getComputedStyle(element).fontFamily}`;
 };
 
-// Shortens the text. Returns "" if there is room for fewer than `least` letters.
-function fit(text, room, least = 12) {
-  const words = clean(text);
-  const needed = measure(words);
-  if (needed <= room) {
-    return words;
+// Truncates the text to fit. Returns "" if fewer than `minLength` characters would remain.
+function fit(text, space, minLength = 12) {
+  const cleaned = clean(text);
+  const needed = measure(cleaned);
+  if (needed <= space) {
+    return cleaned;
   }
 
-  const letters = [...words];
-  const count = Math.floor((letters.length * room) / needed) - 1;
-  return count < least ? "" : letters.slice(0, count).join("") + "…";
+  const characters = [...cleaned];
+  const count = Math.floor((characters.length * space) / needed) - 1;
+  return count < minLength ? "" : characters.slice(0, count).join("") + "…";
 }
 
 function write(parent, kind, x, y, text, anchor = "start") {
@@ -59,15 +59,16 @@ function write(parent, kind, x, y, text, anchor = "start") {
   }
 }
 
-// Around the lanes
+// Patterns, axis, legend and cursor
 
-// All pictures share the patterns, which would be invisible in a hidden one.
+// All diagrams share the patterns. They need their own SVG element, because patterns in a hidden
+// diagram don't render.
 export function addPatterns() {
-  if ($("picture-down")) {
+  if ($("diagram-down")) {
     return;
   }
 
-  const svg = addSVG(document.body, { class: "picture", width: 0, height: 0, "aria-hidden": true });
+  const svg = addSVG(document.body, { class: "diagram", width: 0, height: 0, "aria-hidden": true });
   svg.style.position = "absolute";
 
   const lines = {
@@ -79,7 +80,7 @@ export function addPatterns() {
 
   for (const [kind, d] of Object.entries(lines)) {
     const pattern = add(svg, "pattern", {
-      id: `picture-${kind}`,
+      id: `diagram-${kind}`,
       width: 6,
       height: 6,
       patternUnits: "userSpaceOnUse",
@@ -93,7 +94,7 @@ const tickSizes = [
   0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 1800, 3600, 7200,
 ];
 
-export function drawAxis(group, scale, foot) {
+export function drawAxis(group, scale, bottom) {
   group.replaceChildren();
 
   const size = tickSizes.find((size) => size > scale.secondsPerPixel * 80) ?? 86400;
@@ -102,8 +103,8 @@ export function drawAxis(group, scale, foot) {
     const text = time(tick * size, 3);
     const half = measure(text) / 2;
     const middle = Math.min(scale.width - half, Math.max(half, at));
-    add(group, "path", { class: "rule", d: `M${at} 18V${foot}` });
-    for (const y of [12, foot + 12]) {
+    add(group, "path", { class: "rule", d: `M${at} 18V${bottom}` });
+    for (const y of [12, bottom + 12]) {
       write(group, "detail", middle, y, text, "middle");
     }
   }
@@ -117,22 +118,24 @@ const states = {
   fault: "fault",
 };
 
-const answers = {
+const requestLegend = {
   requests: "requests",
   errors: "failed",
-  outdated: "outdated answers",
-  slowest: "slowest answer",
+  outdated: "stale responses",
+  slowest: "slowest response",
 };
 
-// Returns the end of the legend.
+// Returns the y coordinate below the legend.
 export function drawLegend(group, hasRequests, { left, width }, y) {
   group.replaceChildren();
 
   let x = left;
-  for (const [kind, text] of Object.entries(hasRequests ? { ...states, ...answers } : states)) {
+  const legend = hasRequests ? { ...states, ...requestLegend } : states;
+  for (const [kind, text] of Object.entries(legend)) {
     const needed = 32 + measure(text);
     if (x + needed > width) {
-      [x, y] = [left, y + 18];
+      x = left;
+      y += 18;
     }
 
     add(group, "rect", { class: kind, x: x + 1, y, width: 14, height: 10 });
@@ -143,8 +146,8 @@ export function drawLegend(group, hasRequests, { left, width }, y) {
   return y + 13;
 }
 
-// Draws a line at the time that the user has picked.
-export function drawCursor(group, at, scale, foot) {
+// Draws a line at the time that the user has selected.
+export function drawCursor(group, at, scale, bottom) {
   if (!scale.shows({ from: at, to: at })) {
     return;
   }
@@ -153,17 +156,17 @@ export function drawCursor(group, at, scale, foot) {
   const text = time(at);
   const size = measure(text) + 12;
   const from = Math.min(scale.width - size, Math.max(0, x - size / 2));
-  add(group, "path", { class: "cursor", d: `M${x} 16V${foot}` });
+  add(group, "path", { class: "cursor", d: `M${x} 16V${bottom}` });
   add(group, "rect", { class: "cursor", x: from, width: size, height: 18, rx: 9 });
   write(group, "mark", from + size / 2, 13, text, "middle");
 }
 
 // Lanes
 
-// Without a column for the names, they stand above the lanes.
-const headOf = ({ title, spans }, { left }) => (left || (title && !spans.length) ? 0 : 17);
+// Returns the height of a lane's header. Without a name column, names appear above the lanes.
+const headerHeight = ({ title, spans }, { left }) => (left || (title && !spans.length) ? 0 : 17);
 
-// Titles and agents always are.
+// Titles and agents are always in view.
 export function isInView({ title, agent, loads, spans }, scale) {
   if (loads) {
     return loads.some((load) => load.slots.at(-1)[0] >= scale.from);
@@ -171,7 +174,7 @@ export function isInView({ title, agent, loads, spans }, scale) {
   return title || agent || spans.some((span) => scale.shows(span));
 }
 
-// Gives each lane its place below `y`, and returns the end of the last one.
+// Stacks the lanes, starting at `y`, and returns the y coordinate below the last lane.
 export function placeLanes(lanes, y, scale) {
   for (const lane of lanes) {
     if (lane.spans[0]?.mark) {
@@ -182,25 +185,25 @@ export function placeLanes(lanes, y, scale) {
     }
 
     lane.y = y;
-    y += lane.height + headOf(lane, scale);
+    y += lane.height + headerHeight(lane, scale);
   }
 
   return y;
 }
 
-// Lines of marks go down to `foot`.
-export function drawLane(group, lane, scale, foot) {
-  const { name, title, loads, spans, bands = [], facts = [], height, y } = lane;
+// The vertical lines of marks extend to `bottom`.
+export function drawLane(group, lane, scale, bottom) {
+  const { name, title, loads, spans, bands = [], details = [], height, y } = lane;
   const { left, width } = scale;
-  const head = headOf(lane, scale);
-  const top = y + head;
-  add(group, "rect", { class: "row", y, width, height: height + head });
+  const header = headerHeight(lane, scale);
+  const top = y + header;
+  add(group, "rect", { class: "row", y, width, height: height + header });
   if (title) {
     add(group, "path", { class: "rule", d: `M0 ${y}H${width}` });
   }
 
   const text = fit(
-    left ? name : [name, ...facts].join(", "),
+    left ? name : [name, ...details].join(", "),
     ((hasContent(lane) && left) || width) - 16,
     1,
   );
@@ -208,7 +211,9 @@ export function drawLane(group, lane, scale, foot) {
   const middle = left && !loads ? height / 2 + 4 : 16;
   write(group, title ? "title halo" : "halo", title || !left ? 0 : 10, y + middle, text);
   if (left) {
-    facts.forEach((fact, i) => write(group, "detail", 10, y + 30 + i * 13, fit(fact, left - 16)));
+    details.forEach((detail, i) =>
+      write(group, "detail", 10, y + 30 + i * 13, fit(detail, left - 16)),
+    );
   }
 
   for (const band of bands) {
@@ -220,7 +225,7 @@ export function drawLane(group, lane, scale, foot) {
   if (loads) {
     drawRequests(group, lane, top, scale);
   } else if (lane.marks) {
-    drawMarks(group, lane.marks, top, foot);
+    drawMarks(group, lane.marks, top, bottom);
   } else {
     drawSpans(group, lane, top, scale);
   }
@@ -238,7 +243,7 @@ function drawBar(group, kind, span, y, height, scale) {
   });
 }
 
-// Returns the spans in view, but only one of those that would share a pixel.
+// Returns the visible spans. Of spans that would share a pixel, only the first is kept.
 function visible(spans, scale) {
   const shown = [];
   for (const span of spans) {
@@ -275,25 +280,29 @@ function drawSpans(group, { spans, title, height }, y, scale) {
   short.forEach((draw) => draw());
 }
 
-// Writes the text into its bar or beside it, where it fits best, and returns where the space behind it begins.
+// Draws the label inside or next to its bar, wherever it fits best. Returns the x coordinate at
+// which the free space begins.
 function drawLabel(group, text, y, from, to, before, after, isThin) {
-  const places = [
-    { words: fit(text, to - from - 10), x: from + 5, kind: isThin ? "halo" : "inside" },
-    { words: fit(text, after - to - 10), x: to + 5, kind: "halo" },
-    { words: fit(text, from - before - 10), x: from - 5, kind: "halo", anchor: "end" },
+  const positions = [
+    { label: fit(text, to - from - 10), x: from + 5, kind: isThin ? "halo" : "inside" },
+    { label: fit(text, after - to - 10), x: to + 5, kind: "halo" },
+    { label: fit(text, from - before - 10), x: from - 5, kind: "halo", anchor: "end" },
   ];
 
   if (isThin) {
-    places.push(places.shift());
+    positions.push(positions.shift());
   }
 
-  const longest = most(places, (place) => place.words.length);
-  const { words, x, kind, anchor } = places.find((place) => place.words.length === longest);
-  write(group, kind, x, y, words, anchor);
-  return anchor ? to : Math.max(to, x + measure(words));
+  const longest = maxOf(positions, (position) => position.label.length);
+  const { label, x, kind, anchor } = positions.find(
+    (position) => position.label.length === longest,
+  );
+  write(group, kind, x, y, label, anchor);
+  return anchor ? to : Math.max(to, x + measure(label));
 }
 
-// Places marks with their labels in rows. If there are too many, close ones share a mark, such as 3–5.
+// Arranges marks and their labels in rows. If there are too many, adjacent ones are merged, such as
+// 3–5.
 function placeMarks(lane, scale) {
   const { width } = scale;
   const ends = [];
@@ -305,35 +314,36 @@ function placeMarks(lane, scale) {
       const size = sizeOf(mark);
       const from = Math.min(at - 9, width - size);
       const text = fit(label, width * 0.4);
-      const room = measure(text) + 12;
-      const flip = from + size + room > width;
-      const start = flip ? from - room : from;
+      const space = measure(text) + 12;
+      const flip = from + size + space > width;
+      const start = flip ? from - space : from;
       let row = 0;
       while (ends[row] > start) {
         row++;
       }
 
-      ends[row] = from + size + (flip ? 6 : room);
+      ends[row] = from + size + (flip ? 6 : space);
       return { at, from, size, kind, mark, text, flip, row, first: mark };
     });
 
   if (ends.length > 10) {
-    for (const one of lane.marks.splice(0)) {
+    for (const item of lane.marks.splice(0)) {
       const last = lane.marks.at(-1);
-      if (!last || last.from + last.size < one.from) {
-        lane.marks.push({ ...one, text: "", row: 0 });
-      } else if (one.kind === "step") {
-        last.size = sizeOf((last.mark = `${last.first}–${one.mark}`));
+      if (!last || last.from + last.size < item.from) {
+        lane.marks.push({ ...item, text: "", row: 0 });
+      } else if (item.kind === "step") {
+        last.mark = `${last.first}–${item.mark}`;
+        last.size = sizeOf(last.mark);
       }
     }
   }
 
-  lane.height = 24 + 20 * most(lane.marks, (one) => one.row);
+  lane.height = 24 + 20 * maxOf(lane.marks, (item) => item.row);
 }
 
-function drawMarks(group, marks, y, foot) {
+function drawMarks(group, marks, y, bottom) {
   for (const { at, kind, row } of marks) {
-    add(group, "path", { class: kind, d: `M${at} ${y + 12 + row * 20}V${foot}` });
+    add(group, "path", { class: kind, d: `M${at} ${y + 12 + row * 20}V${bottom}` });
   }
 
   for (const { from, size, kind, mark, text, flip, row } of marks) {
@@ -346,15 +356,16 @@ function drawMarks(group, marks, y, foot) {
 
 function countRequests(lane, scale) {
   lane.columns = columnsOf(lane.loads, scale);
-  lane.facts = [lane.what, ...tellResults(lane.columns)].filter(Boolean);
-  lane.height = Math.max(64, 25 + 13 * lane.facts.length);
+  lane.details = [lane.what, ...describeResults(lane.columns)].filter(Boolean);
+  lane.height = Math.max(64, 25 + 13 * lane.details.length);
 }
 
-// Draws failed requests from the foot up, outdated answers above them, and the slowest answer as a line at the top.
+// Draws failed requests from the bottom up, stale responses above them, and the slowest response as
+// a line at the top.
 function drawRequests(group, { columns, height }, y, scale) {
-  const foot = y + height - 4;
-  const peak = most(columns, ({ requests, errors }) => Math.max(1, requests, errors));
-  const longest = most(columns, (column) => Math.max(0.1, column.slowest));
+  const bottom = y + height - 4;
+  const peak = maxOf(columns, ({ requests, errors }) => Math.max(1, requests, errors));
+  const longest = maxOf(columns, (column) => Math.max(0.1, column.slowest));
   const paths = { requests: "", errors: "", outdated: "", slowest: "" };
   for (const { from, to, requests, errors, outdated, slowest } of columns) {
     const left = scale.xInView(from);
@@ -365,13 +376,13 @@ function drawRequests(group, { columns, height }, y, scale) {
 
     const sizeOf = (value) => value && Math.max(value / peak, 0.1) * (height - 24);
     const failed = sizeOf(errors);
-    const column = (foot, size) => `M${left} ${foot}v${-size}H${right}v${size}Z`;
-    paths.requests += column(foot, (requests / peak) * (height - 24));
+    const column = (bottom, size) => `M${left} ${bottom}v${-size}H${right}v${size}Z`;
+    paths.requests += column(bottom, (requests / peak) * (height - 24));
     if (errors) {
-      paths.errors += column(foot, failed);
+      paths.errors += column(bottom, failed);
     }
     if (outdated) {
-      paths.outdated += column(foot - failed, sizeOf(outdated));
+      paths.outdated += column(bottom - failed, sizeOf(outdated));
     }
 
     paths.slowest += `M${left} ${y + 16 - (slowest / longest) * 12}H${right}`;

@@ -1,4 +1,4 @@
-// Formats a duration as scenario files write it, such as 1m2.5s.
+// Formats a duration as in scenario files, such as 1m2.5s.
 export function time(seconds, digits = seconds < 1 ? 3 : 2) {
   const all = +seconds.toFixed(digits);
   const hours = Math.floor(all / 3600);
@@ -15,13 +15,13 @@ const english = new Intl.NumberFormat("en");
 export const number = (value) => english.format(value);
 export const count = (value, noun) => `${number(value)} ${noun}${value === 1 ? "" : "s"}`;
 
-// Returns the flag with an address; nothing for the address at which a command looks anyway.
+// Returns the flag for an address, or nothing if it is the command's default address.
 export const addressFlag = (flag, address, port) =>
   ["127.0.0.1", "localhost", "0.0.0.0"].includes(address.replace(`:${port}`, ""))
     ? []
     : [`-${flag}=${address}`];
 
-// Turns `that = "leader elected"  within = "10s"` into words.
+// Turns `that = "leader elected"  within = "10s"` into plain text.
 export const plain = (text) =>
   text
     .replace(/(\w+) = ("[^"]*"|)/g, "$1 $2")

@@ -2,41 +2,41 @@ import { add, clean } from "./dom.js";
 import { count, number } from "./format.js";
 import { sum } from "./lanes.js";
 import { setText, writeList } from "./parts.js";
-import { callsAt, faultsAt, instancesAt } from "./story.js";
+import { callsAt, faultsAt, instancesAt } from "./status.js";
 
-// The service instances below the map, by agent. If there are many, those that are broken or picked come first, and the
-// others share a tile for each service and agent.
+// The service instances below the map, grouped by agent. If there are many, unhealthy or selected
+// ones come first, and the rest share one tile per service and agent.
 
-// The most instances that have tiles of their own even if nothing is broken.
-const few = 24;
-const mostAgents = 10;
-const mostTiles = 60;
-// The words for faults that an instance's state doesn't show.
-const words = { partition: "cut off", slow: "slow", lose: "loses data", gray: "fails calls" };
+// Up to this many instances, each has its own tile even if it is healthy.
+const maxUngrouped = 24;
+const maxAgents = 10;
+const maxTiles = 60;
+// Labels for faults that an instance's state doesn't show.
+const faultLabels = { partition: "isolated", slow: "slow", lose: "packet loss", gray: "failing" };
 
-const share = (all) =>
-  [...Map.groupBy(all, (one) => one.service)].map(([name, members]) =>
+const groupByService = (all) =>
+  [...Map.groupBy(all, (item) => item.service)].map(([name, members]) =>
     members.length === 1
       ? members[0]
-      : { name, kind: "running", size: members.length, calls: sum(members, (one) => one.calls) },
+      : { name, kind: "running", size: members.length, calls: sum(members, (item) => item.calls) },
   );
 
-// Returns lists of tiles, each with a text before it.
+// Returns lists of tiles, each with a heading.
 function arrange(all) {
-  const isCrowd = all.length > few;
-  const special = all.filter((one) => isCrowd && one.isSpecial);
+  const isGrouped = all.length > maxUngrouped;
+  const special = all.filter((item) => isGrouped && item.isSpecial);
   const agents = [
     ...Map.groupBy(
-      all.filter((one) => !special.includes(one)),
-      (one) => one.agent,
+      all.filter((item) => !special.includes(item)),
+      (item) => item.agent,
     ),
   ];
 
   const lists = agents
-    .slice(0, mostAgents)
-    .map(([text, own]) => ({ text, tiles: isCrowd ? share(own) : own }));
-  if (agents.length > mostAgents) {
-    lists.push({ text: `and instances of ${agents.length - mostAgents} more agents` });
+    .slice(0, maxAgents)
+    .map(([text, own]) => ({ text, tiles: isGrouped ? groupByService(own) : own }));
+  if (agents.length > maxAgents) {
+    lists.push({ text: `and instances on ${count(agents.length - maxAgents, "more agent")}` });
   }
 
   const rank = ({ kind, failed }) => failed + (kind !== "running");
@@ -50,44 +50,42 @@ function describe({ kind, fault, calls, failed }) {
     return `✗ ${count(failed, "call")}`;
   }
 
+  if (fault !== undefined) {
+    return fault;
+  }
+  if (kind !== "running") {
+    return kind;
+  }
+
   const rate = calls / 10;
-  return (
-    fault ??
-    (kind !== "running"
-      ? kind
-      : calls
-        ? `${number(+rate.toFixed(rate < 10 ? 1 : 0))}/s`
-        : "no calls")
-  );
+  return calls ? `${number(+rate.toFixed(rate < 10 ? 1 : 0))}/s` : "no calls";
 }
 
-function instancesOf(run, at, picked) {
+function instancesOf(run, at, selected) {
   const faults = new Map();
   for (const { what, agents } of faultsAt(run, at)) {
     for (const name of agents) {
-      faults.set(name, words[what]);
+      faults.set(name, faultLabels[what]);
     }
   }
 
-  return instancesAt(run, at).map((found) => {
-    const {
-      instance: { name, service, at: agent, http },
-      kind,
-    } = found;
+  return instancesAt(run, at).map((entry) => {
+    const { instance, kind } = entry;
+    const { name, service, at: agent, http } = instance;
 
-    const counted = callsAt(found, at);
+    const counted = callsAt(entry, at);
     const fault = faults.get(name);
     const failed = kind === "running" ? counted.failed : counted.calls;
     const isSpecial = Boolean(
-      failed || fault || kind !== "running" || picked === name || picked === service,
+      failed || fault || kind !== "running" || selected === name || selected === service,
     );
     return { name, service, agent, http, kind, fault, calls: counted.calls, failed, isSpecial };
   });
 }
 
-// Calls `onpick` with the name of an instance, or of the service whose instances share a tile.
-export function showInstances(parent, run, at, picked, onpick) {
-  writeList(parent, arrange(instancesOf(run, at, picked)), (element, { text, tiles }) => {
+// Calls `onselect` with the name of an instance, or of the service whose instances share a tile.
+export function showInstances(parent, run, at, selected, onselect) {
+  writeList(parent, arrange(instancesOf(run, at, selected)), (element, { text, tiles }) => {
     if (!tiles) {
       return setText(element, text);
     }
@@ -97,26 +95,26 @@ export function showInstances(parent, run, at, picked, onpick) {
       add(element, "ul");
     }
 
-    const shown = tiles.slice(0, mostTiles).map((tile) => ({ ...tile, text: tile.name }));
-    writeList(element.lastChild, shown, (item, tile) => fill(item, tile, picked, onpick));
+    const shown = tiles.slice(0, maxTiles).map((tile) => ({ ...tile, text: tile.name }));
+    writeList(element.lastChild, shown, (item, tile) => fill(item, tile, selected, onselect));
   });
 }
 
-function fill(item, { text, kind, agent, http, size, ...tile }, picked, onpick) {
+function fill(item, { text, kind, agent, http, size, ...tile }, selected, onselect) {
   if (!item.firstChild) {
     const button = add(item, "button", { type: "button" });
     add(button, "b");
     add(button, "small");
-    button.onclick = () => onpick([text]);
+    button.onclick = () => onselect([text]);
   }
 
   const [button] = item.children;
-  const look = `${kind}${tile.failed ? " called" : tile.fault ? " hit" : ""}`;
-  if (button.className !== look) {
-    button.className = look;
+  const className = `${kind}${tile.failed ? " called" : tile.fault ? " hit" : ""}`;
+  if (button.className !== className) {
+    button.className = className;
   }
 
-  button.ariaPressed = picked === text;
+  button.ariaPressed = selected === text;
   button.title = http ? clean(`http://${http}, registered at ${agent}`) : "";
   setText(button.firstChild, clean(size ? `${text} ×${size}` : text, 60));
   setText(button.lastChild, describe({ kind, ...tile }));

@@ -1,6 +1,6 @@
 import { add } from "./dom.js";
 import { count } from "./format.js";
-import { addForm, ask, button, field, flash, putLines } from "./parts.js";
+import { addForm, askToConfirm, button, field, flash, putLines } from "./parts.js";
 import { decodeValue, describeBytes, indentJSON } from "./values.js";
 
 const pathOf = (key) => `/v1/kv/${encodeURIComponent(key)}`;
@@ -30,7 +30,7 @@ export function showFolder(view) {
 async function askToDeleteFolder(view) {
   const path = pathOf(view.name);
   const { data: keys } = await view.consul.request("GET", path, { query: { keys: "" } });
-  ask(
+  askToConfirm(
     view.content,
     `Delete ${view.name} with ${count(keys?.length ?? 0, "key")}?`,
     "Delete",
@@ -52,18 +52,19 @@ function findJSONError(text) {
   }
 }
 
-// Unsaved texts survive a visit to another place.
+// Unsaved edits survive navigation to another route.
 const drafts = new Map();
 
 class KeyEditor {
-  // The version that the text is based on, and the latest one. Null if there is no such key.
+  // The entry that the editor's text is based on, and the latest entry. Null if the key doesn't
+  // exist.
   entry = null;
   latest = null;
 
   constructor(view) {
     this.view = view;
     this.path = pathOf(view.name);
-    this.facts = add(view.content, "p");
+    this.metadata = add(view.content, "p");
     this.bytes = add(view.content, "div");
     this.form = addForm(view.content, () => this.save());
     this.form.hidden = true;
@@ -77,12 +78,12 @@ class KeyEditor {
     });
 
     this.discard = button(tools, "Discard changes", () => this.askToDiscard());
-    this.hint = add(tools, "span", { class: "soft", role: "status" });
-    this.theirs = add(view.content, "div");
+    this.hint = add(tools, "span", { class: "muted", role: "status" });
+    this.remote = add(view.content, "div");
     this.remove = button(view.content, "Delete key", () => this.askToDelete());
     this.remove.hidden = true;
     this.editor.oninput = () => this.describeText();
-    this.editor.onkeydown = (event) => this.press(event);
+    this.editor.onkeydown = (event) => this.handleKey(event);
     this.restoreDraft(view.consul.url(this.path));
     view.command("consul kv get", view.name);
     view.watch(this.path, (entries) => this.update(entries?.[0] ?? null));
@@ -95,7 +96,7 @@ class KeyEditor {
   update(latest) {
     this.latest = latest;
     this.remove.hidden = !latest;
-    this.facts.textContent = "There is no such key yet. Save to create it.";
+    this.metadata.textContent = "This key doesn't exist yet. Save to create it.";
     if (latest) {
       this.describeEntry(latest);
     }
@@ -117,7 +118,7 @@ class KeyEditor {
     this.entry = this.latest;
     this.form.hidden = text === null;
     this.bytes.replaceChildren();
-    this.theirs.replaceChildren();
+    this.remote.replaceChildren();
     if (text === null) {
       putLines(this.bytes, describeBytes(bytes));
     } else if (text !== editor.value) {
@@ -127,8 +128,8 @@ class KeyEditor {
     this.describeText();
   }
 
-  // Saves only if the key is still as it was when the user began. After a refusal the user has seen the latest
-  // version, so the next attempt replaces that one.
+  // Saves with check-and-set. After a conflict, the user has seen the latest version, so the next
+  // attempt overwrites it.
   async save() {
     const { editor, entry, path, view } = this;
     const text = editor.value;
@@ -142,24 +143,24 @@ class KeyEditor {
     const { data: entries } = await view.consul.request("GET", path);
     this.update(entries?.[0] ?? null);
 
-    const { bytes, text: theirs } = decodeValue(this.latest?.Value);
-    if (!isSaved || theirs === text) {
+    const { bytes, text: remote } = decodeValue(this.latest?.Value);
+    if (!isSaved || remote === text) {
       this.entry = this.latest;
     }
 
-    this.theirs.replaceChildren();
+    this.remote.replaceChildren();
     this.describeText();
     if (isSaved) {
       return;
     }
 
-    putLines(this.theirs, theirs ?? describeBytes(bytes));
+    putLines(this.remote, remote ?? describeBytes(bytes));
 
     const change = this.latest ? "changed this key to the value below" : "deleted this key";
     throw new Error(`Not saved: another client has ${change}. Save again to overwrite that.`);
   }
 
-  press(event) {
+  handleKey(event) {
     if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) {
       this.form.requestSubmit();
     }
@@ -167,7 +168,7 @@ class KeyEditor {
       return;
     }
 
-    // The dialog would take the same key press as its own.
+    // Otherwise the same key press would close the dialog.
     event.preventDefault();
     event.stopPropagation();
     if (this.isChanged) {
@@ -176,7 +177,7 @@ class KeyEditor {
   }
 
   askToDiscard() {
-    ask(this.view.content, "Discard your changes to this key?", "Discard", () => {
+    askToConfirm(this.view.content, "Discard your changes to this key?", "Discard", () => {
       this.form.reset();
       this.load();
     });
@@ -184,7 +185,7 @@ class KeyEditor {
 
   askToDelete() {
     const { latest, path, view } = this;
-    ask(view.content, `Delete ${view.name}?`, "Delete", async () => {
+    askToConfirm(view.content, `Delete ${view.name}?`, "Delete", async () => {
       const { data: isDeleted } = await view.consul.request("DELETE", path, {
         query: { cas: latest.ModifyIndex },
       });
@@ -198,12 +199,12 @@ class KeyEditor {
   }
 
   describeEntry({ CreateIndex, Flags, ModifyIndex, Session }) {
-    this.facts.textContent = `Created at index ${CreateIndex}, changed at index ${ModifyIndex}. Flags: ${Flags}. `;
+    this.metadata.textContent = `Created at index ${CreateIndex}, modified at index ${ModifyIndex}. Flags: ${Flags}. `;
     if (!Session) {
-      return this.facts.append("Not locked.");
+      return this.metadata.append("Not locked.");
     }
-    this.facts.append("Locked by session ");
-    this.view.link(this.facts, Session, "sessions", "", Session);
+    this.metadata.append("Locked by session ");
+    this.view.link(this.metadata, Session, "sessions", "", Session);
   }
 
   describeText() {
@@ -213,7 +214,7 @@ class KeyEditor {
     const isOutdated = this.latest?.ModifyIndex !== this.entry?.ModifyIndex;
     this.hint.textContent = [
       this.isChanged ? "Unsaved changes." : text === this.saved && "Saved.",
-      isOutdated && "Meanwhile, another client has changed this key.",
+      isOutdated && "Another client has changed this key.",
       isJSON && (error ? `Invalid JSON: ${error}` : "Valid JSON."),
     ]
       .filter(Boolean)

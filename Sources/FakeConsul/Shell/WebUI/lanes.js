@@ -1,11 +1,11 @@
 import { clean } from "./dom.js";
 import { number, plain, time } from "./format.js";
 
-// A lane shows spans, or the requests of loads. A span is {from, to, kind, label, more}; one with a mark is a moment.
-// The key of a lane stays the same while the run goes on.
+// A lane shows either spans or the requests of loads. A span is {from, to, kind, label, more}; a
+// span with a mark is a point in time. A lane's key is stable while the run continues.
 
 export const sum = (list, value) => list.reduce((total, item) => total + value(item), 0);
-export const most = (list, value) => list.reduce((top, item) => Math.max(top, value(item)), 0);
+export const maxOf = (list, value) => list.reduce((top, item) => Math.max(top, value(item)), 0);
 export const byTime = (a, b) => a.from - b.from;
 export const length = (span) => span.to - span.from;
 
@@ -16,7 +16,7 @@ export const machinesOf = ({ agents, instances = [] }) => [...agents, ...instanc
 
 export function lanesOf(run) {
   return [
-    ...storyLanes(run),
+    ...scenarioLanes(run),
     ...agentLanes(run),
     ...callLanes(run),
     ...requestLanes(run),
@@ -27,55 +27,55 @@ export function lanesOf(run) {
 const title = (name, spans = []) => ({ key: name, name, title: true, height: 24, spans });
 const withTitle = (name, lanes) => (lanes.length ? [title(name), ...lanes] : []);
 
-// A fault, lock or state without an end goes on.
-const during = (from, to, now) => ({ from, to: to ?? now, goesOn: to == null });
+// A fault, lock or state without an end time is ongoing.
+const during = (from, to, now) => ({ from, to: to ?? now, isOngoing: to == null });
 
-// Returns the most important lanes in their old order.
-function choose(lanes, limit, importance) {
+// Returns the most important lanes in their original order.
+function mostImportant(lanes, limit, importance) {
   const rated = lanes
     .map((lane) => ({ lane, value: importance(lane) }))
     .sort((a, b) => b.value - a.value);
-  const chosen = new Set(rated.slice(0, limit).map((one) => one.lane));
+  const chosen = new Set(rated.slice(0, limit).map((item) => item.lane));
   return lanes.filter((lane) => chosen.has(lane));
 }
 
-// What happened
+// Steps, expectations, faults and locks
 
-const moment = (at, kind, mark, label, more) => ({ from: at, to: at, kind, mark, label, more });
+const instant = (at, kind, mark, label, more) => ({ from: at, to: at, kind, mark, label, more });
 
 export const stepsOf = ({ steps = [] }) =>
   steps.map(({ at, what, line }, i) =>
-    moment(at, "step", i + 1, plain(what), line && `line ${line}`),
+    instant(at, "step", i + 1, plain(what), line && `line ${line}`),
   );
 
 export const expectationsOf = ({ expectations = [], seconds }) =>
   expectations.map(({ holds, what, found, at }) =>
-    moment(
+    instant(
       at ?? seconds,
-      holds ? "held" : "broken",
+      holds ? "passed" : "failed",
       holds ? "✓" : "✗",
       plain(what) + (found && `, found ${found}`),
     ),
   );
 
-export const brokenOf = (run) =>
+export const failedExpectationsOf = (run) =>
   expectationsOf(run)
-    .filter((one) => one.kind === "broken")
+    .filter((item) => item.kind === "failed")
     .sort(byTime);
 
 export const healingOf = ({ faults, healed_at: at }) =>
-  faults.length && at != null ? [moment(at, "healed", "✓", "all faults healed")] : [];
+  faults.length && at != null ? [instant(at, "healed", "✓", "all faults healed")] : [];
 
-// The faults that ended before everything was healed.
+// Returns the faults that ended before all faults were healed.
 export const endingsOf = ({ faults, healed_at: healed }) =>
   faults
     .filter(({ from, to }) => to > from && to < (healed ?? Infinity))
     .map(({ what, detail, agents, to }) =>
-      moment(
+      instant(
         to,
         "healed",
         "✓",
-        `${what} ${agents.length ? `on ${agents.join(", ")}` : detail} is over`,
+        `${what} ${agents.length ? `on ${agents.join(", ")}` : detail} ended`,
       ),
     );
 
@@ -88,13 +88,13 @@ export const faultsOf = ({ faults, seconds }) =>
     agents,
   }));
 
-function storyLanes(run) {
+function scenarioLanes(run) {
   const steps = stepsOf(run);
-  const broken = brokenOf(run);
+  const failed = failedExpectationsOf(run);
   const faults = faultsOf(run);
   return [
     ...(steps.length ? [title("Steps", steps)] : []),
-    ...(broken.length ? [title("Broken", broken)] : []),
+    ...(failed.length ? [title("Failed", failed)] : []),
     ...(faults.length ? [title("Faults", healingOf(run))] : []),
     ...rowsOf("fault", faults),
   ];
@@ -102,7 +102,7 @@ function storyLanes(run) {
 
 const lockLanes = ({ locks, seconds }) =>
   withTitle(
-    "Locks and holders",
+    "Locks",
     rowsOf(
       "lock",
       locks.map(({ key, holder, from, to }) => ({
@@ -114,7 +114,8 @@ const lockLanes = ({ locks, seconds }) =>
     ),
   );
 
-// Makes a lane for each kind of fault or key, and more where its spans overlap. After 15 lanes, the rest share a few.
+// Creates a lane for each kind of fault or key, and extra lanes where spans overlap. After 15
+// groups, the rest are combined.
 function rowsOf(section, spans) {
   const groups = new Map();
   for (const span of spans.sort(byTime)) {
@@ -172,21 +173,21 @@ export const leadersOf = (agents, now) =>
     .filter((span) => span.kind === "leader")
     .sort(byTime);
 
-// Finds the times without a leader, and with two.
+// Finds the periods with no leader or with two leaders.
 function leadership(servers, now) {
   const spans = [];
 
-  function note(kind, from, to) {
+  function addSpan(kind, from, to) {
     spans.push({ from, to, kind, label: `${kind.replace("-", " ")} for ${time(to - from)}` });
   }
 
   let covered = 0;
   for (const { from, to } of [...leadersOf(servers, now), { from: now, to: now }]) {
     if (from > covered) {
-      note("no-leader", covered, from);
+      addSpan("no-leader", covered, from);
     }
     if (from < covered && from < now) {
-      note("two-leaders", from, Math.min(covered, to));
+      addSpan("two-leaders", from, Math.min(covered, to));
     }
 
     covered = Math.max(covered, to);
@@ -196,7 +197,7 @@ function leadership(servers, now) {
 }
 
 function agentLanes(run) {
-  const centers = [...new Set(run.agents.map((agent) => agent.datacenter))];
+  const datacenters = [...new Set(run.agents.map((agent) => agent.datacenter))];
   const machines = machinesOf(run);
   const bands = new Map(machines.map(({ name }) => [name, []]));
   for (const fault of faultsOf(run)) {
@@ -212,22 +213,24 @@ function agentLanes(run) {
   ];
 
   const sections = roles.flatMap(([name, role]) =>
-    centers.map((center) => ({
-      name: centers.length > 1 ? `${name} in ${center}` : name,
+    datacenters.map((datacenter) => ({
+      name: datacenters.length > 1 ? `${name} in ${datacenter}` : name,
       role,
-      center,
+      datacenter,
     })),
   );
 
-  return sections.flatMap(({ name, role, center }) => {
-    const agents = machines.filter((agent) => agent.role === role && agent.datacenter === center);
+  return sections.flatMap(({ name, role, datacenter }) => {
+    const agents = machines.filter(
+      (agent) => agent.role === role && agent.datacenter === datacenter,
+    );
     if (!agents.length) {
       return [];
     }
 
     const isClient = role !== "server";
     const lanes = agents.map((agent) => ({
-      key: `agent ${center} ${agent.name}`,
+      key: `agent ${datacenter} ${agent.name}`,
       name: agent.name,
       agent,
       height: isClient ? 20 : 32,
@@ -235,10 +238,11 @@ function agentLanes(run) {
       bands: bands.get(agent.name),
     }));
 
-    // After 5 clients or instances, only those to which something happened have a lane of their own, and at most 20.
+    // Beyond the first 5 clients or instances, only those with a state change or fault get a lane,
+    // up to 20 in total.
     const importance = ({ spans, bands }) => (spans.length > 1 ? 2 : bands.length ? 1 : 0);
     const shown = isClient
-      ? choose(
+      ? mostImportant(
           lanes.filter((lane, i) => i < 5 || importance(lane)),
           20,
           importance,
@@ -265,14 +269,15 @@ const laneOf = (key, name, loads, what = "") => ({
   loads,
 });
 
-// If there are more than 12 lanes, those with errors or outdated data come first, and the rest share one.
+// With more than 12 lanes, those with errors or stale data take priority, and the rest share one
+// lane.
 function loadLanes(name, lanes) {
   if (lanes.length <= 12) {
     return withTitle(name, lanes);
   }
 
-  const isBad = (load) => load.errors || load.slots.some((slot) => slot[4]);
-  const shown = choose(lanes, 11, ({ loads }) => (loads.some(isBad) ? 1 : 0));
+  const hasProblems = (load) => load.errors || load.slots.some((slot) => slot[4]);
+  const shown = mostImportant(lanes, 11, ({ loads }) => (loads.some(hasProblems) ? 1 : 0));
   const others = lanes.filter((lane) => !shown.includes(lane));
   const rest = laneOf(
     `other ${name}`,
@@ -289,7 +294,7 @@ const requestLanes = ({ loads }) =>
     loads.map((load) => laneOf(`load ${load.name}`, load.name, [load], load.what)),
   );
 
-// The calls to each service.
+// Returns a lane with the calls to each service.
 function callLanes({ instances = [] }) {
   const called = Map.groupBy(
     instances.filter(({ calls }) => calls.slots.length),
@@ -316,7 +321,7 @@ export function columnsOf(loads, { from, to, secondsPerPixel }) {
   const first = indexOf(from);
   const last = indexOf(to);
   for (const { slots } of loads) {
-    // The view is mostly at the end of a long run.
+    // Iterate backwards, because the view is usually at the end of a long run.
     for (let i = slots.length - 1; i >= 0; i--) {
       const [at, requests, errors, slowest, outdated = 0] = slots[i];
       const index = indexOf(at);
@@ -346,13 +351,13 @@ export function columnsOf(loads, { from, to, secondsPerPixel }) {
   return columns.filter(Boolean);
 }
 
-export function tellResults(columns) {
+export function describeResults(columns) {
   const total = (name) => sum(columns, (column) => column[name]);
   const outdated = total("outdated");
   return [
     `${number(total("errors"))} of ${number(total("requests"))} failed`,
-    outdated && `${number(outdated)} outdated`,
-    `slowest: ${time(most(columns, (column) => column.slowest))}`,
+    outdated && `${number(outdated)} stale`,
+    `slowest: ${time(maxOf(columns, (column) => column.slowest))}`,
   ].filter(Boolean);
 }
 
@@ -360,37 +365,38 @@ export function tellResults(columns) {
 
 const period = ({ from, to }) => `${time(from)} to ${time(to)}`;
 
-function tell(span) {
-  const lasted = `(${time(length(span))})`;
-  const { from, mark, label, more, goesOn } = span;
-  const when = goesOn
-    ? `since ${time(from)} ${lasted}`
-    : length(span)
-      ? `${period(span)} ${lasted}`
-      : time(from);
+function describeSpan(span) {
+  const duration = `(${time(length(span))})`;
+  const { from, mark, label, more, isOngoing } = span;
+  let when = time(from);
+  if (isOngoing) {
+    when = `since ${time(from)} ${duration}`;
+  } else if (length(span)) {
+    when = `${period(span)} ${duration}`;
+  }
 
   return [mark ? `${mark} ${label}` : label, more, when].filter(Boolean).join(", ");
 }
 
 const lines = (texts) => texts.map((text) => clean(text)).join("\n");
 
-export const describe = ({ name, facts = [], spans }) =>
-  lines([name, ...facts, ...spans.slice(0, 20).map(tell)]);
+export const describe = ({ name, details = [], spans }) =>
+  lines([name, ...details, ...spans.slice(0, 20).map(describeSpan)]);
 
 export function detailsAt({ name, loads, columns = [], spans, bands = [] }, at, secondsPerPixel) {
   const distance = ({ from, to }) => Math.max(from - at, at - to, 0);
-  const areMoments = spans[0]?.mark;
+  const areInstants = spans[0]?.mark;
   const near = [...spans, ...bands]
-    .filter((span) => areMoments || distance(span) <= 4 * secondsPerPixel)
+    .filter((span) => areInstants || distance(span) <= 4 * secondsPerPixel)
     .sort((a, b) => distance(a) - distance(b))
-    .slice(0, areMoments ? 3 : 8);
+    .slice(0, areInstants ? 3 : 8);
 
-  const texts = [name, ...near.map(tell)];
+  const texts = [name, ...near.map(describeSpan)];
   const column = columns.find(({ from, to }) => from <= at && at < to);
   if (column) {
-    const isHere = ([at]) => column.from <= at && at < column.to;
-    const failures = loads.flatMap((load) => load.failures.filter(isHere)).slice(0, 3);
-    texts.push(`${period(column)}: ${tellResults([column]).join(", ")}`);
+    const isInColumn = ([at]) => column.from <= at && at < column.to;
+    const failures = loads.flatMap((load) => load.failures.filter(isInColumn)).slice(0, 3);
+    texts.push(`${period(column)}: ${describeResults([column]).join(", ")}`);
     texts.push(
       ...failures.map(([, , request, status, text]) => `${request}: ${status || ""} ${text}`),
     );

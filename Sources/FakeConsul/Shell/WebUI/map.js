@@ -1,15 +1,16 @@
 import { add, addSVG, clean } from "./dom.js";
-import { number } from "./format.js";
+import { count, number } from "./format.js";
 import { showInstances } from "./instances.js";
 import { field, setText } from "./parts.js";
-import { faultsAt, linksAt, stateAt } from "./story.js";
+import { faultsAt, linksAt, stateAt } from "./status.js";
 
-// The picture of the cluster: for each datacenter its servers in a ring, with their links, and its client agents below.
-// The service instances of all agents come last.
+// The cluster map. For each datacenter, it shows the servers in a ring with their links, and the
+// client agents below. Service instances come last.
 
 const width = 320;
-// The words for an agent's faults, if not their names. Some are visible anyway.
-const words = {
+// Labels for an agent's faults; the default is the fault's name. Faults that the map already shows
+// have an empty label.
+const faultLabels = {
   crash: "",
   leave: "",
   pause: "",
@@ -18,13 +19,13 @@ const words = {
   lose: "",
   "wire rule": "",
   fill_disk: "disk full",
-  gray: "fails requests",
-  lag: "lags",
-  skew_clock: "wrong clock",
-  dns: "no DNS",
+  gray: "failing requests",
+  lag: "lagging",
+  skew_clock: "clock skew",
+  dns: "DNS failing",
 };
 
-// Changes only what differs, so that the focus and the pointer stay where they are.
+// Updates only what differs, to preserve focus and hover state.
 function set(element, attributes, text) {
   for (const name in attributes) {
     if (element.getAttribute(name) !== attributes[name]) {
@@ -40,87 +41,92 @@ function set(element, attributes, text) {
 // Describes the link between two agents in both directions; empty if it is healthy.
 function describePair(links, a, b) {
   const find = (from, to) => links.find((link) => link[0] === from && link[1] === to)?.[2] ?? "";
-  const there = find(a, b);
-  const back = find(b, a);
-  if (there === back) {
-    return there;
+  const forward = find(a, b);
+  const backward = find(b, a);
+  if (forward === backward) {
+    return forward;
   }
 
-  return [there && `to ${b}: ${there}`, back && `to ${a}: ${back}`].filter(Boolean).join("; ");
+  return [forward && `to ${b}: ${forward}`, backward && `to ${a}: ${backward}`]
+    .filter(Boolean)
+    .join("; ");
 }
 
-// In a large cluster, client agents in the same state share a box, unless they are few and in trouble or searched for.
-function choose({ agents }, at, faults, picked, search) {
+// In a large cluster, client agents in the same state share a box. Small groups of unhealthy agents
+// and search matches keep their own boxes.
+function groupAgents({ agents }, at, faults, selected, search) {
   if (agents.length <= 60) {
     return agents;
   }
 
-  const hit = new Set(faults.flatMap((fault) => fault.agents));
+  const affected = new Set(faults.flatMap((fault) => fault.agents));
   const groups = Map.groupBy(agents, (agent) => {
     const { name, role, datacenter } = agent;
     const { kind } = stateAt(agent, at);
-    if (role === "server" || picked.includes(name)) {
+    if (role === "server" || selected.includes(name)) {
       return `${name},true`;
     }
 
     return [
       datacenter,
       kind,
-      kind !== "running" || hit.has(name) || (search && name.startsWith(search)),
+      kind !== "running" || affected.has(name) || (search && name.startsWith(search)),
     ].join();
   });
 
-  return [...groups].flatMap(([key, alike]) => {
+  return [...groups].flatMap(([key, members]) => {
     const [datacenter, kind] = key.split(",");
-    const what = kind === "running" ? "clients" : kind;
-    return key.endsWith("true") && alike.length <= 20
-      ? alike
-      : { ...alike[0], name: `clients@${datacenter}`, label: `${number(alike.length)} ${what}` };
+    const label =
+      kind === "running" ? count(members.length, "client") : `${number(members.length)} ${kind}`;
+    return key.endsWith("true") && members.length <= 20
+      ? members
+      : { ...members[0], name: `clients@${datacenter}`, label };
   });
 }
 
-const steps = { ArrowLeft: -1, ArrowUp: -1, ArrowRight: 1, ArrowDown: 1 };
+const arrowKeySteps = { ArrowLeft: -1, ArrowUp: -1, ArrowRight: 1, ArrowDown: 1 };
 
 export class ClusterMap {
   #agents = null;
   #drawn = "";
 
-  // Calls `onpick` with the name of an agent, an instance or a service, or with both ends of a link.
-  constructor(parent, onpick) {
-    Object.assign(this, { parent, onpick });
+  // Calls `onselect` with the name of an agent, instance or service, or with both ends of a link.
+  constructor(parent, onselect) {
+    Object.assign(this, { parent, onselect });
     this.search = field(parent, "Find agent", { type: "search" });
     this.search.oninput = () => this.show(...this.shown);
   }
 
-  show(run, at, picked = []) {
-    this.shown = [run, at, picked];
+  show(run, at, selected = []) {
+    this.shown = [run, at, selected];
 
     const links = linksAt(run, at);
     const faults = faultsAt(run, at);
     const isNow = at >= run.seconds;
-    const agents = choose(run, at, faults, picked, this.search.value);
+    const agents = groupAgents(run, at, faults, selected, this.search.value);
     const drawn = agents.map((agent) => agent.label ?? agent.name).join();
     if (this.#agents !== run.agents || this.#drawn !== drawn) {
       this.#build(agents);
     }
 
-    [this.#agents, this.#drawn] = [run.agents, drawn];
+    this.#agents = run.agents;
+    this.#drawn = drawn;
     this.search.parentNode.hidden = agents === run.agents;
     for (const { agent, group, name, role, detail } of this.nodes) {
       const { kind, term } = stateAt(agent, at);
-      const own = [
+      const ownFaults = [
         ...new Set(
           faults.filter(({ agents }) => agents.includes(agent.name)).map(({ what }) => what),
         ),
       ];
 
       const behind = isNow && agent.behind ? [`${agent.behind} behind`] : [];
-      const facts = [...(kind === "leader" ? [`term ${term}`] : []), ...behind];
-      const isPicked = picked.length === 1 && picked[0] === agent.name;
+      const details = [...(kind === "leader" ? [`term ${term}`] : []), ...behind];
+      const isSelected = selected.length === 1 && selected[0] === agent.name;
       set(group, {
-        class: `node ${kind}${isPicked ? " picked" : ""}${own.length ? " hit" : ""}`,
-        "aria-label": clean([agent.name, kind, ...facts, ...own].join(", ")),
-        "aria-pressed": String(isPicked),
+        class: `node ${kind}${isSelected ? " selected" : ""}${ownFaults.length ? " hit" : ""}`,
+        "aria-label": clean([agent.name, kind, ...details, ...ownFaults].join(", ")),
+        "aria-pressed": String(isSelected),
       });
 
       set(group.firstChild, {}, group.getAttribute("aria-label"));
@@ -129,28 +135,27 @@ export class ClusterMap {
         set(role, {}, kind);
       }
 
-      const seen = own.map((what) => words[what] ?? what.replaceAll("_", " ")).filter(Boolean);
+      const labels = ownFaults
+        .map((what) => faultLabels[what] ?? what.replaceAll("_", " "))
+        .filter(Boolean);
       if (detail) {
-        set(detail, {}, [...facts, ...seen].slice(0, 2).join(", "));
+        set(detail, {}, [...details, ...labels].slice(0, 2).join(", "));
       }
     }
 
-    for (const {
-      agents: [agent, server],
-      group,
-      label,
-    } of this.links) {
+    for (const { agents, group, label } of this.links) {
+      const [agent, server] = agents;
       const ends = [agent.name, server.name];
       const text = describePair(links, ...ends);
-      const isPicked = picked.join() === ends.join();
+      const isSelected = selected.join() === ends.join();
 
-      // A client agent may ask any server, but asks one at a time.
+      // A client agent can reach every server, but uses one at a time.
       const isUsed = agent.role === "server" || run.agents[stateAt(agent, at).server] === server;
       const kind =
-        !isUsed && !isPicked ? "unused" : text.includes("cut") ? "cut" : text && "changed";
+        !isUsed && !isSelected ? "unused" : text.includes("cut") ? "cut" : text && "changed";
       set(group, {
-        class: `link ${kind}${isPicked ? " picked" : ""}`,
-        "aria-pressed": String(isPicked),
+        class: `link ${kind}${isSelected ? " selected" : ""}`,
+        "aria-pressed": String(isSelected),
         "aria-label": `Link from ${ends[0]} to ${ends[1]}: ${text || "healthy"}`,
       });
 
@@ -158,7 +163,7 @@ export class ClusterMap {
       set(label, {}, text === "cut" ? "✕" : text.split(/[,;]/)[0]);
     }
 
-    showInstances(this.instances, run, at, picked.join(), this.onpick);
+    showInstances(this.instances, run, at, selected.join(), this.onselect);
   }
 
   #build(agents) {
@@ -170,9 +175,9 @@ export class ClusterMap {
 
     for (const name of new Set(agents.map((agent) => agent.datacenter))) {
       const figure = add(this.parent, "figure");
-      const here = agents.filter((agent) => agent.datacenter === name);
+      const local = agents.filter((agent) => agent.datacenter === name);
       const [servers, clients] = ["server", "client"].map((role) =>
-        here.filter((agent) => agent.role === role),
+        local.filter((agent) => agent.role === role),
       );
       if (servers.length < agents.length - clients.length) {
         add(figure, "figcaption", {}, clean(name, 60));
@@ -191,7 +196,7 @@ export class ClusterMap {
   #drawDatacenter(figure, servers, clients) {
     const radius = servers.length > 3 ? 30 : 36;
     const ring = servers.length > 1 ? { x: 104, y: 80 } : { x: 0, y: 0 };
-    const places = servers.map((_, i) => {
+    const positions = servers.map((_, i) => {
       const angle = (i / servers.length - 0.25) * 2 * Math.PI;
       return {
         x: width / 2 + ring.x * Math.cos(angle),
@@ -202,7 +207,7 @@ export class ClusterMap {
     const columns = clients.some((client) => client.label) ? 3 : clients.length > 24 ? 10 : 6;
     const size = width / columns;
     const height = columns > 6 ? 20 : 28;
-    const top = Math.max(...places.map((place) => place.y)) + radius + 26;
+    const top = Math.max(...positions.map((position) => position.y)) + radius + 26;
     const box = `0 0 ${width} ${top + Math.ceil(clients.length / columns) * height}`;
     const svg = addSVG(figure, { viewBox: box, role: "toolbar", "aria-label": "Agents and links" });
     const left = (Math.max(0, columns - clients.length) * size) / 2;
@@ -214,22 +219,22 @@ export class ClusterMap {
 
     servers.forEach((server, i) => {
       for (let j = i + 1; j < servers.length; j++) {
-        this.#drawLink(svg, [server, servers[j]], places[i], places[j]);
+        this.#drawLink(svg, [server, servers[j]], positions[i], positions[j]);
       }
 
-      // In more than one row, their links would only be a grey area.
+      // With more than one row of clients, their links would be unreadable.
       if (clients.length > columns) {
         return;
       }
 
       boxes.forEach(({ x, y, width }, j) => {
         if (!clients[j].label) {
-          this.#drawLink(svg, [clients[j], server], { x: x + width / 2, y }, places[i]);
+          this.#drawLink(svg, [clients[j], server], { x: x + width / 2, y }, positions[i]);
         }
       });
     });
 
-    servers.forEach((server, i) => this.#drawServer(svg, server, places[i], radius));
+    servers.forEach((server, i) => this.#drawServer(svg, server, positions[i], radius));
     clients.forEach((client, i) => this.#drawClient(svg, client, boxes[i]));
   }
 
@@ -237,13 +242,13 @@ export class ClusterMap {
     const group = add(svg, "g", { tabindex: -1, role: "button" });
     add(group, "title");
 
-    const pick = () => this.onpick(ends.map((agent) => agent.name));
-    group.onclick = pick;
+    const select = () => this.onselect(ends.map((agent) => agent.name));
+    group.onclick = select;
     group.onkeydown = (event) => {
       if (event.key === "Enter" || event.key === " ") {
-        pick();
-      } else if (event.key in steps) {
-        this.#focus(group, steps[event.key]);
+        select();
+      } else if (event.key in arrowKeySteps) {
+        this.#focus(group, arrowKeySteps[event.key]);
       } else {
         return;
       }
@@ -254,7 +259,7 @@ export class ClusterMap {
     return group;
   }
 
-  // Moves the focus by one button. The Tab key stops only at the one that had it last.
+  // Moves the focus by one button. Only the last focused button is a tab stop.
   #focus(group, step) {
     const groups = [...this.parent.querySelectorAll("g:not(.unused)")];
     const next = groups.at((groups.indexOf(group) + step) % groups.length);

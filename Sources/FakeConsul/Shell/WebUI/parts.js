@@ -1,17 +1,17 @@
 import { add, clean } from "./dom.js";
 
-// Adds an element with a text from Consul.
+// Appends an element with untrusted text, such as a name from Consul.
 export const put = (parent, tag, text, attributes = {}) =>
   add(parent, tag, attributes, clean(text));
 
-// Leaves an element alone that has this text, so that selections in it stay.
+// Sets the text only if it differs, to preserve the user's selection.
 export function setText(element, text) {
   if (element.textContent !== text) {
     element.textContent = text;
   }
 }
 
-// Adds words of a command. A long command breaks only between them, not after a hyphen.
+// Appends a command so that it wraps only between words, not after a hyphen.
 export function putCommand(parent, text) {
   clean(text, 5000)
     .split(" ")
@@ -38,8 +38,8 @@ export const putLines = (parent, text) =>
 export const field = (parent, label, attributes = {}, tag = "input") =>
   add(add(parent, "label", {}, `${label} `), tag, attributes);
 
-// Writes a list of {from, text}. Items that stay in it keep their elements, so that screen readers read only what is
-// new, and the focus and selections stay.
+// Updates a list of {from, text}. Existing items keep their elements, which preserves focus and
+// selection, and screen readers announce only new items.
 export function writeList(list, items, fill) {
   const keys = items.map(({ from = "", text }) => `${from} ${text}`);
   const old = new Map();
@@ -65,24 +65,24 @@ export function writeList(list, items, fill) {
   }
 }
 
-// Calls `act` and shows its error in `place`.
-async function attempt(place, act) {
-  place.querySelector("[role=alert]")?.remove();
+// Calls `action` and shows its error in `container`.
+async function attempt(container, action) {
+  container.querySelector("[role=alert]")?.remove();
   try {
-    await act();
+    await action();
   } catch (error) {
-    put(place, "p", error.message, { role: "alert", class: "critical" });
+    put(container, "p", error.message, { role: "alert", class: "critical" });
   }
 }
 
-export function button(parent, text, act) {
+export function button(parent, text, action) {
   const element = add(parent, "button", { type: "button" }, text);
-  element.onclick = () => attempt(parent, act);
+  element.onclick = () => attempt(parent, action);
   return element;
 }
 
-// Adds a form that calls `act` when it is submitted. Escape resets it.
-export function addForm(parent, act) {
+// Adds a form that calls `action` when it is submitted. Escape resets it.
+export function addForm(parent, action) {
   const form = add(parent, "form");
   let isBusy = false;
   form.onsubmit = async (event) => {
@@ -92,7 +92,7 @@ export function addForm(parent, act) {
     }
 
     isBusy = true;
-    await attempt(form, act);
+    await attempt(form, action);
     isBusy = false;
   };
 
@@ -100,11 +100,12 @@ export function addForm(parent, act) {
   return form;
 }
 
-// Asks before `act`. If it fails, the dialog stays open and shows the error.
-export function ask(parent, question, verb, act) {
+// Asks for confirmation before calling `action`. If that fails, the dialog stays open and shows the
+// error.
+export function askToConfirm(parent, question, verb, action) {
   const dialog = add(parent, "dialog");
   const form = addForm(dialog, async () => {
-    await act();
+    await action();
     dialog.close();
   });
 

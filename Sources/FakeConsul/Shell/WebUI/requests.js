@@ -1,56 +1,67 @@
 import { add, clean } from "./dom.js";
 import { count, number, time } from "./format.js";
-import { ask } from "./simulation.js";
+import { callAPI } from "./simulation.js";
 
-const mostRows = 200;
-let turns = 0;
+const maxRows = 200;
+let latestQueryID = 0;
 
-// A blocking query that ends as it should has a reason for its duration, too.
-const wentWrong = ({ why, wake }) => Boolean(why) && !["index", "key", "timeout"].includes(wake);
+// `why` is also set for a blocking query that returned normally, which is not a problem.
+const hasProblem = ({ why, wake }) => Boolean(why) && !["index", "key", "timeout"].includes(wake);
 
-// Lists the requests around a time that the user has picked in the picture, first those that went wrong.
+// Lists the requests around the time selected in the diagram, those with problems first.
 export async function showRequests(section, run, at, lane) {
-  const turn = ++turns;
+  const queryID = ++latestQueryID;
   const start = Date.parse(run.start);
-  const moment = (seconds) => new Date(start + seconds * 1000).toISOString();
-  const query = new URLSearchParams({ since: moment(at - 1), until: moment(at + 1), limit: 2000 });
+  const timestamp = (seconds) => new Date(start + seconds * 1000).toISOString();
+  const query = new URLSearchParams({
+    since: timestamp(at - 1),
+    until: timestamp(at + 1),
+    limit: 2000,
+  });
+
   if (lane?.agent) {
     query.set("agent", lane.agent.name);
   }
 
-  const entries = await ask("GET", `journal?${query}`);
-  if (turn !== turns) {
+  const entries = await callAPI("GET", `journal?${query}`);
+  if (queryID !== latestQueryID) {
     return;
   }
 
-  // The loads of instances have their names.
+  // The load of an instance has the instance's name.
   const names = lane?.loads?.map((load) => load.client);
-  const found = entries.filter((entry) => {
+  const matching = entries.filter((entry) => {
     const client = [entry.client.replace(/:\d+$/, ""), entry.user_agent].filter(Boolean).join(" ");
     return !names || names.includes(entry.agent) || names.includes(client);
   });
 
-  const wrong = found.filter(wentWrong);
-  const others = found.filter((entry) => !wentWrong(entry));
-  const all = `${count(found.length, "request")} around ${time(at, 1)}`;
+  const problems = matching.filter(hasProblem);
+  const others = matching.filter((entry) => !hasProblem(entry));
+  const all = `${count(matching.length, "request")} around ${time(at, 1)}`;
   section.replaceChildren();
-  add(section, "h2", {}, wrong.length ? `${number(wrong.length)} of ${all} went wrong` : all);
-  if (!found.length) {
+  add(
+    section,
+    "h2",
+    {},
+    problems.length ? `${number(problems.length)} of ${all} had problems` : all,
+  );
+
+  if (!matching.length) {
     return;
   }
 
   const table = add(section, "table");
   const head = add(add(table, "thead"), "tr");
   const body = add(table, "tbody");
-  for (const name of ["Time", "Client", "Agent", "Request", "Answer", "Took", "Why"]) {
+  for (const name of ["Time", "Client", "Agent", "Request", "Status", "Duration", "Reason"]) {
     add(head, "th", { scope: "col" }, name);
   }
 
-  for (const entry of [...wrong, ...others].slice(0, mostRows)) {
+  for (const entry of [...problems, ...others].slice(0, maxRows)) {
     const {
       at,
       client,
-      user_agent: program,
+      user_agent: userAgent,
       agent,
       method,
       path,
@@ -61,7 +72,7 @@ export async function showRequests(section, run, at, lane) {
 
     const cells = [
       time((Date.parse(at) - start) / 1000, 3),
-      `${client} ${program}`,
+      `${client} ${userAgent}`,
       agent,
       `${method} ${path}${query && `?${query}`}`,
       entry.status ?? entry.dns_status ?? "none",
@@ -69,7 +80,7 @@ export async function showRequests(section, run, at, lane) {
       why,
     ];
 
-    const row = add(body, "tr", { class: wentWrong(entry) ? "bad" : "" });
+    const row = add(body, "tr", { class: hasProblem(entry) ? "bad" : "" });
     for (const text of cells) {
       add(row, "td", {}, clean(text, 200));
     }

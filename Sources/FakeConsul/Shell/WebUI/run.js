@@ -1,9 +1,9 @@
 import { clean } from "./dom.js";
 
-// The past and the present of a running cluster, in the form in which scenario reports have theirs.
+// The history and current state of a running cluster, in the same format as a scenario report.
 
-const mostFailures = 200;
-// The calls of an instance look like the requests of a client.
+const maxFailures = 200;
+// Calls to an instance have the same format as the requests of a client.
 const newLoad = (client, name) => ({
   client,
   name,
@@ -19,12 +19,13 @@ export class Run {
   // The instances by their numbers in the simulation.
   #numbers = new Map();
 
-  // Forgets what is older than so many seconds.
-  constructor({ past = 900 } = {}) {
-    this.past = past;
+  // `retention` is the number of seconds of history to keep.
+  constructor({ retention = 900 } = {}) {
+    this.retention = retention;
   }
 
-  // Adds what the simulation tells. Its first message has everything, and later ones what is new.
+  // Applies an update from the simulation. The first one has the full state; later ones are
+  // incremental.
   add({ seconds, start, agents, instances, states, faults, locks, servers, links, loads }) {
     if (start) {
       this.#begin(start, agents);
@@ -43,18 +44,12 @@ export class Run {
       replace(this.faults, { ...fault, agents: fault.names });
     }
 
-    for (const {
-      id,
-      what,
-      names: [holder],
-      from,
-      to,
-    } of locks) {
-      replace(this.locks, { id, key: what, holder, from, to });
+    for (const { id, what, names, from, to } of locks) {
+      replace(this.locks, { id, key: what, holder: names[0], from, to });
     }
 
     this.agents.forEach((agent, number) =>
-      this.#place(
+      this.#updateLag(
         agent,
         servers.find(([server]) => server === number),
       ),
@@ -65,7 +60,7 @@ export class Run {
       this.#addRequests(load);
     }
 
-    this.#forget();
+    this.#prune();
   }
 
   #begin(start, agents) {
@@ -78,16 +73,16 @@ export class Run {
     return this.#numbers.get(number);
   }
 
-  #addInstance({ number, ...facts }) {
+  #addInstance({ number, ...properties }) {
     const known = this.#instance(number);
-    const { name, at } = facts;
+    const { name, at } = properties;
     if (known) {
-      return Object.assign(known, facts);
+      return Object.assign(known, properties);
     }
 
     const { datacenter } = this.agents.find((agent) => agent.name === at);
     const instance = {
-      ...facts,
+      ...properties,
       role: "instance",
       datacenter,
       states: [],
@@ -98,8 +93,8 @@ export class Run {
     this.instances.push(instance);
   }
 
-  // Followers are always a little behind, so only those that stay behind count.
-  #place(agent, [, , behind] = []) {
+  // Followers always lag slightly, so only lag that lasts a second is reported.
+  #updateLag(agent, [, , behind] = []) {
     agent.behindSince = behind ? (agent.behindSince ?? this.seconds) : null;
     agent.behind = behind && this.seconds - agent.behindSince >= 1 ? behind : 0;
   }
@@ -109,9 +104,10 @@ export class Run {
       ? this.#instance(instance).calls
       : this.loads.find((load) => load.client === client);
 
-    // The program is enough to know a client on this machine.
+    // For a local client, the user agent is enough as a name.
     if (!load) {
-      this.loads.push((load = newLoad(client, clean(client.replace(/^127\.0\.0\.1 /, ""), 40))));
+      load = newLoad(client, clean(client.replace(/^127\.0\.0\.1 /, ""), 40));
+      this.loads.push(load);
     }
 
     for (const [at, requests, errors, slowest, outdated] of slots) {
@@ -120,7 +116,8 @@ export class Run {
 
       let slot = load.slots.findLast((slot) => slot[0] <= at);
       if (slot?.[0] !== at) {
-        load.slots.push((slot = [at, 0, 0, 0, 0]));
+        slot = [at, 0, 0, 0, 0];
+        load.slots.push(slot);
       }
 
       slot[1] += requests;
@@ -131,11 +128,11 @@ export class Run {
 
     load.slots.sort((a, b) => a[0] - b[0]);
     load.failures.push(...failures.map(([at, ...failure]) => [at, "", ...failure]));
-    load.failures.splice(0, load.failures.length - mostFailures);
+    load.failures.splice(0, load.failures.length - maxFailures);
   }
 
-  #forget() {
-    const oldest = this.seconds - this.past;
+  #prune() {
+    const oldest = this.seconds - this.retention;
     const calls = this.instances.map((instance) => instance.calls);
     for (const load of [...this.loads, ...calls]) {
       while (load.slots[0]?.[0] < oldest) {
@@ -159,10 +156,10 @@ export class Run {
 }
 
 function replace(list, item) {
-  const place = list.findIndex(({ id }) => id === item.id);
-  if (place < 0) {
+  const index = list.findIndex(({ id }) => id === item.id);
+  if (index < 0) {
     list.push(item);
   } else {
-    list[place] = item;
+    list[index] = item;
   }
 }

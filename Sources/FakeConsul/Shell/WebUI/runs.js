@@ -2,46 +2,46 @@ import { $, add } from "./dom.js";
 import { expectationsOf } from "./lanes.js";
 import { button, field, put, putCommand } from "./parts.js";
 import { Run } from "./run.js";
-import { ask } from "./simulation.js";
+import { callAPI } from "./simulation.js";
 import { Viewer } from "./viewer.js";
 
-// The time that a whole run takes as a film.
-const filmSeconds = 30;
+// The duration of a playback, whatever the length of the run.
+const playbackSeconds = 30;
 
-// Scenarios and recordings, which are played in a cluster of their own and shown as a film.
+// Runs scenarios and recordings in a separate cluster, and plays them back.
 export async function showRuns(section) {
   add(
     section,
     "p",
-    { class: "soft" },
-    "These runs have a cluster of their own. The live one notices nothing.",
+    { class: "muted" },
+    "These runs use a separate cluster and don't affect the live one.",
   );
 
   const tools = add(section, "div", { class: "tools" });
   const select = field(tools, "Scenario", {}, "select");
   const seed = field(tools, "Seed", { type: "number", min: 0, value: 1 });
   const about = add(section, "p");
-  const film = add(section, "div");
+  const player = add(section, "div");
   button(tools, "Play", async () => {
     const { value: name } = select;
-    const run = await ask("POST", `scenarios/${name}`, { seed: Number(seed.value) });
-    play(film, run, `fake-consul scenario run ${name} -seed ${seed.value}`);
+    const run = await callAPI("POST", `scenarios/${name}`, { seed: Number(seed.value) });
+    play(player, run, `fake-consul scenario run ${name} -seed ${seed.value}`);
   });
 
   const file = field(tools, "or open a recording", { type: "file", accept: ".simrec" });
   file.onchange = async () => {
-    film.replaceChildren();
+    player.replaceChildren();
     about.textContent = "";
     try {
-      const run = new Run({ past: Infinity });
-      run.add(await ask("POST", "recordings", file.files[0]));
-      play(film, run, `fake-consul replay ${file.files[0].name}`);
+      const run = new Run({ retention: Infinity });
+      run.add(await callAPI("POST", "recordings", file.files[0]));
+      play(player, run, `fake-consul replay ${file.files[0].name}`);
     } catch (error) {
-      put(film, "p", error.message, { role: "alert" });
+      put(player, "p", error.message, { role: "alert" });
     }
   };
 
-  const scenarios = await ask("GET", "scenarios");
+  const scenarios = await callAPI("GET", "scenarios");
   for (const { name } of scenarios) {
     put(select, "option", name, { value: name });
   }
@@ -53,16 +53,16 @@ export async function showRuns(section) {
   describe();
 }
 
-function play(film, run, command) {
-  film.replaceChildren();
+function play(player, run, command) {
+  player.replaceChildren();
 
-  const line = add(film, "p", { class: "film" });
-  const viewer = new Viewer(film);
-  const { picture } = viewer;
+  const line = add(player, "p", { class: "playback" });
+  const viewer = new Viewer(player);
+  const { diagram } = viewer;
   let started = null;
   const toggle = button(line, "Pause", () => (started === null ? start() : stop()));
   for (const { kind, label } of expectationsOf(run)) {
-    put(line, "span", `${kind === "held" ? "✓" : "✗"} ${label}`);
+    put(line, "span", `${kind === "passed" ? "✓" : "✗"} ${label}`);
   }
 
   putCommand(add(line, "code"), command);
@@ -73,30 +73,30 @@ function play(film, run, command) {
   }
 
   function start() {
-    const from = picture.cursor ?? 0;
-    started = performance.now() - (from / run.seconds) * filmSeconds * 1000;
+    const from = diagram.cursor ?? 0;
+    started = performance.now() - (from / run.seconds) * playbackSeconds * 1000;
     toggle.textContent = "Pause";
     requestAnimationFrame(step);
   }
 
   function step(now) {
-    if (started === null || !film.contains(line)) {
+    if (started === null || !player.contains(line)) {
       return;
     }
 
-    const at = ((now - started) / 1000 / filmSeconds) * run.seconds;
+    const at = ((now - started) / 1000 / playbackSeconds) * run.seconds;
 
-    // A click in the timeline goes on from there.
-    if (picture.cursor !== null && Math.abs(picture.cursor - at) > run.seconds / 20) {
+    // After a click in the timeline, playback continues from there.
+    if (diagram.cursor !== null && Math.abs(diagram.cursor - at) > run.seconds / 20) {
       return start();
     }
 
     if (at >= run.seconds) {
-      picture.pick(null);
+      diagram.select(null);
       return stop();
     }
 
-    picture.pick(Math.max(0, at));
+    diagram.select(Math.max(0, at));
     requestAnimationFrame(step);
   }
 

@@ -1,7 +1,8 @@
 import { add, clean } from "./dom.js";
 
-// Makes forms from the JSON schemas of the simulation's OpenAPI document. Each function adds the fields of a value and
-// returns a function that reads it, with undefined for an empty field.
+// Builds forms from the JSON schemas in the simulation's OpenAPI document. Each function adds the
+// fields for a value and returns a function that reads the value, or undefined if the field is
+// empty.
 
 let schemas = {};
 const hints = {
@@ -19,14 +20,14 @@ export const schemaNamed = (name) => schemas[name];
 
 const nameOf = (schema) => schema.$ref?.split("/").pop();
 const resolve = (schema) => (schema.$ref ? { ...schemas[nameOf(schema)], ...schema } : schema);
-const words = (name) => name[0].toUpperCase() + name.slice(1).replaceAll("_", " ");
+const labelOf = (name) => name[0].toUpperCase() + name.slice(1).replaceAll("_", " ");
 
 function labelled(parent, name, tag, attributes, description) {
-  const label = add(parent, "label", description ? { title: description } : {}, words(name));
+  const label = add(parent, "label", description ? { title: description } : {}, labelOf(name));
   return add(label, tag, attributes);
 }
 
-// Reads what is written in a field whose value can have any form.
+// Parses the input of an untyped field as JSON, or else as a string.
 function readAny(text) {
   try {
     return JSON.parse(text);
@@ -35,7 +36,7 @@ function readAny(text) {
   }
 }
 
-function addText(parent, name, schema, given, read) {
+function addText(parent, name, schema, initial, read) {
   const placeholder =
     hints[name] ?? hints[nameOf(schema.items?.items ?? schema.items ?? schema)] ?? "";
   const input = labelled(
@@ -51,37 +52,37 @@ function addText(parent, name, schema, given, read) {
     schema.description,
   );
 
-  if (given !== undefined) {
-    input.value = given;
+  if (initial !== undefined) {
+    input.value = initial;
   }
 
   return () => (input.value.trim() ? read(input.value.trim()) : undefined);
 }
 
-function addChoice(parent, name, choices, given, description) {
+function addChoice(parent, name, choices, initial, description) {
   const select = labelled(parent, name, "select", {}, description);
   for (const choice of choices) {
-    add(select, "option", { value: choice }, words(choice));
+    add(select, "option", { value: choice }, labelOf(choice));
   }
 
-  if (given !== undefined) {
-    select.value = given;
+  if (initial !== undefined) {
+    select.value = initial;
   }
 
   return select;
 }
 
-function addField(parent, name, schema, given, isRequired) {
+function addField(parent, name, schema, initial, isRequired) {
   const { type, enum: choices, items, anyOf, properties, description } = resolve(schema);
 
-  // Other values of several types, such as ratios, are written into one field.
+  // Other union types, such as ratios, use a single text field.
   if (anyOf?.some((variant) => variant.properties)) {
     return addVariants(parent, name, anyOf);
   }
 
   if (properties) {
     const fields = add(parent, "fieldset");
-    add(fields, "legend", {}, words(name));
+    add(fields, "legend", {}, labelOf(name));
     return addObject(fields, { ...resolve(schema), description }, {});
   }
 
@@ -90,7 +91,7 @@ function addField(parent, name, schema, given, isRequired) {
       parent,
       name,
       isRequired ? choices : ["", ...choices],
-      given,
+      initial,
       description,
     );
 
@@ -108,23 +109,23 @@ function addField(parent, name, schema, given, isRequired) {
       parent,
       name,
       schema,
-      given,
+      initial,
       items.type === "array" ? (text) => text.split(/\s+/).map(split) : split,
     );
   }
 
   const isText =
     type === "string" || (!type && hints[nameOf(schema)] && nameOf(schema) !== "Ratio");
-  return addText(parent, name, schema, given, isText ? (text) => text : readAny);
+  return addText(parent, name, schema, initial, isText ? (text) => text : readAny);
 }
 
 // Adds the fields of an object. Those with a single possible value need no field.
-export function addObject(parent, { properties = {}, required = [] }, given = {}) {
+export function addObject(parent, { properties = {}, required = [] }, initial = {}) {
   const readers = Object.entries(properties).map(([name, schema]) => {
     if (schema.enum?.length === 1) {
       return [name, () => schema.enum[0]];
     }
-    return [name, addField(parent, name, schema, given[name], required.includes(name))];
+    return [name, addField(parent, name, schema, initial[name], required.includes(name))];
   });
 
   return () => {
@@ -143,11 +144,11 @@ function addVariants(parent, name, variants) {
     ...objects.map((variant) => {
       const [key, schema] = Object.entries(variant.properties)[0];
       const fields = Object.keys(schema.properties ?? {}).join(", ");
-      return { text: `${words(key)}: ${fields}`, description: schema.description, key, schema };
+      return { text: `${labelOf(key)}: ${fields}`, description: schema.description, key, schema };
     }),
     ...plain
       .filter((key) => !objects.some((variant) => variant.properties[key]))
-      .map((key) => ({ text: words(key), key })),
+      .map((key) => ({ text: labelOf(key), key })),
   ].sort((a, b) => (a.text < b.text ? -1 : 1));
 
   const select = labelled(parent, name, "select", {});
@@ -159,7 +160,7 @@ function addVariants(parent, name, variants) {
     const { key, schema, description } = options[select.value];
     fields.replaceChildren();
     if (description) {
-      add(fields, "p", { class: "soft" }, description);
+      add(fields, "p", { class: "muted" }, description);
     }
 
     const readOptions = schema ? addObject(fields, schema) : () => undefined;

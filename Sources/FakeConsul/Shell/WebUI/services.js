@@ -9,7 +9,7 @@ const worstOf = (checks) =>
 
 // Adds a summary such as "2 of 3 passing, 1 critical".
 function putHealth(parent, states) {
-  const count = (state) => states.filter((one) => one === state).length;
+  const count = (state) => states.filter((item) => item === state).length;
   const bad = ["critical", "warning"].filter(count);
   const worst = bad[0] ?? "passing";
   const parts = [
@@ -41,7 +41,7 @@ function putTags(parent, tags) {
 
 function putMeta(parent, meta) {
   for (const name in meta) {
-    put(parent, "div", `${name}: ${meta[name]}`, { class: "soft" });
+    put(parent, "div", `${name}: ${meta[name]}`, { class: "muted" });
   }
 }
 
@@ -75,7 +75,7 @@ export function showServices(view) {
   const show = view.addTable("services", (service) => service.name, {
     Service({ name, kind }, cell) {
       view.link(cell, name, "services", name);
-      put(cell, "span", kind, { class: "soft" });
+      put(cell, "span", kind, { class: "muted" });
     },
     Instances: (service, cell) => putHealth(cell, service.states),
     Tags: (service, cell) => putTags(cell, service.tags),
@@ -108,25 +108,25 @@ export function showNodes(view) {
   });
 
   view.command("consul catalog nodes");
-  view.watch("/v1/internal/ui/nodes", (answer) => {
-    nodes = answer.filter(isLocal);
+  view.watch("/v1/internal/ui/nodes", (data) => {
+    nodes = data.filter(isLocal);
     update();
   });
 
-  view.watch("/v1/status/leader", (answer) => {
-    leader = answer;
+  view.watch("/v1/status/leader", (data) => {
+    leader = data;
     if (nodes.length) {
       update();
     }
   });
 }
 
-// Adds a table of instances. Its first column links to the `kind` of place: nodes or services.
+// Adds a table of instances. Its first column links to nodes or services, depending on `kind`.
 function addInstances(view, kind) {
   const first = ({ Node, Service }, cell) => {
     const name = kind === "nodes" ? Node.Node : Service.Service;
     view.link(cell, name, kind, name);
-    put(cell, "span", Service.ID === name ? "" : Service.ID, { class: "soft" });
+    put(cell, "span", Service.ID === name ? "" : Service.ID, { class: "muted" });
   };
 
   return view.addTable("instances", ({ Node, Service }) => `${Node.Node}/${Service.ID}`, {
@@ -145,7 +145,7 @@ export function showService(view) {
   const summary = add(view.content, "p");
   const show = addInstances(view, "nodes");
   const section = add(view.content, "section");
-  add(section, "h3", {}, "Who may connect");
+  add(section, "h3", {}, "Intentions");
 
   const rules = add(section, "ul");
   view.command("consul catalog nodes", `-service=${view.name}`);
@@ -178,19 +178,19 @@ export function showService(view) {
 }
 
 export function showNode(view) {
-  const facts = add(view.content, "div");
+  const details = add(view.content, "div");
   const show = addInstances(view, "services");
   view.command("consul catalog services", `-node=${view.name}`);
   view.watch(`/v1/internal/ui/node/${encodeURIComponent(view.name)}`, (node) => {
-    facts.replaceChildren();
+    details.replaceChildren();
     if (!node) {
-      return add(facts, "p", {}, "There is no such node.");
+      return add(details, "p", {}, "Node not found.");
     }
 
-    putMeta(facts, { Address: node.Address, ID: node.ID, ...node.Meta });
+    putMeta(details, { Address: node.Address, ID: node.ID, ...node.Meta });
 
     const isOfNode = (check) => !check.ServiceID;
-    putChecks(facts, node.Checks.filter(isOfNode));
+    putChecks(details, node.Checks.filter(isOfNode));
     show(instancesOf({ ...node, Checks: node.Checks.filter((check) => !isOfNode(check)) }));
   });
 }

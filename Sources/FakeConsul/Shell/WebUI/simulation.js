@@ -1,6 +1,6 @@
-// Requests to the simulation's own API, /sim/v1/.
+// Client for the control API, /sim/v1/.
 
-const pause = (seconds) => new Promise((done) => setTimeout(done, seconds * 1000));
+const sleep = (seconds) => new Promise((done) => setTimeout(done, seconds * 1000));
 
 // A simulation that other machines can reach needs a token.
 export const headers = () => {
@@ -18,7 +18,7 @@ async function request(method, path, body) {
       cache: "no-store",
     });
   } catch {
-    throw new Error("The simulation can't be reached. The page tries again every second.");
+    throw new Error("The simulation can't be reached. Retrying every second.");
   }
 
   if (response.ok) {
@@ -30,39 +30,41 @@ async function request(method, path, body) {
   throw error;
 }
 
-export async function ask(method, path, value) {
+export async function callAPI(method, path, value) {
   const body = value instanceof Blob || value === undefined ? value : JSON.stringify(value);
   return (await request(method, path, body)).json();
 }
 
 async function readEvents(response, show) {
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
-  for (let rest = ""; ; ) {
+  for (let buffer = ""; ; ) {
     const { done, value } = await reader.read();
     if (done) {
       return;
     }
 
-    const events = (rest + value).split("\n\n");
-    rest = events.pop();
+    const events = (buffer + value).split("\n\n");
+    buffer = events.pop();
     for (const event of events) {
       show(JSON.parse(event.slice("data: ".length)));
     }
   }
 }
 
-// Passes all news of the cluster to `show`, and the reason to `fail` while there is no connection.
+// Passes each cluster update to `show`. While disconnected, passes the error to `fail` and retries.
 export async function watch(show, fail) {
   for (;;) {
     try {
       await readEvents(await request("GET", "live"), show);
-      fail(new Error("The simulation has ended."));
+      fail(new Error("The simulation has stopped."));
     } catch (error) {
       fail(
-        error instanceof TypeError ? new Error("The connection to the simulation broke.") : error,
+        error instanceof TypeError
+          ? new Error("The connection to the simulation was lost.")
+          : error,
       );
     }
 
-    await pause(1);
+    await sleep(1);
   }
 }

@@ -1,29 +1,29 @@
-import { ask } from "./simulation.js";
+import { callAPI } from "./simulation.js";
 import { addTable } from "./table.js";
 
-const pauses = ({ shortest_pause: from, median_pause: mostly, longest_pause: to }) =>
-  from === to ? (from ?? "") : `${from} to ${to}, mostly ${mostly}`;
+const pauses = ({ shortest_pause: from, median_pause: median, longest_pause: to }) =>
+  from === to ? (from ?? "") : `${from} to ${to}, median ${median}`;
 
-// Lists what each program asks, how often, and how long it waits afterwards.
+// Lists each client's requests, their rate, and how long the client waits before the next one.
 export async function showSummary(section) {
   const show = addTable(section, {
-    label: "kinds of requests",
+    label: "requests",
     keyOf: ({ client, method, path, status }) => `${client} ${method} ${path} ${status}`,
     filter: "",
     keepFilter: () => {},
     columns: {
       Request: ({ method, path }) => `${method} ${path}`,
       Client: ({ client }) => client,
-      Answer: ({ status }) => status,
+      Status: ({ status }) => status,
       Count: ({ count }) => count,
-      "A minute": ({ per_minute: rate }) => rate ?? "",
-      "Pause afterwards": pauses,
+      "Per minute": ({ per_minute: rate }) => rate ?? "",
+      "Time until next request": pauses,
     },
   });
 
   for (;;) {
     if (!section.hidden) {
-      show(await ask("GET", "journal/summary").catch(() => []));
+      show(await callAPI("GET", "journal/summary").catch(() => []));
     }
     await new Promise((done) => setTimeout(done, 2000));
   }

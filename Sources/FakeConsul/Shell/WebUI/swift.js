@@ -1,4 +1,4 @@
-// Writes faults as they stand in Swift, such as .slow(.leader, latency: .milliseconds(200)).
+// Formats faults as Swift code, such as .slow(.leader, latency: .milliseconds(200)).
 
 export const roles = [
   "leader",
@@ -12,9 +12,10 @@ export const roles = [
   "majority",
 ];
 
+const dnsFailureModes = { servfail: "serverFailure", nxdomain: "nameError" };
 const nanoseconds = { h: 3600e9, m: 60e9, s: 1e9, ms: 1e6, us: 1e3, µs: 1e3, ns: 1 };
 
-const text = (value) => JSON.stringify(value);
+const stringLiteral = (value) => JSON.stringify(value);
 const list = (values) => `[${values.join(", ")}]`;
 
 function selector(names) {
@@ -22,16 +23,18 @@ function selector(names) {
     const [name, datacenter] = part.split("@");
     const known = roles.includes(name);
     const [, machine] = name.split("machine:");
-    const agent = machine ? `.machine(${text(machine)})` : text(name);
+    const agent = machine ? `.machine(${stringLiteral(machine)})` : stringLiteral(name);
     const agents = known ? `.${name}` : agent;
-    return datacenter ? `${known ? "Selector" : ""}${agents}.in(${text(datacenter)})` : agents;
+    return datacenter
+      ? `${known ? "Selector" : ""}${agents}.in(${stringLiteral(datacenter)})`
+      : agents;
   });
 
   return parts.length > 1 ? list(parts) : parts[0];
 }
 
-export function duration(given) {
-  const parts = [...given.matchAll(/([\d.]+)(h|ms|m|s|us|µs|ns)/g)];
+export function duration(input) {
+  const parts = [...input.matchAll(/([\d.]+)(h|ms|m|s|us|µs|ns)/g)];
   const all = parts.reduce((sum, [, number, unit]) => sum + number * nanoseconds[unit], 0);
   const units = [
     ["seconds", 1e9],
@@ -40,11 +43,11 @@ export function duration(given) {
   ];
 
   const [unit, size] = units.find(([, size]) => all % size === 0);
-  return `.${unit}(${given[0] === "-" ? "-" : ""}${all / size})`;
+  return `.${unit}(${input[0] === "-" ? "-" : ""}${all / size})`;
 }
 
-function ratio(given) {
-  const [part, all] = String(given).split("/");
+function ratio(input) {
+  const [part, all] = String(input).split("/");
   const digits = part.split(".")[1]?.length ?? 0;
   return all
     ? `Ratio(${part}, in: ${all})`
@@ -52,22 +55,23 @@ function ratio(given) {
 }
 
 const camelCase = (name) => name.replace(/_(.)/g, (_, letter) => letter.toUpperCase());
-const literal = (given) =>
-  /^-?([\d.]+(h|ms|m|s|us|µs|ns))+$/.test(given) ? duration(given) : text(given);
+const literal = (input) =>
+  /^-?([\d.]+(h|ms|m|s|us|µs|ns))+$/.test(input) ? duration(input) : stringLiteral(input);
 
-const simple = (fields) =>
+const defaultArguments = (fields) =>
   Object.fromEntries(
-    Object.entries(fields).map(([name, given]) => [camelCase(name), literal(given)]),
+    Object.entries(fields).map(([name, input]) => [camelCase(name), literal(input)]),
   );
 
-const labels = (values) =>
+const argumentList = (values) =>
   Object.entries(values)
     .filter(([, value]) => value !== undefined)
     .map(([label, value]) => (label ? `${label}: ${value}` : value))
     .join(", ");
 
-// The arguments of the cases whose labels or values differ from their JSON. Undefined ones are left out.
-const others = {
+// The arguments of the Fault cases whose labels or values differ from their JSON form. Undefined
+// arguments are omitted.
+const customArguments = {
   restart: ({ wipe_data, new_address, graceful, down }) => ({
     wipingData: wipe_data,
     atNewAddress: new_address,
@@ -82,7 +86,7 @@ const others = {
   lose: (fault) => ({ to: fault.to && selector(fault.to), "": ratio(fault.ratio) }),
   lag: ({ time, entries }) => ({ by: time ? `.time(${duration(time)})` : `.entries(${entries})` }),
   deploy: ({ kind, selector, deregister, ...plan }) => {
-    const changes = labels({ deregisters: deregister, ...simple(plan) });
+    const changes = argumentList({ deregisters: deregister, ...defaultArguments(plan) });
     return { "": changes ? `.init(${changes})` : undefined };
   },
   upgrade: ({ to, waits, down }) => ({
@@ -90,15 +94,15 @@ const others = {
     waits,
     down: down && duration(down),
   }),
-  scale: ({ service, count }) => ({ "": text(service), to: count }),
+  scale: ({ service, count }) => ({ "": stringLiteral(service), to: count }),
   transfer_leadership: (fault) => ({ to: fault.to && selector(fault.to) }),
   gray: ({ error, stall }) => ({
     "":
       error === undefined
         ? `.stall(${stall === "forever" ? "nil" : duration(stall)})`
-        : `.error(${text(error)})`,
+        : `.error(${stringLiteral(error)})`,
   }),
-  dns: ({ answers }) => ({ "": `.${answers === "servfail" ? "serverFailure" : answers}` }),
+  dns: ({ answers }) => ({ "": `.${dnsFailureModes[answers] ?? answers}` }),
 };
 
 const agents = (names) => list(names.map(selector));
@@ -112,6 +116,6 @@ export function swift(fault) {
     return `.oneWay(from: ${agents(from)}, to: ${agents(to)})`;
   }
 
-  const values = labels(others[kind]?.(fault) ?? simple(fields));
+  const values = argumentList(customArguments[kind]?.(fault) ?? defaultArguments(fields));
   return `.${camelCase(kind)}(${[names && selector(names), values].filter(Boolean).join(", ")})`;
 }

@@ -2,9 +2,11 @@ import { add, clean } from "./dom.js";
 import { number } from "./format.js";
 import { button, field, flash } from "./parts.js";
 
-// All values in an item, for the filter.
-const wordsOf = (item) =>
-  item === Object(item) ? Object.values(item).map(wordsOf).join(" ") : String(item).toLowerCase();
+// Returns all values of an item as one string, for the filter.
+const searchTextOf = (item) =>
+  item === Object(item)
+    ? Object.values(item).map(searchTextOf).join(" ")
+    : String(item).toLowerCase();
 
 function makeRow(item, columns) {
   const row = document.createElement("tr");
@@ -19,7 +21,7 @@ function makeRow(item, columns) {
   return row;
 }
 
-// Replaces the cells that differ, so that the focus and the selection stay elsewhere.
+// Replaces only the cells that differ, to preserve focus and selection in the others.
 function updateRow(row, fresh, isChange) {
   [...fresh.cells].forEach((cell, i) => {
     if (cell.isEqualNode(row.cells[i])) {
@@ -33,13 +35,13 @@ function updateRow(row, fresh, isChange) {
   });
 }
 
-// Adds a table with a filter. For each title, `columns` has a function that returns an item's text or fills its cell.
-// Returns a function that shows new items and highlights what has changed.
+// Adds a table with a filter. `columns` maps each title to a function that returns an item's text
+// or fills its cell. Returns a function that shows new items and highlights changes.
 export function addTable(parent, { label, keyOf, columns, filter, keepFilter }) {
   const section = add(parent, "section", { hidden: "" });
   const tools = add(section, "div", { class: "tools" });
   const search = field(tools, "Filter", { type: "search", value: filter });
-  const count = add(tools, "span", { class: "soft", role: "status" });
+  const count = add(tools, "span", { class: "muted", role: "status" });
   const table = add(section, "table", { class: label, "aria-label": label });
   const head = add(add(table, "thead"), "tr");
   const body = add(table, "tbody");
@@ -58,11 +60,11 @@ export function addTable(parent, { label, keyOf, columns, filter, keepFilter }) 
 
   function draw(isChange) {
     const words = search.value.toLowerCase().split(/\s+/).filter(Boolean);
-    const found = words.length
-      ? items.filter((item) => words.every((word) => wordsOf(item).includes(word)))
+    const matching = words.length
+      ? items.filter((item) => words.every((word) => searchTextOf(item).includes(word)))
       : items;
     const old = rows;
-    rows = new Map(found.slice(0, limit).map((item) => [keyOf(item), makeRow(item, columns)]));
+    rows = new Map(matching.slice(0, limit).map((item) => [keyOf(item), makeRow(item, columns)]));
     for (const [key, row] of old) {
       if (rows.has(key)) {
         continue;
@@ -74,7 +76,7 @@ export function addTable(parent, { label, keyOf, columns, filter, keepFilter }) 
       row.remove();
     }
 
-    let place = 0;
+    let index = 0;
     for (const [key, fresh] of rows) {
       const row = old.get(key) ?? fresh;
       if (row !== fresh) {
@@ -83,20 +85,20 @@ export function addTable(parent, { label, keyOf, columns, filter, keepFilter }) 
         flash(row);
       }
 
-      if (body.rows[place] !== row) {
-        body.insertBefore(row, body.rows[place]);
+      if (body.rows[index] !== row) {
+        body.insertBefore(row, body.rows[index]);
       }
 
       rows.set(key, row);
-      place += 1;
+      index += 1;
     }
 
-    table.hidden = !found.length;
-    more.hidden = found.length <= limit;
+    table.hidden = !matching.length;
+    more.hidden = matching.length <= limit;
     if (words.length) {
-      count.textContent = `${number(found.length)} of ${number(items.length)}`;
+      count.textContent = `${number(matching.length)} of ${number(items.length)}`;
     } else {
-      count.textContent = items.length ? `${number(items.length)} in all` : `No ${label}`;
+      count.textContent = items.length ? `${number(items.length)} total` : `No ${label}`;
     }
   }
 
@@ -106,7 +108,8 @@ export function addTable(parent, { label, keyOf, columns, filter, keepFilter }) 
     section.hidden = false;
     items = newItems;
     firstShown ??= performance.now();
-    // The first answers arrive together. Only later ones are changes.
+    // The initial responses arrive at about the same time. Only later ones are highlighted as
+    // changes.
     draw(performance.now() - firstShown > 1000);
   };
 }

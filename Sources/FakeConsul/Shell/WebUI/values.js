@@ -1,6 +1,8 @@
+import { count } from "./format.js";
+
 // Decodes the value of a key. `text` is null if a text field could not keep every byte.
 export function decodeValue(base64) {
-  const bytes = Uint8Array.from(atob(base64 ?? ""), (letter) => letter.charCodeAt(0));
+  const bytes = Uint8Array.from(atob(base64 ?? ""), (character) => character.charCodeAt(0));
   try {
     const whole = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
     const text = whole.replaceAll("\r\n", "\n");
@@ -16,7 +18,7 @@ export function describeBytes(bytes) {
   const start = [...bytes.slice(0, 512)]
     .map((byte) => byte.toString(16).padStart(2, "0"))
     .join(" ");
-  return `Binary value of ${bytes.length.toLocaleString("en")} bytes\n${start}${bytes.length > 512 ? " …" : ""}`;
+  return `Binary value of ${count(bytes.length, "byte")}\n${start}${bytes.length > 512 ? " …" : ""}`;
 }
 
 // Indents valid JSON without parsing it, so that numbers keep all their digits.

@@ -5,7 +5,7 @@ import { addTable } from "./table.js";
 
 const encodePath = (name) => name.split("/").map(encodeURIComponent).join("/");
 
-// The address of a place in the catalog, such as #keys/orders/1.
+// Returns the URL fragment of a catalog route, such as #keys/orders/1.
 export function hrefOf({ prefix, kind, name = "", filter = "", datacenter }) {
   const query = new URLSearchParams();
   if (filter) {
@@ -18,47 +18,47 @@ export function hrefOf({ prefix, kind, name = "", filter = "", datacenter }) {
   return prefix + kind + (name && `/${encodePath(name)}`) + (query.size ? `?${query}` : "");
 }
 
-// The open place of the catalog. All its requests end when `signal` aborts.
+// The view for the current catalog route. `signal` aborts all its requests.
 export class View {
   failures = new Map();
 
-  constructor(parent, { consul, signal, place, answers, address }) {
-    Object.assign(this, { consul, signal, place, answers, address, name: place.name });
+  constructor(parent, { consul, signal, route, responses, address }) {
+    Object.assign(this, { consul, signal, route, responses, address, name: route.name });
     const top = add(parent, "div", { class: "top" });
     this.heading = add(top, "h2", { tabindex: -1 });
     this.state = add(top, "p", { role: "status", class: "state" }, "Connecting");
     this.content = add(parent, "div");
-    this.footer = add(parent, "footer", { class: "soft" });
+    this.footer = add(parent, "footer", { class: "muted" });
   }
 
   link(parent, text, kind, name, filter) {
-    return put(parent, "a", text, { href: hrefOf({ ...this.place, kind, name, filter }) });
+    return put(parent, "a", text, { href: hrefOf({ ...this.route, kind, name, filter }) });
   }
 
   open(kind, name) {
-    location.hash = hrefOf({ ...this.place, kind, name, filter: "" });
+    location.hash = hrefOf({ ...this.route, kind, name, filter: "" });
   }
 
   addTable(label, keyOf, columns) {
     const keepFilter = (filter) => {
       if (!this.signal.aborted) {
-        history.replaceState(null, "", hrefOf({ ...this.place, filter }));
+        history.replaceState(null, "", hrefOf({ ...this.route, filter }));
       }
     };
-    return addTable(this.content, { label, keyOf, columns, keepFilter, filter: this.place.filter });
+    return addTable(this.content, { label, keyOf, columns, keepFilter, filter: this.route.filter });
   }
 
-  // Tells which command shows the same.
-  command(text, ...words) {
-    const { datacenter } = this.place;
+  // Shows the equivalent command in the footer.
+  command(text, ...args) {
+    const { datacenter } = this.route;
     const options = addressFlag("http-addr", this.address, 8500);
     if (datacenter) {
       options.push(`-datacenter=${datacenter}`);
     }
-    putCommand(add(this.footer, "code"), [text, ...[...options, ...words].map(quote)].join(" "));
+    putCommand(add(this.footer, "code"), [text, ...[...options, ...args].map(quote)].join(" "));
   }
 
-  // Passes the data at `path` to `show`, first as it was last seen, then whenever it changes.
+  // Passes the data at `path` to `show`: first the cached response, if any, and then every change.
   watch(path, show, { query, section = this.content } = {}) {
     const url = this.consul.url(path, query);
     const note = document.createElement("p");
@@ -68,50 +68,50 @@ export class View {
       href: url,
     });
 
-    const known = this.answers.get(url);
-    if (known) {
-      show(known.data, known);
+    const cached = this.responses.get(url);
+    if (cached) {
+      show(cached.data, cached);
     }
 
     this.consul.watch(path, {
       query,
       signal: this.signal,
-      show: (answer) => {
-        const isNews = answer.text !== this.answers.get(url)?.text;
-        this.answers.set(url, answer);
+      show: (response) => {
+        const hasChanged = response.text !== this.responses.get(url)?.text;
+        this.responses.set(url, response);
         this.failures.delete(url);
-        this.report();
-        note.textContent = this.explain(answer);
-        if (isNews) {
-          show(answer.data, answer);
+        this.showState();
+        note.textContent = this.explain(response);
+        if (hasChanged) {
+          show(response.data, response);
         }
       },
       fail: (error) => {
-        if (error.isRefusal) {
-          note.textContent = `Consul refuses this: ${clean(error.message)}`;
+        if (error.isDenied) {
+          note.textContent = `Access denied: ${clean(error.message)}`;
         } else {
           this.failures.set(url, error.message);
         }
-        this.report();
+        this.showState();
       },
     });
   }
 
-  report() {
+  showState() {
     const [failure] = this.failures;
     const text = failure ? this.describe(...failure) : "Live";
-    this.state.classList.toggle("trouble", Boolean(failure));
+    this.state.classList.toggle("disconnected", Boolean(failure));
     if (this.state.textContent !== text) {
       this.state.textContent = text;
     }
   }
 
   describe(url, message) {
-    const known = this.answers.get(url)?.time.toLocaleTimeString("en-GB");
-    return `Not live. ${known ? `Last data: ${known}. ` : ""}${clean(message)}`;
+    const cached = this.responses.get(url)?.time.toLocaleTimeString("en-GB");
+    return `Not live. ${cached ? `Last data: ${cached}. ` : ""}${clean(message)}`;
   }
 
-  // Tells why an answer may be incomplete.
+  // Explains why a response may be incomplete.
   explain({ isFiltered, defaultPolicy }) {
     if (isFiltered) {
       return "Incomplete: your ACL token may not read everything here.";

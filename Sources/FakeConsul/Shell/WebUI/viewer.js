@@ -2,8 +2,8 @@ import { add, clean } from "./dom.js";
 import { time } from "./format.js";
 import { ClusterMap } from "./map.js";
 import { button, put, setText, writeList } from "./parts.js";
-import { Picture } from "./picture.js";
-import { eventsBefore, findings } from "./story.js";
+import { Diagram } from "./diagram.js";
+import { eventsBefore, statusLines } from "./status.js";
 
 function fillEvent(element, { from, text }) {
   if (element.firstChild) {
@@ -13,37 +13,37 @@ function fillEvent(element, { from, text }) {
   put(element, "span", text);
 }
 
-// Shows a run at any time: what matters, the last events, the map and the timeline.
+// Shows a run at a given time: status lines, recent events, the map and the timeline.
 export class Viewer {
-  // The picked agent, or both ends of the picked link.
-  picked = [];
+  // The selected agent, or both ends of the selected link.
+  selected = [];
 
-  // Calls `ondraw` after each change. For a run that goes on, calls `onpick(time, lane)` when the user picks a time in
-  // the timeline, with null for now.
-  constructor(parent, { onpick, ondraw = () => {} } = {}) {
-    Object.assign(this, { isLive: Boolean(onpick), ondraw });
+  // Calls `ondraw` after each change. For a live run, pass `onselect(time, lane)`, which is called
+  // when the user selects a time in the timeline, or null for now.
+  constructor(parent, { onselect, ondraw = () => {} } = {}) {
+    Object.assign(this, { isLive: Boolean(onselect), ondraw });
     this.columns = add(parent, "div", { class: "columns", hidden: "" });
 
-    const story = add(this.columns, "section", { class: "story" });
-    const moment = add(story, "div", { class: "moment" });
+    const overview = add(this.columns, "section", { class: "overview" });
+    const moment = add(overview, "div", { class: "moment" });
     this.moment = add(moment, "h2");
-    this.backButton = button(moment, "Back to now", () => this.picture.pick(null));
+    this.backButton = button(moment, "Back to now", () => this.diagram.select(null));
 
-    const news = { "aria-label": "Findings", "aria-live": this.isLive ? "polite" : "off" };
-    this.findings = add(story, "ul", { class: "findings", ...news });
-    add(story, "h2", {}, "Just happened");
-    this.events = add(story, "ul", { class: "events" });
+    const aria = { "aria-label": "Status", "aria-live": this.isLive ? "polite" : "off" };
+    this.statusLines = add(overview, "ul", { class: "status", ...aria });
+    add(overview, "h2", {}, "Recent events");
+    this.events = add(overview, "ul", { class: "events" });
     this.map = new ClusterMap(add(this.columns, "div", { class: "map" }), (ends) => {
-      this.picked = this.picked.join() === ends.join() ? [] : ends;
+      this.selected = this.selected.join() === ends.join() ? [] : ends;
       this.draw();
     });
 
-    this.picture = new Picture(add(parent, "figure"), {
-      onpick: (at, lane) => {
+    this.diagram = new Diagram(add(parent, "figure"), {
+      onselect: (at, lane) => {
         if (lane?.agent) {
-          this.picked = [lane.agent.name];
+          this.selected = [lane.agent.name];
         }
-        onpick?.(at, lane);
+        onselect?.(at, lane);
         this.draw();
       },
     });
@@ -52,32 +52,29 @@ export class Viewer {
   show(run) {
     this.run = run;
     this.columns.hidden = false;
-    this.picture.show(run);
+    this.diagram.show(run);
     this.draw();
   }
 
   draw() {
-    const {
-      run,
-      isLive,
-      picture: { cursor },
-    } = this;
+    const { run, isLive } = this;
+    const { cursor } = this.diagram;
 
     const at = cursor ?? run.seconds;
     const isPast = isLive && cursor !== null;
     setText(this.moment, isLive && !isPast ? "Now" : `At ${time(at, 1)}`);
     this.moment.parentNode.classList.toggle("past", isPast);
     this.backButton.hidden = !isPast;
-    writeList(this.findings, findings(run, at), (element, finding) =>
-      this.#fillFinding(element, finding),
+    writeList(this.statusLines, statusLines(run, at), (element, line) =>
+      this.#fillStatusLine(element, line),
     );
     writeList(this.events, eventsBefore(run, at, 10), fillEvent);
-    this.map.show(run, at, this.picked);
+    this.map.show(run, at, this.selected);
     this.ondraw();
   }
 
-  // A click on a finding about clients shows their requests.
-  #fillFinding(element, { kind, text, more, loads, at }) {
+  // Clicking a status line about clients shows their requests.
+  #fillStatusLine(element, { kind, text, more, loads, at }) {
     if (!element.firstChild) {
       element.className = kind;
       put(element, loads && this.isLive ? "button" : "span", text);
@@ -87,7 +84,7 @@ export class Viewer {
 
     const [what, detail] = element.children;
     if (loads) {
-      what.onclick = () => this.picture.pick(at, { loads });
+      what.onclick = () => this.diagram.select(at, { loads });
     }
 
     setText(detail, clean(more, 160));

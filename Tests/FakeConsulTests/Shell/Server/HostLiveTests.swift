@@ -20,7 +20,7 @@ struct HostLiveTests {
             let page = try TestClient.exchange("GET /", at: port)
             expect(page, hasPrefix: "HTTP/1.1 200")
             expect(page, contains: "Content-Security-Policy: default-src 'none'")
-            try expect(TestClient.exchange("GET /page.js", at: port), contains: "text/javascript")
+            try expect(TestClient.exchange("GET /main.js", at: port), contains: "text/javascript")
             try expect(TestClient.exchange("GET /report.html", at: port), hasPrefix: "HTTP/1.1 404")
         }
     }

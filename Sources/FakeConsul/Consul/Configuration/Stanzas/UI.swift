@@ -101,7 +101,7 @@ extension AgentConfiguration {
 
 extension IgnoreReason {
     fileprivate static let ownUI = notSimulated(
-        "`/ui/` has [a page of our own](page.md#look-into-consul), without charts and links"
+        "`/ui/` has [our own web UI](web-ui.md#browse-the-catalog), without charts and links"
     )
 }
 

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: MIT
-"""Simulated clients behave as the real ones: an exam of each finds the same.
+"""Checks that an exam has the same results for a simulated client as for the real one.
 
-usage: twins.py BINARY TRAEFIK    Needs HAProxy.
+usage: simulated_clients.py BINARY TRAEFIK
+
+Needs HAProxy.
 """
 
 import json
@@ -10,7 +12,8 @@ import subprocess
 import sys
 import tempfile
 
-BINARY, TRAEFIK = os.path.abspath(sys.argv[1]), os.path.abspath(sys.argv[2])
+BINARY = os.path.abspath(sys.argv[1])
+TRAEFIK = os.path.abspath(sys.argv[2])
 SITUATIONS = "peace,no-leader,frozen,slow,dns-silence,dns-unknown"
 HAPROXY = """
 resolvers consul
@@ -29,16 +32,17 @@ backend web
 """
 
 
-def hold(name, folder, *arguments):
+def start_exam(name, folder, *arguments):
     report = os.path.join(folder, name + ".json")
     command = [BINARY, "exam", "-only", SITUATIONS, "-report", report, *arguments]
     return report, subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
 
 def findings(report):
-    """Returns for each situation and rule the verdict and the measured number."""
+    """Returns the verdict and the measured value for each test case and rule."""
     with open(report) as file:
         situations = json.load(file)["situations"]
+
     return {
         (one["name"], finding["rule"]): (finding["verdict"], finding["value"])
         for one in situations
@@ -48,30 +52,37 @@ def findings(report):
     }
 
 
-def compare(name, real, twin):
-    assert real.keys() == twin.keys(), "%s: %s" % (name, sorted(real.keys() ^ twin.keys()))
+def compare(name, real, simulated):
+    assert real.keys() == simulated.keys(), "%s: %s" % (
+        name,
+        sorted(real.keys() ^ simulated.keys()),
+    )
     for key, (verdict, value) in real.items():
-        assert verdict == twin[key][0], "%s: %s is %s, and %s for its twin" % (
+        assert verdict == simulated[key][0], "%s: %s is %s, and %s when simulated" % (
             name,
             key,
             verdict,
-            twin[key],
+            simulated[key],
         )
         if key[1] in ("asks too often", "no back-off"):
-            # HAProxy asks more the more instances there are.
-            assert 0.4 < value / twin[key][1] < 2.5, "%s: %s is %s, and %s for its twin" % (
+            # HAProxy's query rate grows with the number of instances.
+            assert 0.4 < value / simulated[key][1] < 2.5, "%s: %s is %s, and %s when simulated" % (
                 name,
                 key,
                 value,
-                twin[key],
+                simulated[key],
             )
-    print("twins: %s and its twin agree in %d findings" % (name, len(real)))
+
+    print(
+        "simulated clients: the real and the simulated %s agree in %d findings" % (name, len(real))
+    )
 
 
 with tempfile.TemporaryDirectory() as folder:
     config = os.path.join(folder, "haproxy.cfg")
     with open(config, "w") as file:
         file.write(HAPROXY)
+
     traefik = " ".join(
         [
             "exec",
@@ -82,11 +93,11 @@ with tempfile.TemporaryDirectory() as folder:
         ]
     )
     exams = {
-        "traefik": hold("traefik", folder, "--", "sh", "-c", traefik),
-        "haproxy": hold("haproxy", folder, "--", "haproxy", "-db", "-f", config),
+        "traefik": start_exam("traefik", folder, "--", "sh", "-c", traefik),
+        "haproxy": start_exam("haproxy", folder, "--", "haproxy", "-db", "-f", config),
     }
     for name, (report, process) in exams.items():
-        twin, simulation = hold(name + "-twin", folder, "-like", name)
+        simulated, simulation = start_exam(name + "-simulated", folder, "-like", name)
         for exam in (process, simulation):
             exam.wait()
-        compare(name, findings(report), findings(twin))
+        compare(name, findings(report), findings(simulated))

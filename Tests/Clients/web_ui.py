@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: MIT
-"""The web page of a simulation, used in a real browser like a person would.
+"""Tests the web UI in a real browser.
 
-usage: page.py BINARY
+usage: web_ui.py BINARY
 
-Breaks and repairs servers and service instances on the page, edits a key, plays a scenario and a recording, and reads hostile names.
-Ends with status 1 if the page does not show what happens, or if the browser reports an error. Without Chromium and
-chromedriver, it checks nothing and says so.
+Injects and heals faults, edits a key, plays back a scenario and a recording, and displays hostile
+names. Exits with status 1 if the web UI shows something wrong or the browser reports an error.
+Skipped without Chromium and chromedriver.
 """
 
 import json
@@ -17,7 +17,7 @@ import urllib.error
 import urllib.parse
 import urllib.request
 
-from browser import IS_HERE, Browser
+from browser import IS_INSTALLED, Browser
 from simulated_cluster import Cluster
 
 HOSTILE = [
@@ -28,13 +28,13 @@ HOSTILE = [
 ]
 
 
-def check(what, holds, *facts):
-    if not holds:
-        sys.exit("page: %s does not hold %s" % (what, facts))
+def check(description, condition, *details):
+    if not condition:
+        sys.exit("web UI: check failed: %s %s" % (description, details))
 
 
-def ask(address, method, target, body=None, program="page.py"):
-    """The body of an answer; nothing if it is an error."""
+def send(address, method, target, body=None, program="web_ui.py"):
+    """Returns the response body, which is empty after an error."""
     data = json.dumps(body).encode() if isinstance(body, dict) else body
     # HTTP sends UTF-8 in headers as it is, but Python wants it as Latin-1.
     headers = {"User-Agent": program.encode().decode("latin-1")}
@@ -42,8 +42,8 @@ def ask(address, method, target, body=None, program="page.py"):
         "http://%s%s" % (address, target), data, headers, method=method
     )
     try:
-        with urllib.request.urlopen(request, timeout=10) as answer:
-            return answer.read()
+        with urllib.request.urlopen(request, timeout=10) as response:
+            return response.read()
     except urllib.error.HTTPError:
         return b""
 
@@ -53,99 +53,106 @@ def check_console(browser):
     check("the browser's console is empty", not errors, errors)
 
 
-def break_and_repair(browser, cluster):
-    agents = json.loads(ask(cluster.sim_addr, "GET", "/sim/v1/cluster"))["agents"]
+def inject_and_heal(browser, cluster):
+    agents = json.loads(send(cluster.sim_addr, "GET", "/sim/v1/cluster"))["agents"]
     leader = next(agent["name"] for agent in agents if agent["leader"])
     others = [name for name in cluster.agents if name != leader]
-    browser.find("li", leader + " leads dc1")
+    browser.find("li", leader + " is the leader of dc1")
     browser.click("[role=button]", leader, "leader")
     browser.click("button", "Crash")
     browser.find("li", leader + " is down")
     browser.wait(
         "a new leader",
         lambda: any(
-            name + " leads dc1" in browser.run("return document.body.innerText") for name in others
+            name + " is the leader of dc1" in browser.run("return document.body.innerText")
+            for name in others
         ),
     )
     browser.click("[role=button]", others[0])
-    browser.click("button", "Slow down")
-    browser.click("button", "Repair everything")
+    browser.click("button", "Add latency")
+    browser.click("button", "Heal all faults")
     browser.find("[role=button]", leader, "follower")
-    check("no fault is left", json.loads(ask(cluster.sim_addr, "GET", "/sim/v1/faults")) == [])
+    check("no fault is left", json.loads(send(cluster.sim_addr, "GET", "/sim/v1/faults")) == [])
 
 
 def copy_command(browser, cluster):
-    """The page offers the command for the last click, which must name the address, and break only between words."""
+    """The command for the last action must include the address, and wrap only between words."""
     browser.find("#cluster [aria-label^='Link from c1 to s']")
     browser.click("#cluster .node", "c1")
-    browser.click("button", "Cut off")
+    browser.click("button", "Isolate")
+
     command = "fake-consul sim partition c1 -sim-addr=" + cluster.sim_addr
-    browser.find(".copies code", command)
+    browser.find(".snippets code", command)
+
     heights = browser.run(
-        "return [...document.querySelectorAll('.copies code span')].map(word => word.offsetHeight)"
+        "return [...document.querySelectorAll('.snippets code span')].map(word => word.offsetHeight)"
     )
     check("no word of the command is broken", len(set(heights)) == 1, heights)
     cluster.sim("heal")
 
 
 def kill_instance(browser, cluster):
-    """Crashes a service instance that is still called."""
-    instances = json.loads(ask(cluster.sim_addr, "GET", "/sim/v1/instances"))
+    """Crashes a service instance that still receives calls."""
+    instances = json.loads(send(cluster.sim_addr, "GET", "/sim/v1/instances"))
     address = next(instance["address"] for instance in instances if instance["name"] == "web-2")
     browser.click(".instances button", "web-2", "no calls")
-    check("the instance answers", b"web-2" in ask(address, "GET", "/"))
+    check("the instance responds", b"web-2" in send(address, "GET", "/"))
     browser.find(".instances button", "web-2", "/s")
     browser.click("button", "Crash")
     browser.find(".instances button.down", "web-2")
     for _ in range(3):
         try:
-            ask(address, "GET", "/")
+            send(address, "GET", "/")
             check("a dead instance refuses calls", False)
         except urllib.error.URLError:
             pass
+
     browser.find(".instances button.called", "web-2", "3 calls")
-    browser.find("li", "web-2 is down, but still called")
+    browser.find("li", "web-2 is down, but still receiving calls")
     browser.click("button", "Start")
     browser.find(".instances button.running", "web-2")
     browser.click("button", "Scale web to 4")
     browser.find(".instances button.running", "web-4")
 
 
-def look_back(browser):
-    """Clicks the timeline. The cluster of that time must stay above the requests in the window."""
+def select_past_time(browser):
+    """Clicks the timeline. The cluster at that time must stay visible above the requests."""
     browser.run("scrollTo(0, document.body.scrollHeight)")
     browser.click("#cluster [aria-label=Timeline]")
     browser.find("h2", "At ")
     browser.find("h2", "requests around")
+
     read_edges = "const { top, bottom } = document.querySelector('.map').getBoundingClientRect(); return [top, bottom]"
-    top, foot = browser.run(read_edges)
+    top, bottom = browser.run(read_edges)
     check(
         "the cluster is in the window",
-        top >= 0 and foot <= browser.run("return innerHeight * .6"),
+        top >= 0 and bottom <= browser.run("return innerHeight * .6"),
         top,
-        foot,
+        bottom,
     )
     browser.click("button", "Back to now")
 
 
-def break_something_else(browser, cluster):
+def use_fault_form(browser, cluster):
     """Fills in the forms of a fault and of a wire rule."""
-    browser.click("summary", "Break something else")
+    browser.click("summary", "More faults")
     browser.type("lose", "details select", "lose")
     browser.type("followers", "details input[list=selectors]")
     browser.type("1/2", "details input[placeholder='0.1']")
-    browser.click("details button", "Break it")
+    browser.click("details button", "Inject")
+
     (fault,) = browser.wait(
-        "the fault", lambda: json.loads(ask(cluster.sim_addr, "GET", "/sim/v1/faults"))
+        "the fault", lambda: json.loads(send(cluster.sim_addr, "GET", "/sim/v1/faults"))
     )
     values = [fault.get(name) for name in ("kind", "selector", "ratio")]
     check("the fault is as in the form", values == ["lose", "followers", "1/2"], fault)
     browser.type("wire", "details select", "wire rule")
     browser.type("delay", "details .fields select", "Delay: fixed")
     browser.type("50ms", "details input[placeholder='200ms']")
-    browser.click("details button", "Break it")
+    browser.click("details button", "Inject")
+
     (rule,) = browser.wait(
-        "the rule", lambda: json.loads(ask(cluster.sim_addr, "GET", "/sim/v1/wire"))
+        "the rule", lambda: json.loads(send(cluster.sim_addr, "GET", "/sim/v1/wire"))
     )
     check("the rule is as in the form", rule["actions"] == [{"delay": {"fixed": "50ms"}}], rule)
     cluster.sim("heal")
@@ -154,11 +161,12 @@ def break_something_else(browser, cluster):
 def edit_key(browser, cluster):
     address = cluster.agents["s1"]
     browser.wait(
-        "an agent that writes again", lambda: ask(address, "PUT", "/v1/kv/shop/color", b"blue")
+        "an agent that writes again", lambda: send(address, "PUT", "/v1/kv/shop/color", b"blue")
     )
     browser.click("a", "Catalog")
     for link in ("Keys", "shop/", "color"):
         browser.click("#catalog a", link)
+
     browser.wait(
         "the value",
         lambda: browser.run("return document.querySelector('textarea').value") == "blue",
@@ -167,75 +175,78 @@ def edit_key(browser, cluster):
     browser.press("Control", "Enter")
     browser.find("[role=status]", "Saved.")
     check(
-        "the key has the new value", ask(address, "GET", "/v1/kv/shop/color?raw") == b"blue-green"
+        "the key has the new value", send(address, "GET", "/v1/kv/shop/color?raw") == b"blue-green"
     )
 
 
-def play_films(browser, recording):
+def play_back_runs(browser, recording):
     browser.click("a", "Scenarios and recordings")
     browser.type("leader-loss", "#runs select", "leader-loss")
     browser.click("#runs button", "Play")
-    check_film(browser, "fake-consul scenario run leader-loss")
+    check_playback(browser, "fake-consul scenario run leader-loss")
     browser.type("careless", "#runs select", "careless-deployment")
     browser.click("#runs button", "Play")
     browser.find("#runs .instances button.called", "web-")
+
     # Chromium refuses a file that grows while it reads it.
     copy = shutil.copy(recording, recording.replace("run.", "copy."))
     browser.type(copy, "#runs input[type=file]")
-    check_film(browser, "fake-consul replay copy.simrec")
+    check_playback(browser, "fake-consul replay copy.simrec")
 
 
-def check_film(browser, command):
+def check_playback(browser, command):
     browser.find("#runs code", command)
     browser.find("#runs [aria-label=Timeline]", "crash")
-    # The picture shows the time of the film.
-    read_picture = "return document.querySelector('#runs [aria-label=Timeline]').textContent"
-    before = browser.run(read_picture)
-    browser.wait("the film to go on", lambda: browser.run(read_picture) != before)
+    # The diagram shows the time of the playback.
+    read_diagram = "return document.querySelector('#runs [aria-label=Timeline]').textContent"
+    before = browser.run(read_diagram)
+    browser.wait("the playback to advance", lambda: browser.run(read_diagram) != before)
 
 
 def read_hostile_names(browser, cluster):
     address = cluster.agents["s1"]
     for text in HOSTILE:
         path = urllib.parse.quote(text, safe="")
-        ask(address, "PUT", "/v1/kv/" + path, text.encode(), program=text)
-        ask(address, "PUT", "/v1/agent/service/register", {"Name": text, "Tags": HOSTILE})
-        ask(address, "PUT", "/v1/catalog/register", {"Node": text, "Address": text})
-        ask(address, "PUT", "/v1/session/create", {"Name": text})
-    ask(
+        send(address, "PUT", "/v1/kv/" + path, text.encode(), program=text)
+        send(address, "PUT", "/v1/agent/service/register", {"Name": text, "Tags": HOSTILE})
+        send(address, "PUT", "/v1/catalog/register", {"Node": text, "Address": text})
+        send(address, "PUT", "/v1/session/create", {"Name": text})
+
+    send(
         cluster.sim_addr,
         "POST",
         "/sim/v1/faults",
         {"kind": "gray", "selector": "s2", "error": HOSTILE[0]},
     )
-    ask(cluster.agents["s2"], "GET", "/v1/kv/shop/color", program=HOSTILE[1])
+    send(cluster.agents["s2"], "GET", "/v1/kv/shop/color", program=HOSTILE[1])
     browser.click("a", "Cluster")
     check_hostile_names(browser, "the cluster")
     cluster.sim("heal")
     browser.click("a", "Catalog")
-    for place in ("Services", "Nodes", "Keys", "Sessions"):
-        browser.click("#catalog nav a", place)
-        check_hostile_names(browser, place)
+    for view in ("Services", "Nodes", "Keys", "Sessions"):
+        browser.click("#catalog nav a", view)
+        check_hostile_names(browser, view)
+
     browser.click("#catalog nav a", "Services")
     browser.click("#catalog a", HOSTILE[0])
     browser.find("h2", "Services / " + HOSTILE[0])
     check_hostile_names(browser, "a service")
 
 
-def check_hostile_names(browser, place):
+def check_hostile_names(browser, view):
     for text in HOSTILE[:2]:
         browser.find("main *", text)
     elements = browser.run("return document.querySelectorAll('img, body script').length")
-    check("names in %s are only texts" % place, elements == 0, elements)
+    check("names in %s are only texts" % view, elements == 0, elements)
     text = browser.run("return document.body.textContent")
-    check("names in %s are short" % place, "x" * 10 in text and "x" * 1000 not in text)
-    check("names in %s reverse nothing" % place, "reversed" in text and "\u202e" not in text)
+    check("names in %s are short" % view, "x" * 10 in text and "x" * 1000 not in text)
+    check("names in %s reverse nothing" % view, "reversed" in text and "\u202e" not in text)
     widths = browser.run("return [document.documentElement.scrollWidth, innerWidth]")
-    check("%s fits into the window" % place, widths[0] <= widths[1], widths)
+    check("%s fits into the window" % view, widths[0] <= widths[1], widths)
 
 
-def refuse_other_pages(browser, cluster):
-    """A page of another port can send requests, but the simulation must not obey."""
+def reject_other_origins(browser, cluster):
+    """A page from another origin can send requests, but the simulation must reject them."""
     browser.open("http://%s/v1/status/leader" % cluster.agents["s1"])
     browser.run(
         """return fetch(arguments[0], { method: "POST", mode: "no-cors", body: arguments[1] }).then(() => 0)""",
@@ -244,23 +255,24 @@ def refuse_other_pages(browser, cluster):
     )
     check(
         "another page breaks nothing",
-        json.loads(ask(cluster.sim_addr, "GET", "/sim/v1/faults")) == [],
+        json.loads(send(cluster.sim_addr, "GET", "/sim/v1/faults")) == [],
     )
+
     errors = browser.errors()
     check(
-        "the simulation refuses it",
+        "the simulation rejects it",
         any("/sim/v1/faults" in error and "403" in error for error in errors),
         errors,
     )
 
 
-def turn_dark(browser):
+def switch_color_scheme(browser):
     read_colour = "return getComputedStyle(document.body).backgroundColor"
     colours = {}
     for scheme in ("light", "dark"):
         browser.prefer(scheme)
         colours[scheme] = browser.run(read_colour)
-    check("the page has dark colours, too", colours["light"] != colours["dark"], colours)
+    check("there is a dark color scheme", colours["light"] != colours["dark"], colours)
 
 
 def show_agent_ui(browser, cluster):
@@ -274,28 +286,30 @@ def show_agent_ui(browser, cluster):
 
 
 def find_among_many(browser, cluster):
-    """The client agents of a large cluster share a box, except for those in trouble and those that are searched for."""
+    """Client agents of a large cluster share a box, except unhealthy ones and search matches."""
     browser.open("http://%s/" % cluster.sim_addr)
     browser.find(".node", "70 clients")
     cluster.sim("crash", "c17")
     browser.find(".node.down", "c17")
     browser.type("c69", "input[type=search]")
     browser.click(".node", "c69")
-    browser.click("button", "Open its ports")
+    browser.click("button", "Open ports")
     browser.find(".controls code", "http://")
+
     address = browser.run(
         "return document.querySelector('.controls code').textContent"
     ).removeprefix("http://")
     check(
-        "it answers at its new port",
-        b'"NodeName": "c69"' in ask(address, "GET", "/v1/agent/self"),
+        "it responds at its new port",
+        b'"NodeName": "c69"' in send(address, "GET", "/v1/agent/self"),
         address,
     )
 
 
-if not IS_HERE:
-    print("page: not checked, there is no Chromium or no chromedriver")
+if not IS_INSTALLED:
+    print("web UI: skipped, Chromium or chromedriver is not installed")
     sys.exit()
+
 with tempfile.TemporaryDirectory() as folder, Browser() as browser:
     recording = os.path.join(folder, "run.simrec")
     allow_all_names = "disable_http_unprintable_char_filter = true"
@@ -312,21 +326,22 @@ with tempfile.TemporaryDirectory() as folder, Browser() as browser:
     ]
     with Cluster(sys.argv[1], *flags) as cluster:
         browser.open("http://%s/" % cluster.sim_addr)
-        break_and_repair(browser, cluster)
+        inject_and_heal(browser, cluster)
         copy_command(browser, cluster)
         kill_instance(browser, cluster)
-        look_back(browser)
-        break_something_else(browser, cluster)
+        select_past_time(browser)
+        use_fault_form(browser, cluster)
         edit_key(browser, cluster)
-        play_films(browser, recording)
+        play_back_runs(browser, recording)
         read_hostile_names(browser, cluster)
-        turn_dark(browser)
+        switch_color_scheme(browser)
         check_console(browser)
-        refuse_other_pages(browser, cluster)
+        reject_other_origins(browser, cluster)
         show_agent_ui(browser, cluster)
         check_console(browser)
         with Cluster(sys.argv[1], "-dev", "-sim-clients", "70") as large:
             find_among_many(browser, large)
             check_console(browser)
             browser.open("about:blank")
-print("page: it shows what happens, and obeys nobody else")
+
+print("web UI: passed")

@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""Compares the release build with a real Consul: start, memory, and requests a second. Both take turns.
+"""Compares the release build with a real Consul: startup time, memory and throughput.
 
-Usage: beside-consul.py FAKE_CONSUL CONSUL. Needs wrk.
+usage: compare_with_consul.py FAKE_CONSUL CONSUL
+
+The two run alternately. Needs wrk.
 """
 
 import json
@@ -34,6 +36,7 @@ class Agent:
         ports = [each.getsockname()[1] for each in sockets]
         for each in sockets:
             each.close()
+
         names = ["http", "dns", "server", "serf_lan", "serf_wan"]
         settings = {
             "ports": dict(zip(names, ports), grpc=-1, grpc_tls=-1),
@@ -45,12 +48,14 @@ class Agent:
         self.file = tempfile.NamedTemporaryFile("w", suffix=".json")
         self.file.write(json.dumps(settings))
         self.file.flush()
+
         begin = time.perf_counter()
         self.process = subprocess.Popen(
             [binary, "agent", "-dev", "-config-file", self.file.name], stdout=subprocess.DEVNULL
         )
         while not self.put("/v1/kv/key", "a value of some length, as configuration has"):
             time.sleep(0.0005)
+
         self.seconds = time.perf_counter() - begin
 
     def put(self, path, body):
@@ -65,7 +70,7 @@ class Agent:
         return int(re.search(r"VmRSS:\s+(\d+)", status)[1]) / 1024
 
     def rate(self, request):
-        """Requests a second over 32 connections."""
+        """Returns the requests per second over 32 connections."""
         method, path = request.split()
         with tempfile.NamedTemporaryFile("w", suffix=".lua") as script:
             script.write(
@@ -77,6 +82,7 @@ class Agent:
                 ["wrk", "-t", "1", "-c", "32", "-d", "3", "-s", script.name, self.url + path],
                 text=True,
             )
+
         assert "Non-2xx" not in report, report
         return float(re.search(r"Requests/sec:\s+([\d.]+)", report)[1])
 
@@ -96,6 +102,7 @@ for _ in range(9):
         agent = Agent(binary)
         seconds.append(agent.seconds * 1000)
         agent.stop()
+
 agents = [Agent(os.path.abspath(binary)) for binary in starts]
 try:
     print("| | fake-consul | Consul | ratio |\n|---|---|---|---|")
@@ -112,10 +119,11 @@ try:
                 "/v1/agent/service/register",
                 json.dumps({"ID": f"web-{number}", "Name": "web", "Port": 80}),
             )
+
     for name, request in LOADS.items():
         rates = [[agent.rate(request) for agent in agents] for _ in range(3)]
         show(
-            f"{name}, requests a second",
+            f"{name}, requests per second",
             *map(statistics.median, zip(*rates)),
             "",
             more_is_better=True,

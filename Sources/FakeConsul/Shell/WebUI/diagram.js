@@ -4,53 +4,55 @@ import { isInView, placeLanes, Scale, useFontOf } from "./drawing.js";
 import { time } from "./format.js";
 import { describe, detailsAt, hasContent, lanesOf } from "./lanes.js";
 
-const clamp = (value, least, most) => Math.min(most, Math.max(least, value));
+const clamp = (value, min, max) => Math.min(max, Math.max(min, value));
 
-// Leaves an attribute alone that has this value, as the browser would do its work again.
+// Sets an attribute only if it differs, to avoid a new layout.
 function set(element, name, value) {
   if (element.getAttribute(name) !== value) {
     element.setAttribute(name, value);
   }
 }
 
-// A picture of a run, with lanes for faults, agents, clients and locks. The run can go on while the page shows it.
-export class Picture {
-  // The rows of all pictures on a page need different IDs.
+// A timeline diagram of a run, with lanes for faults, agents, clients and locks. The run may still
+// be in progress.
+export class Diagram {
+  // Row IDs must be unique across all diagrams in a document.
   static #count = 0;
-  id = `picture-${Picture.#count++}`;
-  // The time that the user has picked, or null for now.
+  id = `diagram-${Diagram.#count++}`;
+  // The time that the user has selected, or null for now.
   cursor = null;
 
   #allLanes = [];
-  // The lanes on the paper.
+  // The lanes that are drawn.
   #lanes = [];
   #view = { from: 0, length: 1 };
-  // While this is not null, the view shows the last so many seconds.
+  // If not null, the view follows the run and shows this many seconds up to its end.
   #followed = Infinity;
-  // The seconds that the button "Live" shows.
+  // The number of seconds that the "Live" button shows.
   #live = null;
-  // The place of the crosshair: {x, y, isName} from the mouse, or {x, key} with the key of a lane from the keyboard.
+  // The crosshair's position: {x, y, isName} from the mouse, or {x, key} with a lane's key from the
+  // keyboard.
   #pointer = null;
-  // The x at which a drag began.
-  #pressed = null;
+  // The x coordinate at which a drag started.
+  #dragStart = null;
 
-  // Calls `onpick(time, lane)` when the user picks a time, with null for now. The lane of an agent has it as `agent`,
-  // the lane of clients has them as `loads`. Without `onpick`, a click does nothing.
-  constructor(figure, { onpick } = {}) {
+  // Calls `onselect(time, lane)` when the user selects a time, or null for now. An agent's lane has
+  // an `agent` property, and a client lane has `loads`. Without `onselect`, clicks are ignored.
+  constructor(figure, { onselect } = {}) {
     this.figure = figure;
-    this.onpick = onpick;
-    figure.classList.add("picture");
+    this.onselect = onselect;
+    figure.classList.add("diagram");
     figure.hidden = true;
     this.#addTools(add(figure, "div", { class: "tools" }));
 
-    const paper = add(figure, "div", { class: "paper" });
-    this.svg = addSVG(paper, { tabindex: 0, role: "listbox", "aria-label": "Timeline" });
+    const plot = add(figure, "div", { class: "plot" });
+    this.svg = addSVG(plot, { tabindex: 0, role: "listbox", "aria-label": "Timeline" });
     addPatterns();
     for (const layer of ["axis", "rows", "legend", "front"]) {
       this[layer] = add(this.svg, "g");
     }
 
-    this.tip = add(paper, "div", { class: "tip", hidden: "" });
+    this.tooltip = add(plot, "div", { class: "tooltip", hidden: "" });
     this.#listen();
   }
 
@@ -62,7 +64,7 @@ export class Picture {
     this.#draw();
   }
 
-  look(from, to) {
+  zoomTo(from, to) {
     const end = Math.max(this.run.seconds, 0.01);
     const length = clamp(to - from, 0.01, end);
     this.#view = { from: clamp(from, 0, end - length), length };
@@ -70,17 +72,17 @@ export class Picture {
     this.#draw();
   }
 
-  // Shows up to so many of the last seconds, and moves on with the run until the user zooms or moves away.
+  // Shows at max the last `seconds`, and follows the run until the user zooms or pans.
   follow(seconds) {
     this.#followed = this.#live = seconds;
-    this.pick(null);
+    this.select(null);
   }
 
-  pick(time, lane = null) {
+  select(time, lane = null) {
     const isNew = time !== this.cursor || lane;
     this.cursor = time;
     if (isNew) {
-      this.onpick?.(time, lane);
+      this.onselect?.(time, lane);
     }
     this.#draw();
   }
@@ -94,10 +96,10 @@ export class Picture {
       return button;
     };
 
-    // Both are parts of what the picture shows now.
+    // `from` and `to` are fractions of the current view.
     const change = (from, to) => {
       const { from: start, length } = this.#view;
-      this.look(start + length * from, start + length * to);
+      this.zoomTo(start + length * from, start + length * to);
     };
 
     this.liveButton = addButton("Live", () =>
@@ -109,12 +111,12 @@ export class Picture {
     addButton("Later", () => change(0.25, 1.25));
     addButton("Whole run", () => this.#showAll());
 
-    const hint = this.onpick
+    const hint = this.onselect
       ? "Drag to zoom. Click to see the cluster at that time."
       : "Drag to zoom.";
-    add(tools, "span", { class: "soft" }, hint);
+    add(tools, "span", { class: "muted" }, hint);
 
-    // The tools are as wide as the picture, but don't grow with it.
+    // Observe the toolbar: it is as wide as the diagram, but its height doesn't depend on it.
     new ResizeObserver(() => this.#draw()).observe(tools);
   }
 
@@ -123,37 +125,39 @@ export class Picture {
   }
 
   #showAll() {
-    this.look(0, this.run.seconds);
+    this.zoomTo(0, this.run.seconds);
     this.#followed = Infinity;
   }
 
   // Drawing
 
-  #draw(paper) {
+  #draw(printWidth) {
     if (!this.run) {
       return;
     }
 
-    const width = paper ?? Math.max(300, this.figure.clientWidth);
+    const width = printWidth ?? Math.max(300, this.figure.clientWidth);
     const left = width < 640 ? 0 : width < 900 ? 150 : 192;
 
-    // The view stands still during a drag, and while a time is picked.
-    if (this.#followed && this.cursor === null && this.#pressed === null) {
+    // The view doesn't move during a drag or while a time is selected.
+    if (this.#followed && this.cursor === null && this.#dragStart === null) {
       this.#view = this.#lastSeconds(width - left);
     }
 
-    const scale = (this.scale = new Scale(this.#view, left, width));
+    const scale = new Scale(this.#view, left, width);
+    this.scale = scale;
     useFontOf(this.svg);
 
-    // A run that goes on for long has many faults, locks and clients of the past.
+    // A long run accumulates past faults, locks and clients, so the live view hides them.
     const isLive = this.#live && this.#followed === this.#live;
     this.#lanes = isLive ? this.#allLanes.filter((lane) => isInView(lane, scale)) : this.#allLanes;
 
-    const foot = (this.foot = placeLanes(this.#lanes, 22, scale) + 4);
-    drawAxis(this.axis, scale, foot);
+    const bottom = placeLanes(this.#lanes, 22, scale) + 4;
+    this.bottom = bottom;
+    drawAxis(this.axis, scale, bottom);
     this.#drawLanes();
 
-    const height = drawLegend(this.legend, this.run.loads.length, scale, foot + 25);
+    const height = drawLegend(this.legend, this.run.loads.length, scale, bottom + 25);
     set(this.svg, "viewBox", `0 0 ${width} ${height}`);
     this.liveButton.hidden = !this.#live;
     this.liveButton.ariaPressed = this.#isLive;
@@ -166,13 +170,13 @@ export class Picture {
       return { from: 0, length: now };
     }
 
-    // A young run fills at least half of the picture.
+    // A short run fills at min half of the diagram.
     let length = this.#followed;
     while (length > 10 && length / 2 > now) {
       length /= 2;
     }
 
-    // Lines and texts look steady if they move by whole pixels.
+    // Moving by whole pixels keeps lines and text from jittering.
     const pixel = length / pixels;
     return { from: Math.max(0, Math.ceil((now - length) / pixel) * pixel), length };
   }
@@ -181,7 +185,7 @@ export class Picture {
     const rows = this.rows.children;
     const pointed = this.#pointer?.key;
     this.#lanes.forEach((lane, i) => {
-      // Rows stay the same elements, for screen readers.
+      // Reuse the row elements, for screen readers.
       const row = rows[i] ?? add(this.rows, "g", { id: `${this.id}-${i}` });
       row.replaceChildren();
       row.setAttribute("role", hasContent(lane) ? "option" : "presentation");
@@ -191,7 +195,7 @@ export class Picture {
         row.setAttribute("aria-label", describe(lane));
       }
 
-      drawLane(row, lane, this.scale, this.foot);
+      drawLane(row, lane, this.scale, this.bottom);
     });
 
     while (rows.length > this.#lanes.length) {
@@ -206,16 +210,16 @@ export class Picture {
     return this.#lanes.findLast((lane) => (key ? lane.key === key : lane.y <= y));
   }
 
-  // Draws the crosshair and the tooltip again, for example because the picture has moved below the mouse.
+  // Redraws the crosshair and the tooltip, for example after the diagram has moved under the mouse.
   #point() {
-    const { scale, foot, tip } = this;
+    const { scale, bottom, tooltip } = this;
     const lane = this.#pointer && this.#pointedLane;
     this.front.replaceChildren();
     if (this.cursor !== null) {
-      drawCursor(this.front, this.cursor, scale, foot);
+      drawCursor(this.front, this.cursor, scale, bottom);
     }
 
-    tip.hidden = !lane;
+    tooltip.hidden = !lane;
     if (!lane) {
       return;
     }
@@ -229,12 +233,12 @@ export class Picture {
 
     add(this.front, "path", {
       class: "crosshair",
-      d: `M${x} 16V${foot}H${this.#pressed ?? x}V16Z${row}`,
+      d: `M${x} 16V${bottom}H${this.#dragStart ?? x}V16Z${row}`,
     });
 
-    tip.textContent = `${time(at)}\n${detailsAt(lane, at, scale.secondsPerPixel)}`;
-    tip.style.left = `${Math.min(x + 14, scale.width - tip.offsetWidth)}px`;
-    tip.style.top = `${y + 14}px`;
+    tooltip.textContent = `${time(at)}\n${detailsAt(lane, at, scale.secondsPerPixel)}`;
+    tooltip.style.left = `${Math.min(x + 14, scale.width - tooltip.offsetWidth)}px`;
+    tooltip.style.top = `${y + 14}px`;
   }
 
   #listen() {
@@ -244,7 +248,7 @@ export class Picture {
       const x = event.clientX - box.x;
       const { left } = this.scale;
       this.#pointer = { x: clamp(x, left, box.width), y: event.clientY - box.y, isName: x < left };
-      this.tip.ariaLive = "off";
+      this.tooltip.ariaLive = "off";
       this.#point();
     };
 
@@ -254,32 +258,32 @@ export class Picture {
       if (event.button) {
         return;
       }
-      this.#pressed = this.#pointer.x;
+      this.#dragStart = this.#pointer.x;
       svg.setPointerCapture(event.pointerId);
     };
 
     svg.onpointerup = (event) => {
-      if (this.#pressed === null) {
+      if (this.#dragStart === null) {
         return;
       }
 
       point(event);
 
       const { x } = this.#pointer;
-      const [from, to] = [this.#pressed, x].sort((a, b) => a - b).map((x) => this.scale.time(x));
-      const isDrag = Math.abs(x - this.#pressed) > 5;
-      this.#pressed = null;
+      const [from, to] = [this.#dragStart, x].sort((a, b) => a - b).map((x) => this.scale.time(x));
+      const isDrag = Math.abs(x - this.#dragStart) > 5;
+      this.#dragStart = null;
       if (isDrag) {
-        this.look(from, to);
-      } else if (this.onpick) {
-        this.#pickPointed();
+        this.zoomTo(from, to);
+      } else if (this.onselect) {
+        this.#selectPointed();
       } else {
         this.#draw();
       }
     };
 
     svg.onpointercancel = () => {
-      this.#pressed = null;
+      this.#dragStart = null;
     };
     svg.onpointerleave = (event) => {
       if (event.pointerType === "mouse") {
@@ -294,8 +298,8 @@ export class Picture {
     };
 
     svg.onblur = () => this.#leave();
-    svg.onkeydown = (event) => this.#press(event);
-    if (!this.onpick) {
+    svg.onkeydown = (event) => this.#handleKey(event);
+    if (!this.onselect) {
       svg.ondblclick = () => this.#showAll();
     }
 
@@ -312,23 +316,23 @@ export class Picture {
     this.#point();
   }
 
-  #pickPointed() {
+  #selectPointed() {
     const { x, isName } = this.#pointer;
     const at = isName ? this.cursor : this.scale.time(x);
     const lane = this.#pointedLane;
-    this.pick(at < this.run.seconds ? at : null, lane);
+    this.select(at < this.run.seconds ? at : null, lane);
     this.#rowOf(lane)?.scrollIntoView({ block: "nearest" });
   }
 
-  #press(event) {
+  #handleKey(event) {
     const moves = { ArrowLeft: [-1, 0], ArrowRight: [1, 0], ArrowUp: [0, -1], ArrowDown: [0, 1] };
     if (event.key in moves) {
       this.#move(...moves[event.key]);
-    } else if (event.key === "Enter" && this.#pointer && this.onpick) {
-      this.#pickPointed();
+    } else if (event.key === "Enter" && this.#pointer && this.onselect) {
+      this.#selectPointed();
     } else if (event.key === "Escape") {
       this.#pointer = null;
-      this.pick(null);
+      this.select(null);
     } else {
       return;
     }
@@ -336,7 +340,7 @@ export class Picture {
     event.preventDefault();
   }
 
-  // Moves the crosshair by hundredths of the picture and by lanes.
+  // Moves the crosshair by `steps` percent of the width and by `rows` lanes.
   #move(steps, rows) {
     const { left, width } = this.scale;
     const lanes = this.#lanes.filter(hasContent);
@@ -348,7 +352,7 @@ export class Picture {
       key: lane.key,
     };
 
-    this.tip.ariaLive = "polite";
+    this.tooltip.ariaLive = "polite";
     this.#point();
     this.#rowOf(lane).scrollIntoView({ block: "nearest" });
   }

@@ -1,7 +1,7 @@
 import { count, number, time } from "./format.js";
-import { byTime, faultsOf, leadersOf, machinesOf, most, sum } from "./lanes.js";
+import { byTime, faultsOf, leadersOf, machinesOf, maxOf, sum } from "./lanes.js";
 
-// Tells in words what is going on in a run, and what has happened.
+// Describes the state of a run at a given time, and its recent events.
 
 export function stateAt(agent, at) {
   const states = agent.states;
@@ -10,8 +10,8 @@ export function stateAt(agent, at) {
   return { since, kind, term, server };
 }
 
-// Returns the service instances that there were at that time, each with its state. That of a dead one begins with its
-// death, not when Consul stops to list it.
+// Returns the service instances that existed at that time, with their states. For a dead instance,
+// `since` is the time of its crash, not the time when Consul stopped listing it.
 export const instancesAt = ({ instances = [] }, at) =>
   instances
     .filter(({ states }) => states[0]?.[0] <= at)
@@ -23,10 +23,10 @@ export const instancesAt = ({ instances = [] }, at) =>
     })
     .filter(({ kind }) => kind !== "gone");
 
-// Returns how often an instance was called in the last ten seconds, and how many of these calls failed. What happened
-// before its present state doesn't count.
+// Returns the number of calls and failed calls to an instance in the last ten seconds. Calls before
+// its last state change are ignored.
 export function callsAt({ instance, since, kind }, at) {
-  // In the second of its death, only the failed calls came afterwards.
+  // In the second in which it went down, count only the failed calls: the others came before.
   const isDown = kind === "down" || kind === "starting";
   const start = Math.max(at - 10, isDown ? since - 1 : since);
   const slots = instance.calls.slots.filter(([time]) => time >= start && time <= at);
@@ -52,10 +52,11 @@ export const nameOfFault = ({ what, agents, detail }) =>
     .filter(Boolean)
     .join(" ");
 
-// A finding is {kind: "good" | "bad", text, more}. Its text stays the same while only numbers change.
-const bad = (names, one, many, more = "") => ({
+// A status line is {kind: "good" | "bad", text, more}. Changing numbers go into `more`, so that
+// `text` is stable.
+const bad = (names, singular, plural, more = "") => ({
   kind: "bad",
-  text: `${list(names)} ${names.length > 1 ? many : one}`,
+  text: `${list(names)} ${names.length > 1 ? plural : singular}`,
   more,
 });
 
@@ -75,50 +76,43 @@ function leadership(run, datacenter, at) {
 
   const [{ name, term }, ...others] = leaders;
   return [
-    { kind: "good", text: `${name} leads ${datacenter}`, more: `term ${term}` },
-    ...others.map(({ name, term }) =>
-      bad([name], "still believes that it leads", "", `term ${term}`),
-    ),
+    { kind: "good", text: `${name} is the leader of ${datacenter}`, more: `term ${term}` },
+    ...others.map(({ name, term }) => bad([name], "is a stale leader", "", `term ${term}`)),
   ];
 }
 
 function processes(run, at) {
   const agents = run.agents.map((agent) => ({ name: agent.name, ...stateAt(agent, at), calls: 0 }));
-  const instances = instancesAt(run, at).map((found) => ({
-    ...found,
-    name: found.instance.name,
-    ...callsAt(found, at),
+  const instances = instancesAt(run, at).map((entry) => ({
+    ...entry,
+    name: entry.instance.name,
+    ...callsAt(entry, at),
   }));
 
   return ["down", "starting", "frozen"].flatMap((kind) => {
-    const all = [...agents, ...instances].filter((one) => one.kind === kind);
-    const called = all.filter((one) => one.calls);
-    const tell = (some, more, details) =>
-      some.length
-        ? [
-            bad(
-              some.map(({ name }) => name),
-              `is ${kind}${more}`,
-              `are ${kind}${more}`,
-              details,
-            ),
-          ]
+    const all = [...agents, ...instances].filter((item) => item.kind === kind);
+    const called = all.filter((item) => item.calls);
+    const linesFor = (members, suffix, details) => {
+      const names = members.map(({ name }) => name);
+      return names.length
+        ? [bad(names, `is ${kind}${suffix}`, `are ${kind}${suffix}`, details)]
         : [];
+    };
 
     const calls = count(
-      sum(called, (one) => one.calls),
+      sum(called, (item) => item.calls),
       "call",
     );
 
-    const listed = called.some((one) => one.isListed) ? "still listed" : "no longer listed";
+    const listed = called.some((item) => item.isListed) ? "still listed" : "no longer listed";
     return [
-      ...tell(
-        all.filter((one) => !one.calls && kind !== "starting"),
+      ...linesFor(
+        all.filter((item) => !item.calls && kind !== "starting"),
         "",
       ),
-      ...tell(
+      ...linesFor(
         called,
-        `, but ${kind === "starting" ? "already" : "still"} called`,
+        `, but ${kind === "starting" ? "already" : "still"} receiving calls`,
         `${calls} in 10s, ${listed} by Consul`,
       ),
     ];
@@ -126,51 +120,52 @@ function processes(run, at) {
 }
 
 function lag(run, at) {
-  const late = at < run.seconds ? [] : run.agents.filter((agent) => agent.behind);
-  if (!late.length) {
+  const lagging = at < run.seconds ? [] : run.agents.filter((agent) => agent.behind);
+  if (!lagging.length) {
     return [];
   }
 
-  const changes = most(late, (agent) => agent.behind);
-  const upTo = late.length > 1 && changes > 1 ? "up to " : "";
+  const changes = maxOf(lagging, (agent) => agent.behind);
+  const upTo = lagging.length > 1 && changes > 1 ? "up to " : "";
   return [
     bad(
-      late.map((agent) => agent.name),
-      "is behind",
-      "are behind",
-      upTo + count(changes, "change"),
+      lagging.map((agent) => agent.name),
+      "is lagging",
+      "are lagging",
+      `${upTo}${count(changes, "change")} behind`,
     ),
   ];
 }
 
-// Makes a finding for each client, or a common one for more than three. `tell` returns its details and a time.
-function aboutClients(loads, one, many, tell) {
+// Returns a status line per client, or a combined one for more than three. `detailsOf` returns a
+// line's details and time.
+function linesForClients(loads, singular, plural, detailsOf) {
   return (loads.length > 3 ? [loads] : loads.map((load) => [load])).map((loads) => ({
     ...bad(
       loads.map((load) => load.name),
-      one,
-      many,
+      singular,
+      plural,
     ),
     loads,
-    ...tell(loads),
+    ...detailsOf(loads),
   }));
 }
 
-// Finds clients with errors or old data in the last ten seconds.
+// Finds clients with errors or stale data in the last ten seconds.
 function results(run, at) {
   const isRecent = ([time]) => time > at - 10 && time <= at;
   const running = instancesAt(run, at)
     .filter(({ kind }) => kind === "running")
     .map(({ instance }) => instance.calls);
-  const find = (place, one, many, all = run.loads) => {
-    const isHit = (slot) => slot[place] && isRecent(slot);
-    return aboutClients(
+  const find = (field, singular, plural, all = run.loads) => {
+    const isHit = (slot) => slot[field] && isRecent(slot);
+    return linesForClients(
       all.filter(({ slots }) => slots.some(isHit)),
-      one,
-      many,
+      singular,
+      plural,
       (loads) => {
         const slots = loads.flatMap((load) => load.slots.filter(isRecent));
-        const hits = sum(slots, (slot) => slot[place]);
+        const hits = sum(slots, (slot) => slot[field]);
         const all = count(
           Math.max(
             hits,
@@ -180,12 +175,12 @@ function results(run, at) {
         );
 
         const [, , , status, reason] =
-          (place === 2 && loads.flatMap((load) => load.failures).findLast(isRecent)) || [];
+          (field === 2 && loads.flatMap((load) => load.failures).findLast(isRecent)) || [];
 
-        // The cause stands at the end of an error that agents have passed on.
-        const why = [status, reason?.split(": ").at(-1)].filter(Boolean).join(" ");
+        // The root cause is at the end of an error that agents have forwarded.
+        const cause = [status, reason?.split(": ").at(-1)].filter(Boolean).join(" ");
         return {
-          more: `${number(hits)} of ${all} in 10s${why && `: ${why}`}`,
+          more: `${number(hits)} of ${all} in 10s${cause && `: ${cause}`}`,
           at: slots.findLast(isHit)[0],
         };
       },
@@ -193,69 +188,77 @@ function results(run, at) {
   };
 
   return [
-    ...find(2, "gets errors", "get errors"),
-    ...find(4, "reads old data", "read old data"),
+    ...find(2, "is getting errors", "are getting errors"),
+    ...find(4, "is reading stale data", "are reading stale data"),
     ...find(2, "has failed calls", "have failed calls", running),
   ];
 }
 
-// Finds clients that sent requests all the time until a fault began, and none since. They wait for an answer, or their
-// agent refuses connections.
-function silence(run, at) {
+// Finds clients that sent requests continuously until a fault began, and none since. They are
+// waiting for a response, or their agent refuses connections.
+function stalledClients(run, at) {
   const faults = faultsAt(run, at);
   const endOf = ({ slot, slots }) => slots.findLast(([from]) => from <= at)?.[0] + slot;
   const causesOf = (load) =>
     faults.filter(({ from }) => from > endOf(load) - 5 && from < endOf(load) + 1);
-  const silent = run.loads.filter((load) => {
+  const stalled = run.loads.filter((load) => {
     const end = endOf(load);
     const before = load.slots.filter(([from]) => from < end && from >= end - 5);
     return at - end >= 2 && before.length * load.slot >= 5 && causesOf(load).length;
   });
 
-  return aboutClients(silent, "is silent", "are silent", ([load]) => {
-    const end = endOf(load);
-    const causes = causesOf(load).map(nameOfFault).join(", ");
-    return { more: `since ${time(end, 0)}: ${causes}`, at: end - load.slot };
-  });
+  return linesForClients(
+    stalled,
+    "has stopped sending requests",
+    "have stopped sending requests",
+    ([load]) => {
+      const end = endOf(load);
+      const causes = causesOf(load).map(nameOfFault).join(", ");
+      return { more: `since ${time(end, 0)}: ${causes}`, at: end - load.slot };
+    },
+  );
 }
 
-// Returns the findings about everything that matters at that time.
-export function findings(run, at) {
-  const centers = [
+// Returns all status lines for that time.
+export function statusLines(run, at) {
+  const datacenters = [
     ...new Set(
       run.agents.filter((agent) => agent.role === "server").map((agent) => agent.datacenter),
     ),
   ];
 
   return [
-    ...centers.flatMap((center) => leadership(run, center, at)),
+    ...datacenters.flatMap((datacenter) => leadership(run, datacenter, at)),
     ...processes(run, at),
     ...lag(run, at),
     ...results(run, at),
-    ...silence(run, at),
+    ...stalledClients(run, at),
   ];
 }
 
 const verbs = {
-  leader: "leads",
+  leader: "becomes the leader",
   candidate: "starts an election",
   follower: "steps down",
-  running: "runs again",
+  running: "is running again",
 };
+
+// Faults that are planned operations.
+const operations = { deploy: "deployment", upgrade: "upgrade" };
 
 // Returns {from, text} for the last events before that time, the newest first.
 export function eventsBefore(run, at, limit) {
   const all = faultsOf(run).map((fault) => ({ ...fault, names: new Set(fault.agents) }));
   const isByFault = (name, time) =>
     all.some(({ from, to, names }) => (from === time || to === time) && names.has(name));
-  const tell = ({ name, role, states }) =>
+  const stateChangesOf = ({ name, role, states }) =>
     states.slice(1).flatMap(([from, kind, term], i) => {
       const [, old] = states[i];
       if (role === "instance" && kind === old && term) {
         return [{ from, text: `Consul no longer lists ${name}` }];
       }
 
-      // A change of the term alone is no news, and neither is what the event of a fault tells.
+      // Skip changes of the term alone, and changes that a fault's own event already describes.
       if (kind === old || (kind === "follower" && old !== "leader")) {
         return [];
       }
@@ -266,21 +269,27 @@ export function eventsBefore(run, at, limit) {
       return [{ from, text: `${name} ${verbs[kind] ?? `is ${kind}`}` }];
     });
 
-  const faults = all.flatMap(({ from, to, goesOn, more, agents }) => {
-    const name = nameOfFault({ what: more, agents });
-    return [
-      { from, text: `Fault: ${name}` },
-      ...(goesOn || to === from ? [] : [{ from: to, text: `Undone: ${name}` }]),
-    ];
+  const faults = all.flatMap(({ from, to, isOngoing, more, agents }) => {
+    const name =
+      more in operations && agents.length
+        ? `${operations[more]} of ${list(agents)}`
+        : nameOfFault({ what: more, agents });
+
+    if (to === from && !isOngoing) {
+      return [{ from, text: `Fault: ${name}` }];
+    }
+
+    const started = { from, text: `Started: ${name}` };
+    return isOngoing ? [started] : [started, { from: to, text: `Ended: ${name}` }];
   });
 
-  const events = [...machinesOf(run).flatMap(tell), ...faults]
+  const events = [...machinesOf(run).flatMap(stateChangesOf), ...faults]
     .filter(({ from }) => from <= at)
     .sort(byTime)
     .slice(-50)
     .reverse();
 
-  // During a long outage, the same elections come again and again.
+  // During a long outage, the same election events repeat. Keep only the latest of each.
   return events
     .filter(({ text }, i) => !events.slice(0, i).some((later) => later.text === text))
     .slice(0, limit);

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: MIT
-"""The report page of a scenario tells in a real browser what happened.
+"""Tests the HTML report of a scenario in a real browser.
 
-usage: report_page.py BINARY
+usage: html_reports.py BINARY
 
-Opens the page of a run that holds, and of one with hostile texts that does not. Ends with status 1 if a page does not
-say so, or if the browser reports an error. Without Chromium, it checks nothing and says so.
+Opens the report of a passing run, and of a failing run with hostile strings. Exits with status 1 if
+a report is wrong or the browser reports an error. Skipped without Chromium.
 """
 
 import html
@@ -16,7 +16,7 @@ import sys
 import tempfile
 
 HOSTILE = "</script><script>document.title = 'taken over'</script><img src=x onerror=alert(1)>"
-BROKEN = (
+FAILING = (
     """
 about = "%s"
 servers = 3
@@ -35,24 +35,27 @@ expect { always = "leader elected" }
 )
 
 
-def check(what, holds, *facts):
-    if not holds:
-        sys.exit("report page: %s does not hold %s" % (what, facts))
+def check(description, condition, *details):
+    if not condition:
+        sys.exit("HTML reports: check failed: %s %s" % (description, details))
 
 
-def open_page(browser, folder, scenario, status):
-    """The page's title, and its texts by their ids, as the browser shows them."""
-    page = os.path.join(folder, "page.html")
+def open_report(browser, folder, scenario, status):
+    """Returns the report's title, and its rendered texts by element ID."""
+    report = os.path.join(folder, "report.html")
     run = subprocess.run(
-        [sys.argv[1], "scenario", "run", scenario, "-report", page], capture_output=True, text=True
+        [sys.argv[1], "scenario", "run", scenario, "-report", report],
+        capture_output=True,
+        text=True,
     )
     check(
-        "%s ends with status %d" % (scenario, status),
+        "%s exits with status %d" % (scenario, status),
         run.returncode == status,
         run.stdout,
         run.stderr,
     )
-    # Root has no sandbox.
+
+    # The sandbox doesn't work as root.
     shown = subprocess.run(
         [
             browser,
@@ -62,7 +65,7 @@ def open_page(browser, folder, scenario, status):
             "--user-data-dir=" + os.path.join(folder, "profile"),
             "--enable-logging=stderr",
             "--dump-dom",
-            "file://" + page,
+            "file://" + report,
         ],
         capture_output=True,
         text=True,
@@ -70,6 +73,7 @@ def open_page(browser, folder, scenario, status):
     )
     errors = [line for line in shown.stderr.splitlines() if "CONSOLE" in line]
     check("the browser's console is empty", not errors, errors)
+
     texts = re.findall(
         r'<(?:h1|p|ul|figure)[^>]* id="(\w+)"[^>]*>(.*?)</(?:h1|p|ul|figure)>',
         shown.stdout,
@@ -83,27 +87,33 @@ chromium = (
     shutil.which("chromium") or shutil.which("chromium-browser") or shutil.which("google-chrome")
 )
 if not chromium:
-    print("report page: not checked, there is no Chromium")
+    print("HTML reports: skipped, Chromium is not installed")
     sys.exit()
+
 with tempfile.TemporaryDirectory() as directory:
-    title, texts = open_page(chromium, directory, "leader-loss", 0)
+    title, texts = open_report(chromium, directory, "leader-loss", 0)
     check("the title has the result", title == "leader-loss: held", title)
-    check("the verdict is first", texts["verdict"].startswith("✓ Held"), texts["verdict"])
-    for words in ("crash leader", "no leader for", "candidate", "all faults healed", "orders"):
-        check("the picture shows '%s'" % words, words in texts["picture"], texts["picture"])
-    _, texts = open_page(chromium, directory, "careless-deployment", 0)
-    for words in ("Service instances", "web-1", "down", "Calls"):
-        check("the picture shows '%s'" % words, words in texts["picture"], texts["picture"])
+    check("the verdict is first", texts["verdict"].startswith("✓ Passed"), texts["verdict"])
+    for text in ("crash leader", "no leader for", "candidate", "all faults healed", "orders"):
+        check("the diagram shows '%s'" % text, text in texts["diagram"], texts["diagram"])
+
+    _, texts = open_report(chromium, directory, "careless-deployment", 0)
+    for text in ("Service instances", "web-1", "down", "Calls"):
+        check("the diagram shows '%s'" % text, text in texts["diagram"], texts["diagram"])
+
     path = os.path.join(directory, "broken.hcl")
     with open(path, "w") as file:
-        file.write(BROKEN)
-    title, texts = open_page(chromium, directory, path, 2)
+        file.write(FAILING)
+
+    title, texts = open_report(chromium, directory, path, 2)
     check("the title is ours", title.endswith("broken.hcl: broken"), title)
+
     verdict = texts["verdict"]
     check(
         "the verdict says when and what",
-        verdict.startswith("✗ Broken at 5s: always leader elected"),
+        verdict.startswith("✗ Failed at 5s: always leader elected"),
         verdict,
     )
     check("hostile texts are only texts", texts["about"] == HOSTILE, texts["about"])
-print("report page: it says what happened")
+
+print("HTML reports: passed")

@@ -2,7 +2,7 @@ import { addressFlag, quote } from "./format.js";
 import { headers } from "./simulation.js";
 import { duration, swift } from "./swift.js";
 
-// The ways to do the same without the page: on the command line, over HTTP, in Swift, or as a step of a scenario.
+// Formats an action of the web UI as a command, an HTTP request, Swift code or a scenario step.
 
 const shortNames = { transfer_leadership: "transfer", skew_clock: "skew" };
 
@@ -14,20 +14,20 @@ export function command({ kind, selector, groups = [], ...fault }) {
 
   const isTransfer = kind === "transfer_leadership";
   const { to, ...rest } = fault;
-  const words = groups.map((group) => group.join(","));
+  const args = groups.map((group) => group.join(","));
   if (selector) {
-    words.push(selector);
+    args.push(selector);
   }
   if (isTransfer && to) {
-    words.push(to);
+    args.push(to);
   }
 
   const flags = Object.entries(isTransfer ? rest : fault).flatMap(([name, value]) => [
     `-${name.replaceAll("_", "-")}${value === false ? "=false" : ""}`,
-    ...(value === !!value ? [] : [String(value)]),
+    ...(typeof value === "boolean" ? [] : [String(value)]),
   ]);
 
-  return [shortNames[kind] ?? kind.replaceAll("_", "-"), ...words, ...flags].map(quote).join(" ");
+  return [shortNames[kind] ?? kind.replaceAll("_", "-"), ...args, ...flags].map(quote).join(" ");
 }
 
 function hcl(value) {
@@ -43,7 +43,7 @@ function hcl(value) {
     .join(", ")} }`;
 }
 
-// Returns a step of a scenario. Its first member is the name of the fault, with the agents.
+// Returns a scenario step. Its first attribute is the fault's kind, with the target as its value.
 export function step({ kind, selector, service, groups, from, ...fault }) {
   const { to = "", ...rest } = fault;
   const isTransfer = kind === "transfer_leadership";
@@ -57,29 +57,29 @@ export function step({ kind, selector, service, groups, from, ...fault }) {
     .join("  ")} }`;
 }
 
-const sim = (words) =>
-  ["fake-consul sim", words, ...addressFlag("sim-addr", location.host, 8400).map(quote)].join(" ");
+const sim = (args) =>
+  ["fake-consul sim", args, ...addressFlag("sim-addr", location.host, 8400).map(quote)].join(" ");
 
 // The token itself stays out of the user's shell history.
 const tokenHeader = () => (headers()["X-Sim-Token"] ? '-H "X-Sim-Token: $CONSUL_SIM_TOKEN" ' : "");
 const request = (path, body) =>
   `curl ${tokenHeader()}-d ${quote(JSON.stringify(body))} http://${location.host}/sim/v1/${path}`;
 
-export const copiesOfFault = ({ for: lifetime, ...fault }) => ({
+export const snippetsForFault = ({ for: lifetime, ...fault }) => ({
   Command: sim(command(lifetime ? { ...fault, for: lifetime } : fault)),
   HTTP: request("faults", lifetime ? { ...fault, for: lifetime } : fault),
   Swift: `consul.inject(${swift(fault)}${lifetime ? `, for: ${duration(lifetime)}` : ""})`,
   Scenario: step(lifetime ? { ...fault, for: lifetime } : fault),
 });
 
-export const copiesOfFailure = (name) => ({
+export const snippetsForFailure = (name) => ({
   Command: sim(`fail ${name}`),
   HTTP: request("failures", { name }),
-  Swift: `consul.fail(.${name.replace(/-(.)/g, (_, letter) => letter.toUpperCase())})`,
+  Swift: `try consul.fail(${JSON.stringify(name)})`,
   Scenario: step({ kind: "fail", selector: name }),
 });
 
-export const copiesOfRule = (rule) => ({
+export const snippetsForRule = (rule) => ({
   Command: sim(`wire add ${quote(JSON.stringify(rule))}`),
   HTTP: request("wire", rule),
   Scenario: step({ kind: "wire", selector: rule }),
