@@ -13,7 +13,7 @@
     EACH(clock_js, "clock.js") \
     EACH(consul_js, "consul.js") \
     EACH(controls_js, "controls.js") \
-    EACH(copies_js, "copies.js") \
+    EACH(snippets_js, "snippets.js") \
     EACH(dom_js, "dom.js") \
     EACH(drawing_js, "drawing.js") \
     EACH(exam_html, "exam.html") \
@@ -25,11 +25,11 @@
     EACH(lanes_js, "lanes.js") \
     EACH(map_js, "map.js") \
     EACH(openapi_json, "openapi.json") \
-    EACH(page_css, "page.css") \
-    EACH(page_js, "page.js") \
+    EACH(main_css, "main.css") \
+    EACH(main_js, "main.js") \
     EACH(parts_js, "parts.js") \
-    EACH(picture_css, "picture.css") \
-    EACH(picture_js, "picture.js") \
+    EACH(diagram_css, "diagram.css") \
+    EACH(diagram_js, "diagram.js") \
     EACH(report_html, "report.html") \
     EACH(requests_js, "requests.js") \
     EACH(run_js, "run.js") \
@@ -37,7 +37,7 @@
     EACH(schema_js, "schema.js") \
     EACH(services_js, "services.js") \
     EACH(simulation_js, "simulation.js") \
-    EACH(story_js, "story.js") \
+    EACH(status_js, "status.js") \
     EACH(summary_js, "summary.js") \
     EACH(swift_js, "swift.js") \
     EACH(table_js, "table.js") \

@@ -1,46 +1,56 @@
 import { add } from "./dom.js";
-import { addForm, ask, button, field, put, putLines } from "./parts.js";
+import { count } from "./format.js";
+import { addForm, askToConfirm, button, field, put, putLines } from "./parts.js";
 
 const links = (view, kind, namesOf) => (item, cell) => {
-  for (const name of namesOf(item)) view.link(add(cell, "div"), name, kind, name);
+  for (const name of namesOf(item)) {
+    view.link(add(cell, "div"), name, kind, name);
+  }
 };
+
 const namesIn = (field) => (item) => (item[field] ?? []).map((one) => one.Name);
 
 function putNameAndID(cell, name, id) {
-  if (name) put(cell, "div", name);
-  put(cell, "span", id, { class: "soft" });
+  if (name) {
+    put(cell, "div", name);
+  }
+  put(cell, "span", id, { class: "muted" });
 }
 
 export function showSessions(view) {
-  let sessions = [],
-    locks = new Map();
+  let sessions = [];
+  let locks = new Map();
   const update = () =>
     show(sessions.map((session) => ({ ...session, keys: locks.get(session.ID) ?? [] })));
   const show = view.addTable("sessions", (session) => session.ID, {
     Session: ({ Name, ID }, cell) => putNameAndID(cell, Name, ID),
     Node: links(view, "nodes", (session) => [session.Node]),
-    Holds: links(view, "keys", (session) => session.keys.map((entry) => entry.Key)),
+    Locks: links(view, "keys", (session) => session.keys.map((entry) => entry.Key)),
     TTL: (session) => session.TTL || "none",
-    "At its end": ({ Behavior, LockDelay }) =>
+    "On invalidation": ({ Behavior, LockDelay }) =>
       `${Behavior} the keys, lock delay ${LockDelay / 1e9}s`,
     Checks: ({ NodeChecks, ServiceChecks }) =>
       [...(NodeChecks ?? []), ...(ServiceChecks ?? []).map((check) => check.ID)].join(", "),
     Actions: ({ Name, ID }, cell) =>
       button(cell, "Invalidate", () =>
-        ask(view.content, `Invalidate session ${Name || ID}?`, "Invalidate", () =>
+        askToConfirm(view.content, `Invalidate session ${Name || ID}?`, "Invalidate", () =>
           view.consul.request("PUT", `/v1/session/destroy/${ID}`),
         ),
       ),
   });
-  view.watch("/v1/session/list", (answer) => {
-    sessions = answer;
+
+  view.watch("/v1/session/list", (list) => {
+    sessions = list;
     update();
   });
+
   view.watch(
     "/v1/kv/",
     (entries) => {
       locks = Map.groupBy(entries ?? [], (entry) => entry.Session);
-      if (sessions.length) update();
+      if (sessions.length) {
+        update();
+      }
     },
     { query: { recurse: "" } },
   );
@@ -48,7 +58,7 @@ export function showSessions(view) {
 
 export const describeAction = ({ Action, Permissions }) =>
   ({ allow: "✓ allow", deny: "✗ deny" })[Action] ??
-  `${Permissions.length} rules for HTTP requests from`;
+  `${count(Permissions.length, "HTTP permission")} for`;
 
 export function showIntentions(view) {
   const path = "/v1/connect/intentions/exact";
@@ -60,12 +70,15 @@ export function showIntentions(view) {
     });
     form.reset();
   });
-  const source = field(form, "Source", { required: "" }),
-    action = field(form, "may", {}, "select");
+
+  const source = field(form, "Source", { required: "" });
+  const action = field(form, "may", {}, "select");
   add(action, "option", { value: "allow" }, "connect");
   add(action, "option", { value: "deny" }, "not connect");
+
   const destination = field(form, "to destination", { required: "" });
   add(form, "button", {}, "Create");
+
   const show = view.addTable(
     "intentions",
     (intention) => `${intention.SourceName}/${intention.DestinationName}`,
@@ -79,7 +92,7 @@ export function showIntentions(view) {
       Description: (intention) => intention.Description,
       Actions: ({ SourceName, DestinationName }, cell) =>
         button(cell, "Delete", () =>
-          ask(
+          askToConfirm(
             view.content,
             `Delete the intention ${SourceName} → ${DestinationName}?`,
             "Delete",
@@ -91,6 +104,7 @@ export function showIntentions(view) {
         ),
     },
   );
+
   view.command("consul intention list");
   view.watch("/v1/connect/intentions", show);
 }
@@ -101,11 +115,15 @@ export function showTokens(view) {
     Policies: links(view, "policies", namesIn("Policies")),
     Roles: (token) => namesIn("Roles")(token).join(", "),
     Identities: ({ ServiceIdentities, NodeIdentities }, cell) => {
-      for (const { ServiceName } of ServiceIdentities ?? [])
+      for (const { ServiceName } of ServiceIdentities ?? []) {
         put(cell, "div", `service ${ServiceName}`);
-      for (const { NodeName } of NodeIdentities ?? []) put(cell, "div", `node ${NodeName}`);
+      }
+      for (const { NodeName } of NodeIdentities ?? []) {
+        put(cell, "div", `node ${NodeName}`);
+      }
     },
   });
+
   view.command("consul acl token list");
   view.watch("/v1/acl/tokens", show);
 }
@@ -135,6 +153,7 @@ export function showRoles(view) {
     Description: (role) => role.Description,
     Policies: links(view, "policies", namesIn("Policies")),
   });
+
   view.command("consul acl role list");
   view.watch("/v1/acl/roles", show);
 }

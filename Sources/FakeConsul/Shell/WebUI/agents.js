@@ -3,13 +3,16 @@ import { add } from "./dom.js";
 import { field, put } from "./parts.js";
 import { headers } from "./simulation.js";
 
-// The catalog as one of the agents knows it. Its requests go by way of the simulation. Returns a function that ends
-// them.
+// Shows the catalog as one agent sees it. Requests go through the control API. Returns a function
+// that aborts them.
 export function showAgents(section, agents) {
   const select = field(add(section, "div", { class: "tools" }), "As seen by", {}, "select");
   const catalog = add(section, "div");
   agents = agents.filter(({ http }, i) => http || i < 60);
-  for (const { name } of agents) put(select, "option", name, { value: name });
+  for (const { name } of agents) {
+    put(select, "option", name, { value: name });
+  }
+
   const show = () => {
     const { name, http: address } = agents[select.selectedIndex];
     return showCatalog(catalog, {
@@ -19,6 +22,7 @@ export function showAgents(section, agents) {
       prefix: "#catalog/",
     });
   };
+
   select.onchange = show;
   return show();
 }

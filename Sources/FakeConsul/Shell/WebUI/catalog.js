@@ -1,11 +1,5 @@
-import {
-  showIntentions,
-  showPolicies,
-  showPolicy,
-  showRoles,
-  showSessions,
-  showTokens,
-} from "./access.js";
+import * as access from "./access.js";
+
 import { Consul } from "./consul.js";
 import { add } from "./dom.js";
 import { showFolder, showKey } from "./keys.js";
@@ -17,13 +11,20 @@ const lists = {
   services: showServices,
   nodes: showNodes,
   keys: showFolder,
-  sessions: showSessions,
-  intentions: showIntentions,
-  tokens: showTokens,
-  policies: showPolicies,
-  roles: showRoles,
+  sessions: access.showSessions,
+  intentions: access.showIntentions,
+  tokens: access.showTokens,
+  policies: access.showPolicies,
+  roles: access.showRoles,
 };
-const items = { services: showService, nodes: showNode, keys: showKey, policies: showPolicy };
+
+const items = {
+  services: showService,
+  nodes: showNode,
+  keys: showKey,
+  policies: access.showPolicy,
+};
+
 const titleOf = (kind) => kind[0].toUpperCase() + kind.slice(1);
 
 function decode(text) {
@@ -34,12 +35,12 @@ function decode(text) {
   }
 }
 
-function readPlace(prefix) {
+function readRoute(prefix) {
   const hash = location.hash.startsWith(prefix) ? location.hash.slice(prefix.length) : "";
-  const [path, query] = hash.split("?"),
-    [kind, ...names] = path.split("/");
-  const parameters = new URLSearchParams(query),
-    isKnown = Object.hasOwn(lists, kind);
+  const [path, query] = hash.split("?");
+  const [kind, ...names] = path.split("/");
+  const parameters = new URLSearchParams(query);
+  const isKnown = Object.hasOwn(lists, kind);
   return {
     prefix,
     kind: isKnown ? kind : "services",
@@ -49,46 +50,57 @@ function readPlace(prefix) {
   };
 }
 
-// Shows the way to the place, such as Keys / orders/ 1.
+// Writes the breadcrumbs, such as Keys / orders/ 1.
 function writeHeading(view) {
-  const { kind, name } = view.place;
+  const { kind, name } = view.route;
   const parts = kind === "keys" ? name.split(/(?<=\/)/) : [name];
-  if (!name) return put(view.heading, "span", titleOf(kind));
+  if (!name) {
+    return put(view.heading, "span", titleOf(kind));
+  }
+
   view.link(view.heading, titleOf(kind), kind);
   view.heading.append(" / ");
   parts.forEach((part, i) => {
-    if (i + 1 === parts.length) put(view.heading, "span", part);
-    else view.link(view.heading, part, kind, parts.slice(0, i + 1).join(""));
+    if (i + 1 === parts.length) {
+      put(view.heading, "span", part);
+    } else {
+      view.link(view.heading, part, kind, parts.slice(0, i + 1).join(""));
+    }
   });
 }
 
 let running = new AbortController();
 
-// Shows what the agent at `base` knows. Commands reach it at `address`. The place in the catalog is the part of
-// location.hash after `prefix`. Returns a function that ends all requests. Another call ends them, too.
+// Shows the catalog of the agent at `base`. `address` is the agent's address in displayed commands.
+// The route is the part of location.hash after `prefix`. Returns a function that aborts all
+// requests; calling showCatalog again also aborts them.
 export function showCatalog(
   element,
   { base = "", address = location.host, headers = () => ({}), prefix = "#" } = {},
 ) {
   running.abort();
-  const controller = (running = new AbortController()),
-    { signal } = controller,
-    title = document.title;
-  let page = new AbortController(),
-    answers = new Map();
+
+  const controller = (running = new AbortController());
+  const { signal } = controller;
+  const title = document.title;
+  let viewController = new AbortController();
+  let responses = new Map();
 
   element.replaceChildren();
-  const root = add(element, "div", { class: "catalog" }),
-    header = add(root, "header");
+
+  const root = add(element, "div", { class: "catalog" });
+  const header = add(root, "header");
   const navigation = add(header, "nav", { "aria-label": "Catalog" });
-  const choice = field(header, "Datacenter", {}, "select");
+  const datacenterSelect = field(header, "Datacenter", {}, "select");
   const login = addForm(header, useToken);
   const token = field(login, "ACL token", {
     type: "password",
     autocomplete: "off",
     pattern: "[!-~]*",
   });
+
   add(login, "button", {}, "Use");
+
   const main = add(root, "div");
 
   const secret = () => sessionStorage.getItem("consul-token");
@@ -98,56 +110,80 @@ export function showCatalog(
   function useToken() {
     sessionStorage.setItem("consul-token", token.value);
     token.defaultValue = token.value;
-    answers = new Map();
+    responses = new Map();
     open();
   }
 
   function open() {
-    const place = readPlace(prefix),
-      { kind, name, datacenter } = place;
-    page.abort();
-    page = new AbortController();
+    const route = readRoute(prefix);
+    const { kind, name, datacenter } = route;
+    viewController.abort();
+    viewController = new AbortController();
     main.replaceChildren();
+
     const consul = new Consul({ base, headers: allHeaders, datacenter });
-    const view = new View(main, { consul, signal: page.signal, place, answers, address });
+    const view = new View(main, {
+      consul,
+      signal: viewController.signal,
+      route,
+      responses,
+      address,
+    });
+
     writeHeading(view);
     navigation.replaceChildren();
     for (const other in lists) {
       const link = view.link(navigation, titleOf(other), other);
-      if (other === kind) link.setAttribute("aria-current", "page");
+      if (other === kind) {
+        link.setAttribute("aria-current", "page");
+      }
     }
-    offerDatacenters(consul);
+
+    listDatacenters(consul);
     document.title = `${view.heading.textContent} - ${title}`;
+
     const isList = !name || (kind === "keys" && name.endsWith("/"));
     const show = (!isList && items[kind]) || lists[kind];
     show(view);
     return view;
   }
 
-  async function offerDatacenters(consul) {
+  async function listDatacenters(consul) {
     const { data } = await consul
       .request("GET", "/v1/catalog/datacenters")
       .catch(() => ({ data: [] }));
-    choice.replaceChildren();
-    for (const name of data) put(choice, "option", name, { value: name });
-    choice.value = consul.datacenter || data[0];
-    choice.parentNode.hidden = data.length < 2;
+    datacenterSelect.replaceChildren();
+    for (const name of data) {
+      put(datacenterSelect, "option", name, { value: name });
+    }
+
+    datacenterSelect.value = consul.datacenter || data[0];
+    datacenterSelect.parentNode.hidden = data.length < 2;
   }
 
-  choice.onchange = () => {
-    location.hash = hrefOf({ prefix, kind: readPlace(prefix).kind, datacenter: choice.value });
+  datacenterSelect.onchange = () => {
+    location.hash = hrefOf({
+      prefix,
+      kind: readRoute(prefix).kind,
+      datacenter: datacenterSelect.value,
+    });
   };
+
   addEventListener(
     "hashchange",
     () => {
-      if ((location.hash || "#").startsWith(prefix)) open().heading.focus();
+      if ((location.hash || "#").startsWith(prefix)) {
+        open().heading.focus();
+      }
     },
     { signal },
   );
+
   signal.addEventListener("abort", () => {
-    page.abort();
+    viewController.abort();
     document.title = title;
   });
+
   open();
   return () => controller.abort();
 }

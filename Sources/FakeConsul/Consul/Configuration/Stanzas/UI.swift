@@ -101,7 +101,7 @@ extension AgentConfiguration {
 
 extension IgnoreReason {
     fileprivate static let ownUI = notSimulated(
-        "`/ui/` serves [fake-consul's own web UI](page.md#look-into-consul), without charts or dashboard links"
+        "`/ui/` serves [fake-consul's own web UI](web-ui.md#browse-the-catalog), without charts or dashboard links"
     )
 }
 
