@@ -16,6 +16,12 @@ struct FakeConsulClockTests {
         }
     }
 
+    /// Runs clients on the simulation's thread. An advance gives a woken client 50 iterations of that thread to go back
+    /// to sleep, so a busy machine slows both down alike.
+    private func executor(of consul: FakeConsul) -> ClosureExecutor {
+        ClosureExecutor { [loop = consul.clock.loop] in loop.perform($0) }
+    }
+
     @Test func sleepers_wakeInTheOrderOfTheirDeadlines_eachAtItsTime() async throws {
         try await withFakeConsul(seed: 1, paused: true) { consul in
             let clock = consul.clock
@@ -23,7 +29,7 @@ struct FakeConsulClockTests {
             let diary = Diary()
             async let all: Void = withThrowingTaskGroup(of: Void.self) { group in
                 for seconds in [30, 10, 20] {
-                    group.addTask {
+                    group.addTask(executorPreference: executor(of: consul)) {
                         try await clock.sleep(for: .seconds(seconds))
                         await diary.record("\(seconds) at \(start.duration(to: clock.now))")
                     }
@@ -32,7 +38,7 @@ struct FakeConsulClockTests {
                 try await group.waitForAll()
             }
 
-            try await consul.wait(for: .sleepers(3), within: .seconds(60))
+            try await consul.wait(for: .sleepers(3), within: .unlimited)
             expectEqual(clock.now, start)
 
             await consul.advance(by: .seconds(25))
@@ -56,7 +62,7 @@ struct FakeConsulClockTests {
                 }
             }
 
-            try await consul.wait(for: .sleepers(1), within: .seconds(60))
+            try await consul.wait(for: .sleepers(1), within: .unlimited)
             await consul.advance(by: .seconds(10))
             expectEqual(clock.now, start + .seconds(10))
 
@@ -70,14 +76,14 @@ struct FakeConsulClockTests {
             let session = try await session(in: consul)
             await expect(consul.send("PUT", "/v1/kv/lock?acquire=" + session).text, hasPrefix: "true")
 
-            let client = Task {
+            let client = Task(executorPreference: executor(of: consul)) {
                 while true {
                     try await consul.clock.sleep(for: .seconds(5))
                     await consul.send("PUT", "/v1/session/renew/" + session)
                 }
             }
 
-            try await consul.wait(for: .sleepers(1), within: .seconds(60))
+            try await consul.wait(for: .sleepers(1), within: .unlimited)
             let before = consul.clock.now
             await consul.advance(by: .seconds(300))
             expectAtLeast(consul.clock.now, before + .seconds(300))
@@ -100,7 +106,7 @@ struct FakeConsulClockTests {
             for waits in [true, false] {
                 let sleeper = Task { try await consul.clock.sleep(for: .seconds(5)) }
                 if waits {
-                    try await consul.wait(for: .sleepers(1), within: .seconds(60))
+                    try await consul.wait(for: .sleepers(1), within: .unlimited)
                 }
                 sleeper.cancel()
                 await #expect(throws: CancellationError.self) { try await sleeper.value }
@@ -118,7 +124,7 @@ struct FakeConsulClockTests {
             var consul: FakeConsul? = try await FakeConsul.start(paused: true)
             let clock = try require(consul?.clock)
             let sleeper = Task { try await clock.sleep(for: .seconds(5)) }
-            try await consul?.wait(for: .sleepers(1), within: .seconds(60))
+            try await consul?.wait(for: .sleepers(1), within: .unlimited)
 
             if !isDropped {
                 await consul?.stop()
@@ -135,11 +141,12 @@ struct FakeConsulClockTests {
             await consul.resume(rate: 1000)
             try await consul.clock.sleep(for: .seconds(20))
             await consul.resume()
+            let realStart = ContinuousClock.now
             let before = consul.clock.now
             await consul.advance(by: .seconds(3600))
             let passed = before.duration(to: consul.clock.now)
             expectAtLeast(passed, .seconds(3600))
-            expectLessThan(passed, .seconds(3700))
+            expectLessThan(passed, .seconds(3601) + realStart.duration(to: .now))
         }
     }
 

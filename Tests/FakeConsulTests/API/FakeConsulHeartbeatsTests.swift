@@ -6,10 +6,6 @@ import Testing
 
 @testable import FakeConsul
 
-#if canImport(FoundationNetworking)
-import FoundationNetworking
-#endif
-
 /// Clients that run in real time while the clock is advanced.
 @Suite(.live)
 struct FakeConsulHeartbeatsTests {
@@ -67,7 +63,7 @@ struct FakeConsulHeartbeatsTests {
     }
 
     @Test func checksThatClientsUpdate_stayAsTheyAre() async throws {
-        try await withFakeConsul(seed: 1) { consul in
+        try await withFakeConsul(seed: 1, paused: true) { consul in
             for name in ["web", "db", "new"] {
                 let body = #"{"Name": "\#(name)", "Check": {"TTL": "10s", "Status": "passing"}}"#
                 await consul.send("PUT", "/v1/agent/service/register", body: Array(body.utf8))
@@ -77,8 +73,10 @@ struct FakeConsulHeartbeatsTests {
                 try await consul.setCheck("service:" + name, .warning)
             }
 
-            // The clock is running, and can still be advanced.
+            // A running clock can be advanced, too. At this rate, the TTL lasts for hours of real time.
+            await consul.resume(rate: 0.001)
             try await consul.advance(by: .seconds(60), heartbeats: .keep(except: ["service:db"]))
+            await consul.pause()
             let checks = JSONValue.reading(await consul.send("GET", "/v1/agent/checks").body)
             expectEqual(checks?["service:web"]?["Status"]?.text, "warning")
             expectEqual(checks?["service:db"]?["Status"]?.text, "critical")
@@ -109,25 +107,27 @@ struct FakeConsulHeartbeatsTests {
         consul.host?.sleepers.count ?? 0
     }
 
-    /// Sleeps for ten seconds of virtual time.
-    ///
-    /// - Returns: the time in the simulation's response.
-    private func sleep(in consul: FakeConsul) async throws -> String? {
-        var request = URLRequest(url: try require(URL(string: "http://\(consul.simAddress)/sim/v1/clock/sleep")))
-        request.httpMethod = "POST"
-        request.httpBody = Data(#"{"for":"10s"}"#.utf8)
-        let (data, _) = try await URLSession.shared.data(for: request)
-        return JSONValue.reading(Array(data))?["now"]?.text
+    /// Returns a client that is sleeping for ten seconds of virtual time.
+    private func sleepingClient(in consul: FakeConsul) async throws -> TestClient {
+        let client = try TestClient(port: TestClient.port(of: consul.simAddress))
+        try client.sendRequest("POST /sim/v1/clock/sleep", #"{"for":"10s"}"#)
+        try await consul.wait(for: .sleepers(1), within: .unlimited)
+        return client
+    }
+
+    /// Returns the time in the response to a sleeping client.
+    private func wakeTime(of client: TestClient) -> String? {
+        let body = client.readToEnd().split(separator: "\r\n\r\n").last ?? ""
+        return JSONValue.reading(Array(body.utf8))?["now"]?.text
     }
 
     @Test func sleepingClient_getsAResponseAtItsTime_whileAnotherAdvancesTheClock() async throws {
         try await withFakeConsul(paused: true) { consul in
             let start = consul.clock.now
-            async let response = sleep(in: consul)
-            try await consul.wait(for: .sleepers(1), within: .seconds(60))
+            let client = try await sleepingClient(in: consul)
             await consul.advance(by: .seconds(30))
-            try await expectEqual(
-                response,
+            expectEqual(
+                wakeTime(of: client),
                 Timestamp.rfc3339(nanoseconds: (start + .seconds(10)).nanoseconds)
             )
         }
@@ -135,21 +135,18 @@ struct FakeConsulHeartbeatsTests {
 
     @Test func sleepingClient_keepsSleeping_afterAReset() async throws {
         try await withFakeConsul(paused: true) { consul in
-            async let response = sleep(in: consul)
-            try await consul.wait(for: .sleepers(1), within: .seconds(60))
+            let client = try await sleepingClient(in: consul)
             await consul.reset()
             await expectEqual(sleepers(of: consul), 1)
             await consul.advance(by: .seconds(10))
-            try await expect(response != nil)
+            expectNotEqual(wakeTime(of: client), nil)
         }
     }
 
     @Test func sleeper_isRemoved_whenItsClientHangsUp() async throws {
         try await withFakeConsul(paused: true) { consul in
-            let client = Task { _ = try await sleep(in: consul) }
-            try await consul.wait(for: .sleepers(1), within: .seconds(60))
-            client.cancel()
-            try await consul.wait { await sleepers(of: consul) == 0 }
+            _ = try await sleepingClient(in: consul)
+            try await consul.wait(within: .unlimited) { await sleepers(of: consul) == 0 }
         }
     }
 

@@ -12,7 +12,7 @@ struct FakeConsulRecordingTests {
     @Test func callsFromSwift_replay() async throws {
         let file = FileManager.default.temporaryDirectory.appendingPathComponent("\(UUID()).simrec").path
         defer { try? FileManager.default.removeItem(atPath: file) }
-        let consul = try await FakeConsul.start(servers: 3, clients: 1, seed: 7, recording: file)
+        let consul = try await FakeConsul.start(servers: 3, clients: 1, seed: 7, paused: true, recording: file)
         await consul.kv.put("lost", "with the reset")
         await consul.reset()
         try await consul.register(.init("web", port: 80))
@@ -35,6 +35,7 @@ struct FakeConsulRecordingTests {
             await consul.kv.put("\(number)", "x")
         }
 
+        try await consul.wait(for: .leader, within: .unlimited)
         try await consul.inject(.slow(.followers, latency: .milliseconds(50)))
         await consul.pause()
         let hash = await consul.trace.hash

@@ -6,10 +6,6 @@ import Testing
 
 @testable import FakeConsul
 
-#if canImport(FoundationNetworking)
-import FoundationNetworking
-#endif
-
 /// How a simulation ends: with the scope that it was started for, by `stop`, or when it is dropped.
 @Suite(.live)
 struct FakeConsulScopeTests {
@@ -86,26 +82,22 @@ struct FakeConsulScopeTests {
 
     @Test func droppedSimulation_closesItsPorts_whileAClientIsBlocked() async throws {
         for _ in 0..<50 {
-            var consul: FakeConsul? = try await FakeConsul.start()
+            var consul: FakeConsul? = try await FakeConsul.start(paused: true)
             await consul?.kv.put("k", "v")
             let index = try require(await consul?.send("GET", "/v1/kv/k").header("X-Consul-Index"))
-            let url = try require(
-                consul.flatMap {
-                    URL(string: $0.url + "/v1/kv/k?wait=5m&index=" + index)
-                }
-            )
-
-            let client = Task { _ = try await URLSession.shared.data(from: url) }
-            try await consul?.wait(for: .blockedQueries(1), within: .seconds(60))
+            let port = try TestClient.port(of: consul?.address)
+            let client = try TestClient(port: port)
+            try client.sendRequest("GET /v1/kv/k?wait=5m&index=" + index)
+            try await consul?.wait(for: .blockedQueries(1), within: .unlimited)
             let loop = Weak(loop: consul?.clock.loop)
             consul = nil
-            await #expect(throws: URLError.self) { try await client.value }
+            expectEqual(client.readToEnd(), "")
 
             while loop.loop != nil {
                 await Task.yield()
             }
 
-            await #expect(throws: URLError.self) { try await URLSession.shared.data(from: url) }
+            #expect(throws: SystemError.self) { try TestClient.exchange("GET /v1/kv/k", at: port) }
         }
     }
 }

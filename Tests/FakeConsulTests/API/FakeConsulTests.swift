@@ -12,10 +12,16 @@ import FoundationNetworking
 /// The public actor, as a user's test would use it.
 @Suite(.live)
 struct FakeConsulTests {
+    private static let session: URLSession = {
+        let configuration = URLSessionConfiguration.ephemeral
+        configuration.timeoutIntervalForRequest = Duration.unlimited / .seconds(1)
+        return URLSession(configuration: configuration)
+    }()
+
     @Test func directWrite_isSeenOverTheWire() async throws {
         let consul = try await FakeConsul.start(seed: 1)
         await expect(consul.kv.put("config/color", "blue"))
-        let (data, response) = try await URLSession.shared.data(from: try url(consul, "/v1/kv/config/color?raw"))
+        let (data, response) = try await Self.session.data(from: try url(consul, "/v1/kv/config/color?raw"))
         expectEqual((response as? HTTPURLResponse)?.statusCode, 200)
         expectEqual(String(decoding: data, as: UTF8.self), "blue")
         await consul.stop()
@@ -26,7 +32,7 @@ struct FakeConsulTests {
         var request = URLRequest(url: try url(consul, "/v1/kv/a%20b?flags=7"))
         request.httpMethod = "PUT"
         request.httpBody = Data("x".utf8)
-        _ = try await URLSession.shared.data(for: request)
+        _ = try await Self.session.data(for: request)
         let pair = try require(await consul.kv.get("a b"))
         expectEqual(pair.text, "x")
         expectEqual(pair.flags, 7)

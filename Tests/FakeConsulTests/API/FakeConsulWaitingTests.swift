@@ -60,7 +60,7 @@ struct FakeConsulWaitingTests {
         try await withFakeConsul(servers: 3, seed: 7) { consul in
             await consul.resume(rate: 20)
             try await consul.inject(.crash(.leader))
-            try await consul.wait(for: .leader)
+            try await consul.wait(for: .leader, within: .unlimited)
             await expect(consul.leader != nil)
         }
     }
@@ -73,7 +73,7 @@ struct FakeConsulWaitingTests {
                 try await consul.register(.init("web"))
             }
 
-            try await consul.wait(for: .healthy("web"), within: .seconds(60))
+            try await consul.wait(for: .healthy("web"), within: .unlimited)
             try await client.value
             try await consul.register(.init("web", id: "web-2", health: .critical))
             let wait = { try await consul.wait(for: .healthy("web", 2), within: .milliseconds(100)) }
@@ -126,7 +126,7 @@ struct FakeConsulWaitingTests {
             await expectEqual(survivor.kv.put("k", "v"), false)
             expectAtLeast(consul.clock.now, before + .seconds(5))
 
-            try await consul.wait(until: "the write succeeds", within: .seconds(60)) {
+            try await consul.wait(until: "the write succeeds", within: .unlimited) {
                 if consul.clock.now > before + .seconds(20) {
                     await consul.healAll()
                 }
@@ -140,7 +140,7 @@ struct FakeConsulWaitingTests {
             await consul.kv.put("k", "v")
             let before = consul.clock.now
             async let response = consul.send("GET", "/v1/kv/k?index=1000000&wait=5m")
-            try await consul.wait(for: .blockedQueries(1), within: .seconds(60))
+            try await consul.wait(for: .blockedQueries(1), within: .unlimited)
             expectEqual(consul.clock.now, before)
 
             await consul.advance(by: .seconds(320))
@@ -150,11 +150,11 @@ struct FakeConsulWaitingTests {
 
     @Test func wait_ends_whenItsTaskIsCancelled_orTheSimulationStops() async throws {
         let consul = try await FakeConsul.start()
-        let waiter = Task { try await consul.wait(for: .healthy("web"), within: .seconds(600)) }
+        let waiter = Task { try await consul.wait(for: .healthy("web"), within: .unlimited) }
         waiter.cancel()
         await #expect(throws: CancellationError.self) { try await waiter.value }
-        async let message = message { try await consul.wait(for: .healthy("web"), within: .seconds(600)) }
+        async let message = message { try await consul.wait(for: .healthy("web"), within: .unlimited) }
         await consul.stop()
-        await expectEqual(message, "no healthy instance of web within 10m0s: the simulation was stopped")
+        await expectEqual(message, "no healthy instance of web within 1h0m0s: the simulation was stopped")
     }
 }

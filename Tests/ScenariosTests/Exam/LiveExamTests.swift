@@ -6,28 +6,25 @@ import Foundation
 import Scenarios
 import Testing
 
-#if canImport(FoundationNetworking)
-import FoundationNetworking
-#endif
-
-/// Exams of code in this process and of commands, in real time.
+/// Exams of code in this process and of commands, in real time. An exam counts requests for about ten seconds.
+@Suite(.live, .retried(ifSlowerThan: .seconds(10)))
 struct LiveExamTests {
     private let short = try! Scenario(parsing: "servers = 1\nlasts = \"1s\"", name: "short.hcl")
 
     @Test func exam_judgesCodeInThisProcess() async throws {
         var exam = Exam(of: "poller") { agent in
-            let url = try require(URL(string: agent.url + "/v1/kv/color"))
+            let client = try AgentClient(address: agent.address)
             while true {
-                _ = try await URLSession.shared.data(from: url)
+                _ = try client.send("GET", "/v1/kv/color")
                 try await Task.sleep(for: .milliseconds(10))
             }
         }
 
         exam.testCases = [short]
-        // A busy machine slows the program down, so the limits are far below its pace.
+        // The program's rate depends on the machine, so a single request must be too many.
         let rule = try require(exam.rules.firstIndex { $0.name == "asks too often" })
-        exam.rules[rule].weakThreshold = 10
-        exam.rules[rule].badThreshold = 20
+        exam.rules[rule].weakThreshold = 0
+        exam.rules[rule].badThreshold = 0
         let report = try await exam.run()
         expectEqual(report.findings.map(\.rule.name), ["asks too often"], "\(report)")
         expect(!report.passed)

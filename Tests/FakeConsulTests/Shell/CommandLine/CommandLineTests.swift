@@ -69,7 +69,7 @@ struct CommandLineTests {
         expectEqual(
             page,
             old,
-            "docs/commands.md is old: UPDATE_DOCUMENTS=1 swift test --filter commandsPage"
+            "docs/commands.md is old: UPDATE_DOCUMENTS=1 swift test --filter commandReference"
         )
     }
 
@@ -117,7 +117,9 @@ struct CommandLineTests {
         }
     }
 
-    @Test func scenario_livesAsLongAsItsCommand() async throws {
+    /// The scenario's first step comes after five seconds.
+    @Test(.retried(ifSlowerThan: .seconds(5)))
+    func scenario_livesAsLongAsItsCommand() async throws {
         let early = try await run(["scenario", "run", "leader-loss", "--", "true"])
         expectEqual(early.status, 1, "\(early)")
         expect(early.errors, contains: "before the first step", "\(early)")
@@ -162,12 +164,16 @@ struct CommandLineTests {
     /// `kill -USR1` prints metrics, `-USR2` does nothing. The log has the lines that scripts wait for.
     @Test func agent_handlesSignals_andLogsItsState() async throws {
         let story = """
-            saw() { for i in $(seq 200); do grep -q "$1" "$2" && return; sleep 0.1; done; }
             mkdir -p d/raft && touch d/raft/raft.db
             "$0" agent -server -bootstrap -bind 127.0.0.1 -data-dir d -sim-addr 127.0.0.1:0 -http-port 0 -dns-port -1 \\
               -hcl 'telemetry { prometheus_retention_time = "1h" }' > log 2> metrics &
-            saw 'cluster leadership acquired' log
-            kill -USR2 $! && kill -USR1 $! && saw "consul.$(uname -n).server.isLeader': 1.000" metrics && echo metrics
+            until grep -qs 'cluster leadership acquired' log; do kill -0 $! || exit; sleep 0.1; done
+            kill -USR2 $!
+            until grep -q "consul.$(uname -n).server.isLeader': 1.000" metrics; do
+                kill -USR1 $! || exit
+                sleep 0.1
+            done
+            echo metrics
             kill -INT $! && wait $!; cat log
             """
 
@@ -209,7 +215,9 @@ struct CommandLineTests {
         expectEqual(outcome.errors, "")
     }
 
-    @Test func sim_doesNotGuessBetweenSimulations() async throws {
+    /// The command gives each simulation two seconds to name its agents.
+    @Test(.retried(ifSlowerThan: .seconds(2)))
+    func sim_doesNotGuessBetweenSimulations() async throws {
         // One simulation inside the other. With `-http-port=0`, they would not be at the standard ports.
         let options = ["-sim-servers=2", "-http-port=-1", "-dns-port=-1"]
         let crash = #"unset CONSUL_SIM_ADDR; "$0" sim crash leader"#

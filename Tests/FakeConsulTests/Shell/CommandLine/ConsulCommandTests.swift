@@ -50,6 +50,7 @@ struct ConsulCommandTests {
         let consul = try await FakeConsul.start(
             configuration: """
                 ports { https = 0 grpc = -1 }
+                limits { https_handshake_timeout = "1h" }
                 tls { defaults { ca_file = "\(folder.path)/consul-agent-ca.pem" verify_incoming = true
                   cert_file = "\(server).pem" key_file = "\(server)-key.pem" } }
                 """
@@ -365,7 +366,7 @@ struct ConsulCommandTests {
         expectEqual(services["web"]?["Tags"], .array([.string("a")]))
         expectEqual(services["db-1"]?["Meta"]?["some_key"], .string("x"))
 
-        try await consul.wait(for: .healthy("web"), within: .seconds(60))
+        try await consul.wait(for: .healthy("web"), within: .unlimited)
         await expect(consul.send("GET", "/v1/health/checks/web").text, contains: #""CheckID": "up""#)
 
         let removed = try await run(["services", "deregister", "services.hcl"], at: consul)

@@ -80,7 +80,7 @@ struct AgentClientTests {
     /// A server that verifies its clients sends nothing after the handshake until it gets a request.
     @Test(.enabled(if: TLSFixtures.hasLibrary), arguments: [false, true])
     func https_worksWithAndWithoutVerifiedClients(_ verifies: Bool) throws {
-        let acceptor = try TLSAcceptor(TLSFixtures.settings(verifies: verifies), timeout: .seconds(5))
+        let acceptor = try TLSAcceptor(TLSFixtures.settings(verifies: verifies), timeout: .unlimited)
         let server = try TestHTTPServer(tls: acceptor)
         var tls = AgentClient.TLS()
         tls.caFile = TLSFixtures.path("ca.pem")
@@ -97,21 +97,16 @@ struct AgentClientTests {
         let listener = try ListenAddress.tcp(ip: "127.0.0.1", port: 0).open()
         let address = try require(SocketAddress(boundTo: listener))
         Threads.start {
-            let hasNews = { (descriptor: Int32) in
-                var watched = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
-                return poll(&watched, 1, 10_000) == 1
-            }
 
             var client = address
-            guard hasNews(listener),
+            guard TestClient.wait(listener, POLLIN),
                 let accepted = try? Sockets.accept(listener, from: &client)
             else {
                 return
             }
 
             Sockets.endOutput(accepted)
-            // A client that continues regardless is eventually stopped.
-            while hasNews(accepted),
+            while TestClient.wait(accepted, POLLIN),
                 let bytes = try? Sockets.receive(accepted, maxBytes: 4096),
                 !bytes.isEmpty
             {}

@@ -43,7 +43,8 @@ struct EventLoopTests {
     @Test func timers_runInOrder_andDeferredWorkRuns() {
         let loop = EventLoop()
         var log: [String] = []
-        loop.schedule(after: .milliseconds(2)) {
+        let start = loop.clock.now
+        loop.schedule(at: start + .milliseconds(2)) {
             log.append("timer 2")
             loop.later {
                 log.append("later")
@@ -51,8 +52,8 @@ struct EventLoopTests {
             }
         }
 
-        let cancelled = loop.schedule(after: .milliseconds(1)) { log.append("cancelled") }
-        loop.schedule(after: .zero) { log.append("timer 0") }
+        let cancelled = loop.schedule(at: start + .milliseconds(1)) { log.append("cancelled") }
+        loop.schedule(at: start) { log.append("timer 0") }
         loop.cancel(cancelled)
         loop.run()
         expectEqual(log, ["timer 0", "timer 2", "later"])

@@ -11,7 +11,9 @@ struct FailedCallsTests {
     /// An address that no other test uses.
     private static let ip = "127.65.3.7"
 
-    @Test func onlyAttemptsThatFailed_areReported() throws {
+    /// The system drops reports when other programs close many sockets.
+    @Test(.retried(ifSlowerThan: .seconds(10)))
+    func onlyAttemptsThatFailed_areReported() throws {
         let loop = EventLoop()
         let found = Locked<[FailedCalls.Call]>([])
         let calls = try require(
@@ -47,6 +49,7 @@ struct FailedCallsTests {
             return try require(SocketAddress(boundTo: client)).port
         }
 
+        loop.schedule(after: .seconds(10)) { loop.stop() }
         loop.run()
         calls.close()
         let expected = zip(ports, [address.port, 0]).map {

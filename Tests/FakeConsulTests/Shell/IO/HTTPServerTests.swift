@@ -28,7 +28,7 @@ struct HTTPServerTests {
         server.stop()
     }
 
-    private static let short = Duration.milliseconds(20), long = Duration.seconds(600)
+    private static let short = Duration.milliseconds(20), long = Duration.unlimited
 
     @Test(arguments: [
         (ReadTimeouts(head: short, request: long, idle: long), ""),
@@ -157,7 +157,9 @@ struct HTTPServerTests {
         server.stop()
     }
 
-    @Test func largeBodies_areReadOrRejected() throws {
+    /// After rejecting a body, the server keeps reading for half a second.
+    @Test(.retried(ifSlowerThan: .milliseconds(500)))
+    func largeBodies_areReadOrRejected() throws {
         let server = try TestHTTPServer()
         let body = String(repeating: "x", count: 1 << 20)
         let client = try TestClient(port: server.port)

@@ -6,6 +6,7 @@ import Testing
 
 @testable import FakeConsul
 
+@Suite(.live)
 struct ListenAddressTests {
     @Test func takenPort_isRejected_withGosMessage() throws {
         let server = try TestHTTPServer()

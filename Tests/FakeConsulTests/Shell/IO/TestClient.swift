@@ -6,8 +6,10 @@ import Testing
 
 @testable import FakeConsul
 
-/// A blocking client for tests. Every wait times out after 30 seconds.
+/// A blocking client for tests.
 final class TestClient {
+    private static let unlimitedMilliseconds = Int32(Duration.unlimited / .milliseconds(1))
+
     let descriptor: Int32
 
     init(to address: SocketAddress, _ kind: Sockets.Kind = .stream) throws {
@@ -39,13 +41,18 @@ final class TestClient {
     }
 
     /// Sends a request over a new connection, and returns everything that arrives until it closes.
-    ///
-    /// - Parameter line: the method and the target, such as `GET /v1/kv/a`.
     static func exchange(_ line: String, _ body: String = "", at port: UInt16) throws -> String {
         let client = try TestClient(port: port)
-        let head = "\(line) HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n"
-        try client.send(head + "Content-Length: \(body.utf8.count)\r\n\r\n" + body)
+        try client.sendRequest(line, body)
         return client.readToEnd()
+    }
+
+    /// Sends an HTTP request that asks the server to close the connection after its response.
+    ///
+    /// - Parameter line: the method and the target, such as `GET /v1/kv/a`.
+    func sendRequest(_ line: String, _ body: String = "") throws {
+        let head = "\(line) HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n"
+        try send(head + "Content-Length: \(body.utf8.count)\r\n\r\n" + body)
     }
 
     func send(_ text: String) throws {
@@ -101,9 +108,9 @@ final class TestClient {
 
             guard count < 0, errno == EAGAIN else { return nil }
 
-            if !wait(POLLIN, time ?? 30_000) {
+            if !wait(POLLIN, time ?? Self.unlimitedMilliseconds) {
                 if time == nil {
-                    Issue.record("nothing came for 30 s")
+                    Issue.record("the server sent nothing")
                 }
                 return nil
             }
@@ -125,11 +132,11 @@ final class TestClient {
         return false
     }
 
-    private func wait(_ events: Int32, _ time: Int32 = 30_000) -> Bool {
+    private func wait(_ events: Int32, _ time: Int32 = unlimitedMilliseconds) -> Bool {
         Self.wait(descriptor, events, time)
     }
 
-    static func wait(_ descriptor: Int32, _ events: Int32, _ time: Int32 = 30_000) -> Bool {
+    static func wait(_ descriptor: Int32, _ events: Int32, _ time: Int32 = unlimitedMilliseconds) -> Bool {
         var watched = pollfd(fd: descriptor, events: Int16(events), revents: 0)
         return poll(&watched, 1, time) == 1
     }

@@ -32,8 +32,7 @@ final class TestHTTPServer: HTTPService, EventLoop.Core, @unchecked Sendable {
         loop.startThread()
     }
 
-    /// Runs a closure on the loop and waits for the result. It blocks this thread instead of suspending a task, because
-    /// tasks are delayed on a busy machine.
+    /// Runs a closure on the loop and waits for the result.
     func onLoop<Result: Sendable>(_ body: @escaping @Sendable (TestHTTPServer, HTTPServer) -> Result) -> Result? {
         let box = Box<Result>()
         loop.perform { [self] in box.put(server.map { body(self, $0) }) }
@@ -47,10 +46,10 @@ final class TestHTTPServer: HTTPService, EventLoop.Core, @unchecked Sendable {
         }
     }
 
-    /// Polls until the condition is true, for up to 30 seconds.
+    /// Polls until the condition is true.
     func eventually(_ condition: @escaping @Sendable (TestHTTPServer, HTTPServer) -> Bool) -> Bool {
         let start = loop.clock.now
-        while loop.clock.now - start < .seconds(30) {
+        while loop.clock.now - start < .unlimited {
             if onLoop(condition) == true {
                 return true
             }

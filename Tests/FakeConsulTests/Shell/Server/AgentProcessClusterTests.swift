@@ -17,6 +17,7 @@ struct AgentProcessClusterTests {
             "-dns-port=0",
             "-bind=127.0.0.1",
             "-sim-seed=7",
+            "-sim-paused",
             "-sim-ready-file=\(folder.path)/ready",
         ]
 

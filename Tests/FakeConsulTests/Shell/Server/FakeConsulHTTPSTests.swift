@@ -37,6 +37,7 @@ struct FakeConsulHTTPSTests {
             cert_file = "\(TLSFixtures.path("server.pem"))"
             key_file = "\(TLSFixtures.path("server-key.pem"))"
             verify_incoming_https = true
+            limits { https_handshake_timeout = "1h" }
             """
 
         let consul = try await FakeConsul.start(configuration: configuration)
@@ -85,7 +86,11 @@ struct FakeConsulHTTPSTests {
         try put("server")
         let files = #"cert_file = "\#(folder.path)/agent.pem" key_file = "\#(folder.path)/agent-key.pem""#
         let consul = try await FakeConsul.start(
-            configuration: "ports { https = 0 grpc = -1 } tls { defaults { \(files) } }"
+            configuration: """
+                ports { https = 0 grpc = -1 }
+                limits { https_handshake_timeout = "1h" }
+                tls { defaults { \(files) } }
+                """
         )
         let port = try TestClient.port(of: consul.agents[0].httpsAddress)
         _ = try TLSTestClient(port: port, to: "server.dc1.consul")

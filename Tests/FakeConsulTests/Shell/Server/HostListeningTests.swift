@@ -211,7 +211,9 @@ struct HostListeningTests {
         }
     }
 
-    @Test func runningSimulations_areDistinguishedFromOtherPrograms() throws {
+    /// A program that does not respond within two seconds counts as a busy simulation.
+    @Test(.retried(ifSlowerThan: .seconds(2)))
+    func runningSimulations_areDistinguishedFromOtherPrograms() throws {
         let open = try RunningHost(["-http-port=0", "-sim-servers=2"])
         let guarded = try RunningHost(["-http-port=0", "-sim-addr=0.0.0.0:0", "-sim-token=secret"])
         let simulations = [open, guarded].compactMap { $0.onLoop { $0.simAddress } }

@@ -49,7 +49,9 @@ struct HostLiveTests {
                 events = client.read(until: "\n\n\r\n")
             }
 
-            expect(!events.contains(#""what":"crash""#))
+            // A slow reader gets earlier updates along with this one.
+            let restart = try require(events.split(separator: "\n\n").first { $0.contains(#""start":"#) })
+            expect(!restart.contains(#""what":"crash""#))
         }
     }
 

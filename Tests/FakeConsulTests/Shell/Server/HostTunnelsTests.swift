@@ -49,7 +49,7 @@ struct HostTunnelsTests {
         expectEqual(clients[1].readToEnd(), "")
 
         clients[1].endOutput()
-        try await consul.wait(until: "the call has ended") {
+        try await consul.wait(until: "the call has ended", within: .unlimited) {
             await consul.journal.entries().contains { $0.agent == "web-2" && $0.status == 200 }
         }
         await consul.stop()
@@ -59,7 +59,7 @@ struct HostTunnelsTests {
         let (consul, instances) = try await start(forward: "127.0.0.1:1")
         try expect(TestClient(to: instances[0]).isReset())
 
-        try await consul.wait(until: "the call is in the journal") {
+        try await consul.wait(until: "the call is in the journal", within: .unlimited) {
             await consul.journal.entries().contains {
                 $0.status == 502
                     && $0.explanation.contains("no program answers at 127.0.0.1:1: start it, or change forward")
@@ -73,7 +73,7 @@ struct HostTunnelsTests {
     func journal_hasCalls_thatReachNoInstance() async throws {
         let (consul, instances) = try await start(forward: "")
         try await consul.inject(.crash("web-2"))
-        try await consul.wait(until: "the call is in the journal") {
+        try await consul.wait(until: "the call is in the journal", within: .unlimited) {
             // The system drops reports when other tests close many sockets, so one call is not enough.
             _ = try? TestClient(to: instances[1]).isReset()
             return await consul.journal.entries().contains { $0.agent == "web-2" && $0.isError }

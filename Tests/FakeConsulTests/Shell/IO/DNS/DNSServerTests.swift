@@ -5,8 +5,8 @@ import Testing
 
 @testable import FakeConsul
 
-/// DNS over sockets.
-@Suite(.live)
+/// DNS over sockets. As in Consul, a TCP client has two seconds for its first message, and a recursor for its answer.
+@Suite(.live, .retried(ifSlowerThan: .seconds(2)))
 struct DNSServerTests {
     private static func packet(_ name: String, _ type: DNSType = .a, id: UInt16 = 7) -> [UInt8] {
         DNSEncoder.encode(DNSSamples.question(name, type, id: id), compresses: false) ?? []
@@ -64,9 +64,8 @@ struct DNSServerTests {
         )
 
         let packet = Self.packet("consul", .soa)
-        for _ in 0..<130 {
-            try? client.send([UInt8(packet.count >> 8), UInt8(packet.count)] + packet)
-        }
+        let message = [UInt8(packet.count >> 8), UInt8(packet.count)] + packet
+        try client.send(Array(repeatElement(message, count: 130).joined()))
 
         var count = 0
         while client.receiveMessage() != nil {
@@ -172,7 +171,7 @@ private final class DNSTestClient {
     }
 
     /// Returns nil at EOF, after an error, or on timeout.
-    func receive(waiting time: Int32 = 5000) -> [UInt8]? {
+    func receive(waiting time: Int32? = nil) -> [UInt8]? {
         socket.readSome(waiting: time)
     }
 

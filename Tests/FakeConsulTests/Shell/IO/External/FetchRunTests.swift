@@ -9,7 +9,7 @@ import Testing
 /// Fetches of documents over real sockets.
 @Suite(.live)
 struct FetchRunTests {
-    private func fetch(_ path: String, timeout: Duration = .seconds(20)) throws -> FetchResult {
+    private func fetch(_ path: String, timeout: Duration = .unlimited) throws -> FetchResult {
         let bench = try ProbeBench()
         return bench.fetch(FetchRequest(url: "http://127.0.0.1:\(bench.port)\(path)"), timeout: timeout)
     }
@@ -22,10 +22,9 @@ struct FetchRunTests {
     @Test func fetch_hasLimits() throws {
         expectEqual(try fetch("/huge").bodyError, "http: response body too large")
         try expectEqual(fetch("/loop").requestError?.hasSuffix("stopped after 10 redirects"), true)
-        try expectEqual(
-            fetch("/silent", timeout: .milliseconds(100)).requestError?.hasSuffix("deadline exceeded"),
-            true
-        )
+        try withIncreasingTimeouts { timeout in
+            try expect(require(fetch("/silent", timeout: timeout).requestError), hasSuffix: "deadline exceeded")
+        }
     }
 
     @Test func closedPort_givesGosError() throws {
@@ -37,7 +36,7 @@ struct FetchRunTests {
     func https_needsTheCACertificate() throws {
         let settings = TLSFixtures.settings()
         let fetch = { (ca: String) in
-            let bench = try ProbeBench(tls: TLSAcceptor(settings, timeout: .seconds(20)))
+            let bench = try ProbeBench(tls: TLSAcceptor(settings, timeout: .unlimited))
             return bench.fetch(
                 FetchRequest(
                     url: "https://127.0.0.1:\(bench.port)/status/200",

@@ -103,23 +103,27 @@ struct HTTPProbeRunTests {
     }
 
     @Test func silence_isCritical_onTimeout() throws {
-        let bench = try ProbeBench()
-        var request = bench.http("/silent")
-        request.timeout = .milliseconds(5)
-        let message = "context deadline exceeded (Client.Timeout exceeded while awaiting headers)"
-        expectEqual(
-            bench.result(of: request)?.output,
-            "Get \"http://127.0.0.1:\(bench.port)/silent\": \(message)"
-        )
+        try withIncreasingTimeouts { timeout in
+            let bench = try ProbeBench()
+            var request = bench.http("/silent")
+            request.timeout = timeout
+            let message = "context deadline exceeded (Client.Timeout exceeded while awaiting headers)"
+            expectEqual(
+                bench.result(of: request)?.output,
+                "Get \"http://127.0.0.1:\(bench.port)/silent\": \(message)"
+            )
+        }
     }
 
     @Test func unfinishedBody_isReportedAsReceived() throws {
-        let bench = try ProbeBench()
-        var request = bench.http("/stream")
-        request.timeout = .milliseconds(20)
-        let result = try require(bench.result(of: request))
-        expectEqual(result.status, .passing)
-        expect(result.output, hasSuffix: ": 200 OK Output: begun")
+        try withIncreasingTimeouts { timeout in
+            let bench = try ProbeBench()
+            var request = bench.http("/stream")
+            request.timeout = timeout
+            let result = try require(bench.result(of: request))
+            expectEqual(result.status, .passing)
+            expect(result.output, hasSuffix: ": 200 OK Output: begun")
+        }
     }
 
     @Test func closedConnection_isCritical() throws {

@@ -23,8 +23,13 @@ final class ProbeBench: HTTPService {
         self.server = server
     }
 
-    /// Returns the result of a probe, or nil on timeout.
-    func result(of request: ProbeRequest, within limit: Duration = .seconds(5)) -> ProbeResult? {
+    /// Returns the result of a probe, or nil if there is none within `limit`. By default, the probe has no timeout.
+    func result(of request: ProbeRequest, within limit: Duration = .unlimited) -> ProbeResult? {
+        var request = request
+        if request.timeout == .zero {
+            request.timeout = .unlimited
+        }
+
         result = nil
         let guardian = loop.schedule(after: limit) { [loop] in loop.stop() }
         tasks.start(request, as: ProbeID(1)) { [unowned self] result in
@@ -50,7 +55,7 @@ final class ProbeBench: HTTPService {
             body: []
         )
 
-        let guardian = loop.schedule(after: .seconds(5)) { [loop] in loop.stop() }
+        let guardian = loop.schedule(after: .unlimited) { [loop] in loop.stop() }
         tasks.start(request, as: RequestID(slot: 0, serial: 1)) { [unowned self] response in
             self.response = response
             loop.stop()
@@ -64,7 +69,7 @@ final class ProbeBench: HTTPService {
     }
 
     /// Fetches a document from the service.
-    func fetch(_ request: FetchRequest, timeout: Duration = .seconds(20)) -> FetchResult {
+    func fetch(_ request: FetchRequest, timeout: Duration = .unlimited) -> FetchResult {
         var fetched = FetchResult()
         tasks.start(request, for: 0, timeout: timeout) { [loop] result in
             fetched = result

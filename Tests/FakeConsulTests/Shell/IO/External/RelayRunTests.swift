@@ -5,7 +5,8 @@ import Testing
 
 @testable import FakeConsul
 
-@Suite(.live)
+/// A relayed request times out after a minute.
+@Suite(.live, .retried(ifSlowerThan: .seconds(60)))
 struct RelayRunTests {
     @Test func response_isTheServersOwn() throws {
         let bench = try ProbeBench()

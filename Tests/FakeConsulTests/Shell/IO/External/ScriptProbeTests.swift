@@ -35,11 +35,11 @@ struct ScriptProbeTests {
     }
 
     @Test func script_isKilledWithItsChildren_onTimeout() throws {
-        let result = try result(["sh", "-c", "echo begun; sleep 60 & wait"], timeout: .milliseconds(100))
-        expectEqual(
-            result,
-            ProbeResult(status: .critical, output: "Timed out (100ms) running check\n\nbegun\n")
-        )
+        try withIncreasingTimeouts { timeout in
+            let result = try result(["sh", "-c", "echo begun; sleep 600 & wait"], timeout: timeout)
+            let output = "Timed out (\(GoDuration.format(timeout))) running check\n\nbegun\n"
+            expectEqual(result, ProbeResult(status: .critical, output: output))
+        }
     }
 
     @Test func script_isAwaited_whenItClosesItsOutputEarly() throws {

@@ -13,7 +13,7 @@ struct TLSProbeTests {
         agent: String = "client",
         ca: String = "ca"
     ) throws -> ProbeBench {
-        let acceptor = try TLSAcceptor(TLSFixtures.settings(verifies: verifies), timeout: .seconds(5))
+        let acceptor = try TLSAcceptor(TLSFixtures.settings(verifies: verifies), timeout: .unlimited)
         let contexts = ProbeTLSContexts { TLSFixtures.settings(agent, ca: ca) }
         return try ProbeBench(tls: acceptor, contexts: contexts)
     }

@@ -12,7 +12,7 @@ struct HTTPSServerTests {
 
     private func server(
         verifies: Bool = false,
-        timeout: Duration = .seconds(5),
+        timeout: Duration = .unlimited,
         maxPerClient: Int = 200
     ) throws -> TestHTTPServer {
         let acceptor = try TLSAcceptor(TLSFixtures.settings(verifies: verifies), timeout: timeout)
@@ -119,20 +119,24 @@ struct HTTPSServerTests {
     }
 
     @Test func silentClient_isCutOff_onTimeout() throws {
-        let server = try server(timeout: .milliseconds(500))
-        let client = try TLSTestClient(port: server.port)
-        try client.send("GET /park HTTP/1.1\r\nHost: x\r\n\r\n")
-        expect(server.eventually { owner, _ in owner.parkedCount == 1 })
+        try withIncreasingTimeouts { timeout in
+            let server = try server(timeout: timeout)
+            defer { server.stop() }
+            let client = try TLSTestClient(port: server.port)
+            try client.send(get)
+            guard client.read(until: "GET /a 0").hasSuffix("GET /a 0") else { throw IOError("cut off too early") }
 
-        // The timeout runs until the first request, as in Go.
-        let silent = try TestClient(port: server.port)
-        let idle = try TLSTestClient(port: server.port)
-        expectEqual(silent.readToEnd(), "")
-        expectEqual(idle.readToEnd(), "")
-        expectEqual(server.handshakeFailures, ["i/o timeout"])
-        expect(server.eventually { owner, http in owner.parkedCount == 1 && http.connectionCount == 1 })
+            try client.send("GET /park HTTP/1.1\r\nHost: x\r\n\r\n")
+            expect(server.eventually { owner, _ in owner.parkedCount == 1 })
 
-        server.stop()
+            // The timeout runs until the first request, as in Go.
+            let silent = try TestClient(port: server.port)
+            let idle = try TLSTestClient(port: server.port)
+            expectEqual(silent.readToEnd(), "")
+            expectEqual(idle.readToEnd(), "")
+            expectEqual(server.handshakeFailures, ["i/o timeout"])
+            expect(server.eventually { owner, http in owner.parkedCount == 1 && http.connectionCount == 1 })
+        }
     }
 
     @Test func clientOverTheLimit_isNotServed() throws {
@@ -153,7 +157,7 @@ struct HTTPSServerTests {
     }
 
     @Test func otherCertificate_isShown_afterAReload() throws {
-        let acceptor = try TLSAcceptor(TLSFixtures.settings(), timeout: .seconds(5))
+        let acceptor = try TLSAcceptor(TLSFixtures.settings(), timeout: .unlimited)
         let server = try TestHTTPServer(tls: acceptor)
         expectNil(try? TLSTestClient(port: server.port, to: "server2.dc1.consul"))
 

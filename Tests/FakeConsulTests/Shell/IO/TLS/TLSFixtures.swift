@@ -33,6 +33,7 @@ enum TLSFixtures {
     static func configuration(_ more: String = "") -> String {
         """
         ports { https = 0 grpc = -1 }
+        limits { https_handshake_timeout = "1h" }
         tls { defaults { ca_file = "\(path("ca.pem"))" cert_file = "\(path("server.pem"))"
           key_file = "\(path("server-key.pem"))" } \(more) }
         """

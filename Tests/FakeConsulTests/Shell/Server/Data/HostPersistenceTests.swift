@@ -119,7 +119,7 @@ struct HostPersistenceTests {
 
     @Test func registrations_andTTLCheckStates_arePersisted() throws {
         let host = try start()
-        let body = #"{"Name":"web","Check":{"TTL":"30s","Status":"critical"}}"#
+        let body = #"{"Name":"web","Check":{"TTL":"24h","Status":"critical"}}"#
         expectEqual(send("PUT", "/v1/agent/service/register", body, to: host), "")
         expectEqual(send("PUT", "/v1/agent/check/pass/service:web?note=fine", to: host), "")
 

@@ -7,11 +7,14 @@ import Testing
 @testable import FakeConsul
 
 /// Several processes that form one cluster. Here, each process is simulated by a thread.
-@Suite(.live, .serialized)
+///
+/// The processes exchange heartbeats in real time, and their leader steps down after 300 ms without a majority.
+@Suite(.live, .retried(ifSlowerThan: .milliseconds(300)))
 struct MultiProcessTests {
     private final class Member: @unchecked Sendable {
         let process: AgentProcess
         let gossip: String
+        private var isStopped = false
 
         init(_ name: String, at port: Int, joining contact: String?, flags: [String] = []) throws {
             gossip = "127.0.0.1:\(port)"
@@ -34,6 +37,9 @@ struct MultiProcessTests {
         }
 
         func stop() {
+            guard !isStopped else { return }
+            isStopped = true
+
             let isClosed = Box<Bool>()
             process.loop.perform { [self] in
                 process.host.close()
@@ -57,15 +63,29 @@ struct MultiProcessTests {
         }
 
         func waitFor(_ response: String, to line: String, isThere: Bool = true) throws {
-            for _ in 0..<200 {
-                // A process refuses connections while it is joining another world.
-                if (try? sendRequest(line))?.contains(response) == isThere {
-                    return
-                }
-                usleep(100_000)
+            // A process refuses connections while it is joining another world.
+            guard MultiProcessTests.eventually({ (try? sendRequest(line))?.contains(response) == isThere }) else {
+                throw IOError("\(line) \(isThere ? "lacks" : "still has") \(response): \(try sendRequest(line))")
             }
+        }
+    }
 
-            Issue.record("\(line) \(isThere ? "lacks" : "still has") \(response): \(try sendRequest(line))")
+    /// Polls until the condition is true. Gives up after a while, because processes that have lost contact with each
+    /// other may have lost a write.
+    private static func eventually(_ condition: () throws -> Bool) rethrows -> Bool {
+        for _ in 0..<1_200 {
+            if try condition() {
+                return true
+            }
+            usleep(100_000)
+        }
+
+        return false
+    }
+
+    private func stop(_ members: [Member]) {
+        for member in members {
+            member.stop()
         }
     }
 
@@ -82,6 +102,7 @@ struct MultiProcessTests {
 
     @Test func threeProcesses_areOneCluster_andOutliveTheLossOfOne() throws {
         let members = try servers(from: 28_300)
+        defer { stop(members) }
         for member in members {
             try member.waitFor("127.0.0.1", to: "GET /v1/status/leader")
         }
@@ -96,23 +117,19 @@ struct MultiProcessTests {
         // It is critical only until autopilot removes it.
         try members[2].waitFor("p0", to: "GET /v1/health/state/passing", isThere: false)
         // One of them may be an event behind for a moment.
-        let agree = try (0..<50).contains { _ in
-            usleep(20_000)
-            return try Set(
+        let agree = try Self.eventually {
+            try Set(
                 members[1...].map {
                     try $0.sendRequest("GET /sim/v1/trace?lines=0", isControl: true)
                 }
             ).count == 1
         }
         expect(agree)
-
-        for member in members[1...] {
-            member.stop()
-        }
     }
 
     @Test func resetAndReload_concernTheWholeCluster() throws {
         let members = try servers(from: 28_900)
+        defer { stop(members) }
         for member in members {
             try member.waitFor("127.0.0.1", to: "GET /v1/status/leader")
         }
@@ -123,28 +140,23 @@ struct MultiProcessTests {
 
         for member in members {
             // The others restart a moment later.
-            for _ in 0..<50 where try !member.sendRequest("GET /v1/kv/a?stale").isEmpty {
-                usleep(100_000)
-            }
-            try expect(member.sendRequest("GET /v1/kv/a?stale").isEmpty)
+            try expect(Self.eventually { try member.sendRequest("GET /v1/kv/a?stale").isEmpty })
         }
 
         try members[1].waitFor("true", to: "PUT /v1/kv/b")
         try members[2].waitFor("\"b\"", to: "GET /v1/kv/?keys")
-
-        for member in members {
-            member.stop()
-        }
     }
 
     @Test func agentWithInstances_staysAlone() throws {
         let server = try Member("s", at: 28_520, joining: nil, flags: ["-dev"])
+        defer { server.stop() }
         let client = try Member(
             "c",
             at: 28_530,
             joining: nil,
             flags: ["-data-dir=\(TemporaryDirectory().path)"]
         )
+        defer { client.stop() }
 
         let scale = #"{"kind":"scale","service":"web","count":1}"#
         try expect(server.sendRequest("POST /sim/v1/faults", scale, isControl: true), contains: "scale")
@@ -154,14 +166,11 @@ struct MultiProcessTests {
             contains: "an agent with instances cannot join"
         )
         try expect(server.sendRequest("GET /sim/v1/instances", isControl: true), contains: "web-1")
-
-        for member in [server, client] {
-            member.stop()
-        }
     }
 
     @Test func loneServer_keepsItsData_whenAClientJoins() throws {
         let server = try Member("s", at: 28_400, joining: nil, flags: ["-dev"])
+        defer { server.stop() }
         try server.waitFor("true", to: "PUT /v1/kv/a")
         let client = try Member(
             "c",
@@ -169,6 +178,7 @@ struct MultiProcessTests {
             joining: nil,
             flags: ["-data-dir=\(TemporaryDirectory().path)"]
         )
+        defer { client.stop() }
         try expect(client.sendRequest("PUT /v1/agent/join/127.0.0.1:1"), contains: "connection refused")
         try expect(client.sendRequest("PUT /v1/agent/join/\(server.gossip)").isEmpty)
 
@@ -177,19 +187,19 @@ struct MultiProcessTests {
         try expect(client.sendRequest("GET /v1/agent/members"), contains: #""s""#)
 
         try client.waitFor("\"a\"", to: "GET /v1/kv/a")
-        client.stop()
-        server.stop()
     }
 
     @Test func retryJoin_continues_inASharedWorld() throws {
         let wan = ["-serf-wan-port=28102", "-retry-join-wan=127.0.0.1:28122", "-retry-interval-wan=1s"]
         let server = try Member("server", at: 28_100, joining: nil, flags: ["-dev"] + wan)
+        defer { server.stop() }
         let client = try Member(
             "client",
             at: 28_110,
             joining: server.gossip,
             flags: ["-data-dir=\(TemporaryDirectory().path)"]
         )
+        defer { client.stop() }
 
         try server.waitFor("client", to: "GET /v1/catalog/nodes")
         let other = try Member(
@@ -198,15 +208,14 @@ struct MultiProcessTests {
             joining: nil,
             flags: ["-dev", "-datacenter=dc2", "-serf-wan-port=28122"]
         )
+        defer { other.stop() }
 
         try server.waitFor("dc2", to: "GET /v1/catalog/datacenters")
-        for member in [server, client, other] {
-            member.stop()
-        }
     }
 
     @Test func blockingQuery_continues_whenAClientJoins() throws {
         let server = try Member("s", at: 28_700, joining: nil, flags: ["-dev"])
+        defer { server.stop() }
         try server.waitFor("true", to: "PUT /v1/kv/a")
         let index = try require(server.sendRequest("GET /v1/kv/a").firstMatch(of: /"ModifyIndex": (\d+)/)).1
         let response = Box<String>()
@@ -215,12 +224,10 @@ struct MultiProcessTests {
         }
         let data = "-data-dir=\(TemporaryDirectory().path)"
         let client = try Member("c", at: 28_710, joining: server.gossip, flags: [data])
+        defer { client.stop() }
         try server.waitFor(#""c""#, to: "GET /v1/agent/members")
         try expect(server.sendRequest("PUT /v1/kv/a", "changed"), hasPrefix: "true")
         expectEqual(response.take(), "changed")
-
-        client.stop()
-        server.stop()
     }
 
     @Test func command_isRunByItsProcessOnly() throws {
@@ -230,6 +237,7 @@ struct MultiProcessTests {
             joining: nil,
             flags: ["-dev", "-hcl=disable_remote_exec = false"]
         )
+        defer { server.stop() }
 
         let folder = TemporaryDirectory()
         let client = try Member(
@@ -238,6 +246,7 @@ struct MultiProcessTests {
             joining: server.gossip,
             flags: ["-data-dir=\(folder.path)"]
         )
+        defer { client.stop() }
 
         try server.waitFor(#""c""#, to: "GET /v1/agent/members")
         let session = try require(server.sendRequest("PUT /v1/session/create").firstMatch(of: /"ID": ?"(.+?)"/)).1
@@ -254,9 +263,6 @@ struct MultiProcessTests {
         // The other process has received the same command, and would be done by now.
         usleep(300_000)
         expectEqual(folder.content("runs"), Array("run\n".utf8))
-
-        client.stop()
-        server.stop()
     }
 
     @Test func clustersOfTwoProcesses_canBePeered() throws {
@@ -264,7 +270,9 @@ struct MultiProcessTests {
             ["-dev", "-datacenter=\(name)", "-grpc-tls-port=\(port)"]
         }
         let first = try Member("a", at: 28_800, joining: nil, flags: flags("dc1", 28_803))
+        defer { first.stop() }
         let second = try Member("b", at: 28_810, joining: nil, flags: flags("dc2", 28_813))
+        defer { second.stop() }
         try first.waitFor("true", to: "PUT /v1/kv/a")
         try second.waitFor("true", to: "PUT /v1/kv/b")
         let token = try first.sendRequest("POST /v1/peering/token", #"{"PeerName": "second"}"#)
@@ -277,14 +285,12 @@ struct MultiProcessTests {
         // They share nothing else.
         try expect(!second.sendRequest("GET /v1/catalog/datacenters").contains("dc1"))
         try expect(second.sendRequest("GET /v1/kv/a").isEmpty)
-
-        first.stop()
-        second.stop()
     }
 
     @Test func agentWithMetrics_canEnterASharedWorld() throws {
         let metrics = "-hcl=telemetry { statsd_address = \"127.0.0.1:9\" }"
         let member = try Member("m", at: 28_600, joining: nil, flags: ["-dev", metrics])
+        defer { member.stop() }
         let name = Box<String>()
         member.process.loop.perform { [member] in
             let host = member.process.host
@@ -293,16 +299,14 @@ struct MultiProcessTests {
             host.loop.later { name.put(host.ownAgent(0).identity.nodeName) }
         }
         expectEqual(name.take(), "m")
-
-        member.stop()
     }
 
     @Test func otherGossipKey_isRejected() throws {
         let key = { (byte: String) in "-encrypt=" + String(repeating: byte, count: 42) + "E=" }
         let first = try Member("a", at: 28_500, joining: nil, flags: ["-dev", key("A")])
+        defer { first.stop() }
         let second = try Member("b", at: 28_510, joining: nil, flags: ["-dev", key("B")])
+        defer { second.stop() }
         try expect(second.sendRequest("PUT /v1/agent/join/\(first.gossip)"), contains: "different 'encrypt' keys")
-        first.stop()
-        second.stop()
     }
 }

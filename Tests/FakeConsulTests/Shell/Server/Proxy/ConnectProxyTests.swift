@@ -10,7 +10,8 @@ import Testing
 /// Consul's built-in proxy, run by the built command: `web` reaches the application of `db` through two of them.
 ///
 /// The application is the agent itself, because it can be made to respond, wait and hang up.
-@Suite(.live, .serialized, .enabled(if: TLSFixtures.hasLibrary))
+/// A proxy gives the application a second to accept a connection.
+@Suite(.live, .retried(ifSlowerThan: .seconds(1)), .enabled(if: TLSFixtures.hasLibrary))
 final class ConnectProxyTests {
     private let consul: FakeConsul
     /// The local port at which `web` reaches `db`.
@@ -50,7 +51,7 @@ final class ConnectProxyTests {
             return process
         }
 
-        try await consul.wait(until: "web reaches db", within: .seconds(30)) {
+        try await consul.wait(until: "web reaches db", within: .unlimited) {
             try sendRequest("/v1/status/leader").contains("200 OK")
         }
     }
@@ -101,9 +102,9 @@ final class ConnectProxyTests {
 
         var client: TestClient? = try TestClient(port: port)
         try client?.send("GET /v1/kv/none?index=1000000&wait=9m HTTP/1.1\r\nHost: db\r\n\r\n")
-        try await consul.wait(until: "the query waits", within: .seconds(60)) { await query() != nil }
+        try await consul.wait(until: "the query waits", within: .unlimited) { await query() != nil }
         client = nil
-        try await consul.wait(until: "the query has ended", within: .seconds(60)) {
+        try await consul.wait(until: "the query has ended", within: .unlimited) {
             await query()?.wakeReason == .hangUp
         }
     }
@@ -118,9 +119,9 @@ final class ConnectProxyTests {
     }
 
     @Test func registration_endsWithTheProxy() async throws {
-        try await consul.wait(for: .healthy("web-proxy"), within: .seconds(60))
+        try await consul.wait(for: .healthy("web-proxy"), within: .unlimited)
         proxies[1].terminate()
-        try await consul.wait(until: "the proxy is deregistered", within: .seconds(60)) {
+        try await consul.wait(until: "the proxy is deregistered", within: .unlimited) {
             await consul.send("GET", "/v1/agent/service/web-proxy").status == 404
         }
     }

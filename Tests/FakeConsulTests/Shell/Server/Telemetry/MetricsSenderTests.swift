@@ -84,7 +84,7 @@ struct MetricsSenderTests {
         }
 
         poll()
-        loop.schedule(after: .seconds(5)) { loop.stop() }
+        loop.schedule(after: .unlimited) { loop.stop() }
         loop.run()
         expect(isDone())
         expect(collectors[0].text, contains: "consul.raft.peers:1.000000|g\n")
