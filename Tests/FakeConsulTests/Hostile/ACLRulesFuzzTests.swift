@@ -63,7 +63,7 @@ struct ACLRulesFuzzTests {
         }
     }
 
-    @Test func manyRules_areQueriedQuickly() throws {
+    @Test func manyPrefixRules_giveTheRightDecisions() throws {
         let text = (0..<5_000).map { number in
             "key_prefix \"\(String(repeating: "a", count: number % 200))\(number)\" { policy = \"read\" }"
         }

@@ -226,8 +226,24 @@ final class HostileWorld {
     }
 }
 
-/// The CPU time that this thread has used, in seconds.
-func threadSeconds() -> Double {
+/// Returns the CPU time of a closure as a multiple of that of a reference workload, so that the result depends neither
+/// on the speed nor on the load of the machine.
+func relativeCost(of body: () -> Void) -> Double {
+    let unit = referenceCPUTime
+    return cpuTime(of: body) / unit
+}
+
+private let referenceCPUTime = cpuTime {
+    _ = (0..<50_000).map { String($0 * 7_919 % 50_000) }.sorted()
+}
+
+private func cpuTime(of body: () -> Void) -> Double {
+    let start = threadSeconds()
+    body()
+    return threadSeconds() - start
+}
+
+private func threadSeconds() -> Double {
     var time = timespec()
     clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time)
     return Double(time.tv_sec) + Double(time.tv_nsec) / 1e9

@@ -193,13 +193,12 @@ struct LargeInputTests {
     }
 
     @Test(arguments: inputs)
-    func input_getsAResponseQuickly(_ input: Input) throws {
+    func input_getsAResponse_atBoundedCost(_ input: Input) throws {
         let world = try TestWorld(json: #"{"limits": {"kv_max_value_size": 4000000, "txn_max_req_len": 4000000}}"#)
-        let start = threadSeconds()
-        let response = world.send(input.method, input.target, body: Array(input.body.utf8))
-        let seconds = threadSeconds() - start
+        var response = Response()
+        let cost = relativeCost { response = world.send(input.method, input.target, body: Array(input.body.utf8)) }
 
-        expectLessThan(seconds, 20, "\(seconds) s")
+        expectLessThan(cost, 100)
         expectEqual(
             response.status.code,
             input.status,

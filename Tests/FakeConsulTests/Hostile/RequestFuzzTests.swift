@@ -14,8 +14,8 @@ struct RequestFuzzTests {
     private static let rounds = Effort.rounds(3_000)
     /// The number of requests after which the world is replaced, so that its state stays small.
     private static let lifetime = 1_500
-    /// The maximum CPU time for one request, in seconds.
-    private static let cpuTimeLimit = 5.0
+    /// The maximum `relativeCost` of one request.
+    private static let costLimit = 50.0
 
     @Test(arguments: Effort.seeds(4))
     func mutatedRequests_eachGetOneResponse_andNothingIsLost(seed: UInt64) throws {
@@ -37,17 +37,17 @@ struct RequestFuzzTests {
 
             let request = mutator.next(from: corpus, documents)
             crashLog.record(request, round: round)
-            let start = threadSeconds()
-            world.send(request)
-            runBackgroundActivity(in: world, round: round, &mutator)
-            let spent = threadSeconds() - start
+            let cost = relativeCost {
+                world.send(request)
+                runBackgroundActivity(in: world, round: round, &mutator)
+            }
             let problems = world.takeProblems()
 
-            if problems.isEmpty && spent < Self.cpuTimeLimit {
+            if problems.isEmpty && cost < Self.costLimit {
                 continue
             }
 
-            Issue.record("seed \(seed) round \(round), \(spent) s: \(problems)\n\(CrashLog.text(of: request))")
+            Issue.record("seed \(seed) round \(round), cost \(cost): \(problems)\n\(CrashLog.text(of: request))")
         }
 
         finish(world, "seed \(seed) at the end")

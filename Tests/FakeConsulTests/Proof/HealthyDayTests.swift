@@ -8,7 +8,7 @@ import Testing
 /// Idle virtual time costs nothing, so a day with three servers and a hundred client agents is simulated quickly.
 /// `Benchmarks day` measures it in a release build, where it should take about a second.
 struct HealthyDayTests {
-    @Test func hourOfAHealthyCluster_isCheap_andLeavesItAsItWas() throws {
+    @Test func hourOfAHealthyCluster_takesFewEvents_andLeavesItAsItWas() throws {
         let lab = ClusterLab(clients: 100, seed: 1)
         lab.settle()
 
@@ -16,20 +16,19 @@ struct HealthyDayTests {
         lab.run(for: .seconds(60))
         let leader = try require(lab.leader)
         let applied = lab.applied(leader)
-        let lines = lab.cluster.trace.recorded
-        let begin = threadSeconds()
-        lab.run(for: .seconds(3_600))
-        let seconds = threadSeconds() - begin
+        let end = lab.cluster.now + .seconds(3_600)
+        var events = 0
+        while let next = lab.cluster.machines.nextDeadline, next <= end {
+            lab.run(until: next)
+            events += 1
+        }
+
         expectEqual(lab.leader, leader)
         expect(lab.allSeeAllAlive)
         expect(lab.hasConverged)
         expectEqual(lab.applied(leader), applied, "nothing was to be written")
 
-        if Effort.isHigh {
-            print("an hour: \(seconds) s of processor time, \(lab.cluster.trace.recorded - lines) lines of trace")
-        }
-
-        // The limit is for a debug build on any machine. A release build takes a twentieth of that.
-        expectLessThan(seconds, 10, "\(seconds) s")
+        // Real agents would send a gossip probe every second, which alone is 3,600 events each.
+        expectLessThan(events / lab.cluster.agents.count, 100)
     }
 }

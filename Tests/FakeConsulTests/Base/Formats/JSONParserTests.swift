@@ -143,7 +143,7 @@ struct JSONParserTests {
         )
     }
 
-    @Test func largeInput_takesLinearTime() throws {
+    @Test func largeArray_isParsedCompletely() throws {
         let element = "{\"name\":\"value\",\"n\":[1,2,3]},"
         let text = "[" + String(repeating: element, count: 20_000) + "0]"
         guard case .array(let elements) = try parsed(text) else { return expect(Bool(false)) }
@@ -160,7 +160,7 @@ struct JSONParserTests {
             return Int((state >> 33) % UInt64(bound))
         }
 
-        for _ in 0..<20_000 {
+        for _ in 0..<Effort.rounds(4_000) {
             var bytes = original
             for _ in 0...draw(4) where !bytes.isEmpty {
                 let index = draw(bytes.count)

@@ -53,7 +53,7 @@ struct LogFramesTests {
         }
     }
 
-    @Test func hostileFile_isReadInBoundedTime() {
+    @Test func fileOfFalseMarkers_isRejected_whenTheSearchExceedsItsBudget() {
         // Each marker declares a length that covers the rest of the file.
         var file: [UInt8] = []
         for _ in 0..<40_000 {

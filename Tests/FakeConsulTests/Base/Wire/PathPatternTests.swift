@@ -43,9 +43,11 @@ struct PathPatternTests {
         expectEqual(matches(.glob(pattern), path), isMatched)
     }
 
-    @Test func glob_isLinear_whateverThePattern() {
+    @Test func glob_findsALongPiece_afterManyNearMatches() {
         let pattern = PathPattern.glob("*" + String(repeating: "a", count: 500) + "b*")
-        expect(!pattern.matches([UInt8](repeating: UInt8(ascii: "a"), count: 200_000)))
+        let path = [UInt8](repeating: UInt8(ascii: "a"), count: 200_000)
+        expect(!pattern.matches(path))
+        expect(pattern.matches(path + [UInt8(ascii: "b")]))
     }
 
     @Test(arguments: [

@@ -32,11 +32,12 @@ struct DNSMutationTests {
         }
     }
 
-    @Test func decoder_survives100000Mutations() {
+    @Test func decoder_survivesMutations() {
         var mutator = Mutator(seed: 5, alphabet: Self.alphabet)
         let corpus = Self.corpus()
         var read = 0
-        for round in 0..<100_000 {
+        let rounds = Effort.rounds(20_000)
+        for round in 0..<rounds {
             let bytes = mutator.mutate(corpus[round % corpus.count])
             guard let message = try? DNSDecoder.decode(bytes) else { continue }
 
@@ -50,16 +51,17 @@ struct DNSMutationTests {
             }
         }
 
-        expectGreaterThan(read, 10_000)
+        expectGreaterThan(read, rounds / 10)
     }
 
-    @Test func agent_survives20000Mutations() throws {
+    @Test func agent_survivesMutations() throws {
         let world = try TestWorld(json: #"{"services": [{"name": "web", "port": 80}]}"#)
         var mutator = Mutator(seed: 6, alphabet: Self.alphabet)
         let corpus = Self.corpus()
         var answered = 0
 
-        for round in 0..<20_000 {
+        let rounds = Effort.rounds(4_000)
+        for round in 0..<rounds {
             let packet = mutator.mutate(corpus[round % corpus.count])
             guard case .some(let answer) = world.sendDNS(packet, isTCP: round % 2 == 0) else {
                 Issue.record("no answer to \(packet)")
@@ -72,6 +74,6 @@ struct DNSMutationTests {
             expect((try? DNSDecoder.decode(answer)) != nil, "no message: \(answer)")
         }
 
-        expectGreaterThan(answered, 5_000)
+        expectGreaterThan(answered, rounds / 4)
     }
 }

@@ -63,7 +63,7 @@ struct CatalogTablesTests {
         expectEqual(indexes.node("n"), 0)
     }
 
-    @Test func catalog_ofManyServices_stayFast() {
+    @Test func catalog_ofManyServices_findsEachOne() {
         let catalog = TestCatalog()
         catalog.node(1, "n1")
 

@@ -30,6 +30,13 @@ package struct RegularExpression: Sendable {
         return search.run() != nil
     }
 
+    /// Returns the number of instructions that `isMatch` follows, so that tests can check its complexity.
+    func stepCount(matching text: String) -> Int {
+        var search = RegexSearch(program, on: Array(text.utf8), findsGroups: false)
+        _ = search.run()
+        return search.stepCount
+    }
+
     /// Returns the leftmost match and its capture groups (`FindStringSubmatch`), or nil. Unmatched groups are empty.
     func firstMatch(in text: String) -> [String]? {
         let bytes = Array(text.utf8)
@@ -66,6 +73,7 @@ private struct RegexSearch {
     private var pending: [Step] = []
     /// The start and end of the match and of each group; -1 if unset.
     private var bounds: [Int] = []
+    private(set) var stepCount = 0
 
     init(_ program: RegexProgram, on text: [UInt8], findsGroups: Bool) {
         self.program = program
@@ -131,6 +139,7 @@ private struct RegexSearch {
             case .follow(let index):
                 guard reached[Int(index)] != offset else { continue }
                 reached[Int(index)] = offset
+                stepCount += 1
                 follow(index, at: offset, waiting: &waiting)
             }
         }

@@ -24,8 +24,14 @@ struct ByteSearchTests {
         expect(!ByteSearch(needle).isFound(in: text))
     }
 
-    @Test func search_isLinear() {
-        let half = String(repeating: "a", count: 50_000)
-        expect(!ByteSearch(half + "b").isFound(in: half + half))
+    @Test func search_readsEachByteOnce() {
+        var reads = 0
+        let text = (0..<2_000).lazy.map { _ in
+            reads += 1
+            return UInt8(ascii: "a")
+        }
+
+        expectNil(ByteSearch(String(repeating: "a", count: 1_000) + "b").end(in: text))
+        expectEqual(reads, 2_000)
     }
 }

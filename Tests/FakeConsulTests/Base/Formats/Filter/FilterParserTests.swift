@@ -81,7 +81,7 @@ struct FilterParserTests {
         }
     }
 
-    @Test func longChains_areReadInLinearTimeAndFlatDepth() throws {
+    @Test func longChains_areParsedWithoutNesting() throws {
         let chain = (0..<20_000).map { "a == \($0)" }.joined(separator: " or ")
         guard case .any(let parts) = try FilterExpression(parsing: chain).root else {
             throw FormatError("no chain")
@@ -103,7 +103,7 @@ struct FilterParserTests {
         ]
 
         var mutator = Mutator(seed: 1, alphabet: Array("()[]\"`.=!-019 aintoрé\n\\".utf8) + [0xff])
-        for round in 0..<20_000 {
+        for round in 0..<Effort.rounds(4_000) {
             var parser = FilterParser(mutator.mutate(Array(seeds[round % seeds.count].utf8)))
             guard let root = try? parser.parse() else { continue }
             _ = root

@@ -60,7 +60,7 @@ struct HCLDecoderTests {
         try expectEqual(HCL.decode("s \"a\" {}\nS \"b\" {}"), JSONParser.parse(Array(json.utf8)))
     }
 
-    @Test func manyBlocks_areDecodedInLinearTime() throws {
+    @Test func manyBlocks_areMergedByKey() throws {
         let text = (0..<1_000).map { "k\($0) \"x\" {}\ns \"y\" {}\nl = [\($0)]\n" }.joined()
         guard case .object(let members) = try HCL.decode(text) else { throw FormatError("no object") }
         expectEqual(members.count, 1_002)

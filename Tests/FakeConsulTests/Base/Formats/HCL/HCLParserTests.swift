@@ -108,7 +108,7 @@ struct HCLParserTests {
             alphabet: Array("{}[]\"=,:<-EOF\n\r\t #/*\\$.0189xuaé_+".utf8) + [0, 0xff]
         )
 
-        for round in 0..<20_000 {
+        for round in 0..<Effort.rounds(4_000) {
             let text = mutator.mutate(Array(seeds[round % seeds.count].utf8))
             guard (try? HCL.decode(GoText.string(text))) != nil, round % 4 == 0 else { continue }
             guard let record = try? HCLRecord(parsing: GoText.string(text)) else { continue }

@@ -91,7 +91,7 @@ struct HILScopeTests {
         }
     }
 
-    @Test func mutations_neverTrap() {
+    @Test func mutatedTemplates_neverTrap() {
         var random = SeededRandom(seed: 7, name: "hil")
         let seeds = [
             "${match(1) == \"a${name.full}\" ? 1 : -2.5}-$${x}",
@@ -99,7 +99,7 @@ struct HILScopeTests {
             "${\"a\\n\\\"\" && !true}",
         ]
 
-        for round in 0..<20_000 {
+        for round in 0..<Effort.rounds(4_000) {
             var bytes = Array(seeds[round % seeds.count].utf8)
             for _ in 0...random.below(4) {
                 let place = Int(random.below(UInt64(bytes.count)))

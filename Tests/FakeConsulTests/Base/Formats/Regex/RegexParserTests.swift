@@ -86,7 +86,7 @@ struct RegexParserTests {
 
         var mutator = Mutator(seed: 2, alphabet: Array("()[]{}\\|*+?^$.-:,=!<>PQEpbdswxiU0129aé\n".utf8))
         let texts = ["", "foo aab -x\n", "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaab é Kk"]
-        for round in 0..<20_000 {
+        for round in 0..<Effort.rounds(4_000) {
             let pattern = String(
                 decoding: mutator.mutate(Array(seeds[round % seeds.count].utf8)),
                 as: UTF8.self

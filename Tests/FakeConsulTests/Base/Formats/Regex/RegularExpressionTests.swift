@@ -135,7 +135,15 @@ struct RegularExpressionTests {
         try expect(!RegularExpression("é").isMatch([0xc3]))
     }
 
-    @Test func hardPatterns_takeLinearTime() throws {
+    @Test(arguments: ["(a*)*(a*)*(a|aa)+b", "(a+a+)+b", "(a?){40}a{40}b"])
+    func steps_growLinearly_forPatternsThatBacktrack(_ pattern: String) throws {
+        let expression = try RegularExpression(pattern)
+        let steps = [100, 200, 300].map { expression.stepCount(matching: String(repeating: "a", count: $0)) }
+        expectGreaterThan(steps[1], steps[0])
+        expectEqual(steps[2] - steps[1], steps[1] - steps[0])
+    }
+
+    @Test func patternsThatBacktrack_areMatched() throws {
         let text = String(repeating: "a", count: 4000)
         try expect(!RegularExpression("(a*)*(a*)*(a|aa)+b").isMatch(text))
         try expect(RegularExpression("(x+x+)+y|a{500}").isMatch(text))
