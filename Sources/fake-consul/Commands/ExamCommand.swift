@@ -39,35 +39,8 @@ private enum ExamRunner {
             exam.baselineDuration = baselineDuration
         }
 
-        exam.setupCommand = call.values["setup"] ?? ""
-        exam.stateCommand = call.values["state"] ?? ""
-        exam.configuration = try call.values["config-file"].map(read) ?? ""
-        exam.consulVersion = try (call.values["sim-consul-version"] ?? Environment[ConsulRelease.environmentVariable])
-            .map {
-                try Subcommand.release($0, of: "sim-consul-version")
-            }
-
-        if let file = call.values["rules"] {
-            do {
-                exam.rules = try ExamRule.rules(overriddenBy: read(file))
-            } catch {
-                throw CommandError("\(file):\(error)")
-            }
-        }
-
-        let reports =
-            try call.values["report"].map {
-                try Subcommand.reports($0, \ExamReport.html, \.json, \.junit)
-            } ?? []
-
-        for (file, _) in reports {
-            do {
-                try Files.requireReplaceable(file)
-            } catch {
-                throw CommandError("-report: \(error)")
-            }
-        }
-
+        try configure(&exam, from: call)
+        let reports = try reportFiles(call)
         let baseline = try call.values["baseline"].map(read)
         if let baseline {
             do {
@@ -148,6 +121,44 @@ private enum ExamRunner {
     private static func testCases(_ call: CommandCall) throws -> [Scenario] {
         let names = call.values["only"]?.split(separator: ",").map(String.init) ?? Scenario.examCaseNames
         return try (names + call.list("also")).map(ScenarioCommand.read)
+    }
+
+    private static func configure(_ exam: inout Exam, from call: CommandCall) throws {
+        exam.setupCommand = call.values["setup"] ?? ""
+        exam.stateCommand = call.values["state"] ?? ""
+        exam.configuration = try call.values["config-file"].map(read) ?? ""
+        exam.consulVersion = try (call.values["sim-consul-version"] ?? Environment[ConsulRelease.environmentVariable])
+            .map {
+                try Subcommand.release($0, of: "sim-consul-version")
+            }
+
+        if let file = call.values["rules"] {
+            do {
+                exam.rules = try ExamRule.rules(overriddenBy: read(file))
+            } catch {
+                throw CommandError("\(file):\(error)")
+            }
+        }
+    }
+
+    /// Returns the reports to write. Throws now if a file is not writable, and not after the exam.
+    private static func reportFiles(
+        _ call: CommandCall
+    ) throws -> [(file: String, content: KeyPath<ExamReport, String>)] {
+        let reports =
+            try call.values["report"].map {
+                try Subcommand.reports($0, \ExamReport.html, \.json, \.junit)
+            } ?? []
+
+        for (file, _) in reports {
+            do {
+                try Files.requireReplaceable(file)
+            } catch {
+                throw CommandError("-report: \(error)")
+            }
+        }
+
+        return reports
     }
 
     /// Runs the exam on other threads while this one handles signals. Otherwise Ctrl-C would orphan the programs.

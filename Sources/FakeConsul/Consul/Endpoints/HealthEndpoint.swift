@@ -105,13 +105,7 @@ enum HealthEndpoint: Endpoint {
             !namesGroup,
             call.agent.configuration.agent.useStreamingBackend
         {
-            var parameters = [kind.rawValue, name.lowercased(), peer, options.filter, passing.rawValue]
-            parameters += tags?.sorted().map { "tag=" + $0 } ?? []
-            parameters += meta.map { "meta=\($0.key):\($0.value)" }.sorted()
-            let empty = reply(ACLFilterResult(elements: [], isFiltered: false), passing, index: 0)
-            read.streaming = Read.Streaming(parameters: parameters, emptyReply: empty) { () throws(ConsulError) in
-                _ = try filters(options, meta, isStreamed: true)
-            }
+            read.streaming = streaming(call, kind, of: name, options, passing)
         }
 
         let previous = PreviousResult<[UInt8]>([])
@@ -172,6 +166,25 @@ enum HealthEndpoint: Endpoint {
             )
 
             return reply
+        }
+    }
+
+    /// Returns the description of a lookup that the streaming backend serves.
+    private static func streaming(
+        _ call: Call,
+        _ kind: ServiceLookup.Kind,
+        of name: String,
+        _ options: QueryOptions,
+        _ passing: Passing
+    ) -> Read.Streaming {
+        let meta = call.nodeMeta
+        var parameters = [kind.rawValue, name.lowercased(), call.query["peer"] ?? "", options.filter, passing.rawValue]
+        parameters += call.tags?.sorted().map { "tag=" + $0 } ?? []
+        parameters += meta.map { "meta=\($0.key):\($0.value)" }.sorted()
+
+        let empty = reply(ACLFilterResult(elements: [], isFiltered: false), passing, index: 0)
+        return Read.Streaming(parameters: parameters, emptyReply: empty) { () throws(ConsulError) in
+            _ = try filters(options, meta, isStreamed: true)
         }
     }
 
