@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
-"""Plays compose files without a container engine, for .ci/test-image.
+"""Runs compose files without a container engine, for .ci/test-image.
 
 Like Docker, it gives each container namespaces, an address, and its own copy of the image's files. It ignores the keys
-in IGNORED, and refuses others that it does not know.
+in IGNORED, and rejects keys that it does not know.
 """
 
 import itertools
@@ -184,13 +184,13 @@ class Container:
 
     def is_healthy(self):
         if self.process.poll() is not None:
-            self.fail(f"has ended with status {self.process.returncode}")
+            self.fail(f"exited with status {self.process.returncode}")
         test = self.service["healthcheck"]["test"]
         kind, *command = test if isinstance(test, list) else ["CMD-SHELL", test]
-        self.answer = self.run(
+        self.result = self.run(
             *(["/bin/sh", "-c", *words(command)] if kind == "CMD-SHELL" else words(command))
         )
-        return self.answer.returncode == 0
+        return self.result.returncode == 0
 
     def await_state(self, condition):
         """Waits until the container is healthy, or has completed."""
@@ -199,20 +199,20 @@ class Container:
                 wait(f"{self.name} to be healthy", self.is_healthy)
             elif condition == "service_completed_successfully":
                 if self.process.wait(60) != 0:
-                    self.fail(f"has ended with status {self.process.returncode}")
+                    self.fail(f"exited with status {self.process.returncode}")
         except (AssertionError, subprocess.TimeoutExpired) as error:
-            self.fail(f"is not ready: {error}, {getattr(self, 'answer', '')}")
+            self.fail(f"is not ready: {error}, {getattr(self, 'result', '')}")
 
     def check(self):
-        """Checks the state that the container must reach at last."""
+        """Checks the state that the container must eventually reach."""
         if "x-ends" in self.service:
             wanted, status = self.service["x-ends"], self.process.wait(60)
             if status != wanted["status"] or wanted["log"] not in self.log():
-                self.fail(f"has ended with status {status}, and not with {wanted}")
+                self.fail(f"exited with status {status}; expected {wanted}")
         elif "healthcheck" in self.service:
             self.await_state("service_healthy")
         elif self.process.poll() is not None:
-            self.fail("has ended")
+            self.fail("has exited")
 
     def stop(self):
         if self.process.poll() is None:
@@ -221,7 +221,7 @@ class Container:
                 self.process.wait(10)
             except subprocess.TimeoutExpired:
                 self.process.kill()
-                self.fail("does not end at SIGTERM")
+                self.fail("does not exit on SIGTERM")
 
 
 class Project:

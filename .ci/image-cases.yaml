@@ -14,7 +14,7 @@ consul:
     -datacenter=dc1
   healthcheck: { test: [CMD, consul, info] }
 ---
-# A server for other containers, which ask it by its name
+# A server for other containers, which reach it by its name
 consul:
   command: agent -server -ui -node=server-1 -bootstrap-expect=1 -client=0.0.0.0
   environment: [CONSUL_BIND_INTERFACE=eth0]
@@ -129,7 +129,7 @@ keygen:
   command: [keygen]
   x-ends: { status: 0, log: "=" }
 ---
-# What Consul's image refuses
+# What Consul's image rejects
 unknown-interface:
   environment: { CONSUL_BIND_INTERFACE: eth7 }
   x-ends: { status: 1, log: "Could not find IP for interface 'eth7', exiting" }

@@ -6,8 +6,8 @@ import Testing
 
 @testable import FakeConsul
 
-/// Checks the sources against `ARCHITECTURE.md`: what the core must not do, and the size limits. `.ci/layers` checks
-/// the dependencies between folders.
+/// Checks that the core does no I/O, and that the docs are complete. `.ci/layers` checks the dependencies between
+/// folders, and `.ci/lint` the style.
 struct ArchitectureTests {
     /// The layers below the shell must not use I/O, the real time or unseeded randomness.
     static let core = ["Base", "Consul", "Mesh", "World"]
@@ -33,7 +33,7 @@ struct ArchitectureTests {
 
         let code = file.code
         for name in banned where code.contains(name) {
-            Issue.record("\(file.path) uses \(name); the core has neither I/O nor time nor chance of its own")
+            Issue.record("\(file.path) uses \(name); the core must not use I/O, real time or unseeded randomness")
         }
     }
 
@@ -64,83 +64,20 @@ struct ArchitectureTests {
         }
     }
 
-    /// All other files are the same on Linux and macOS: they import FakeConsulLibC.
-    @Test(arguments: SourceFile.all(under: "Sources") + SourceFile.all(under: "Tests"))
-    func platformsDifferInFewFiles(_ file: SourceFile) {
-        if file.path.hasPrefix("Sources/FakeConsulLibC/")
-            || file.path.hasPrefix("Sources/FakeConsul/Shell/IO/Platform/")
-        {
-            return
-        }
-
-        let code = file.code
-        for name in ["import Glibc", "import Darwin", "canImport(Glibc)", "canImport(Darwin)", "#if os("]
-        where code.contains(name) {
-            Issue.record("\(file.path) has \(name); import FakeConsulLibC, and put differences into Shell/IO/Platform")
-        }
-    }
-
-    @Test(
-        arguments: SourceFile.all(under: "Sources") + SourceFile.all(under: "Tests")
-            + SourceFile.all(under: "Benchmarks")
-    )
-    func filesAreShort(_ file: SourceFile) {
-        expect(
-            file.lines.first?.hasPrefix("// SPDX-License-Identifier: MIT") ?? false,
-            "\(file.path) has no licence line"
-        )
-        expectAtMost(file.lines.count, 400, "\(file.path) has \(file.lines.count) lines; 400 is the most")
-
-        // swift-format does not count a comma at the end.
-        for (number, line) in file.lines.enumerated()
-        where line.count > (line.hasSuffix(",") ? 121 : 120) && !line.holdsLongText {
-            Issue.record("\(file.path):\(number + 1) has \(line.count) columns; 120 is the most")
-        }
-
-        for function in file.longFunctions {
-            Issue.record("\(file.path): \(function); 80 lines are the most")
-        }
-
-        for marker in ["TO" + "DO", "FIX" + "ME", "XX" + "X "] where file.text.contains(marker) {
-            Issue.record("\(file.path) has a \(marker)")
-        }
-    }
-
-    /// The compiler expands these macros again and again, which once took half of the tests' build (Tests/Support).
-    @Test(
-        arguments: SourceFile.all(
-            under: "Tests",
-            in: ["CommandTests", "FakeConsulTests", "ScenariosTests"]
-        )
-    )
-    func expensiveMacros_haveCheaperForms(_ file: SourceFile) {
-        for name in ["@Suite " + "struct", "#requ" + "ire("] where file.code.contains(name) {
-            Issue.record("\(file.path) has \(name)")
-        }
-    }
-
-    /// The quotient of two durations is a `Double`, which can be just below the whole number.
-    @Test(arguments: SourceFile.all(under: "Sources/Scenarios"))
-    func timesAreIntegers(_ file: SourceFile) {
-        for name in ["/ .seconds(", "/ .milliseconds("] where file.code.contains(name) {
-            Issue.record("\(file.path) has \(name); use Duration.milliseconds")
-        }
-    }
-
     /// `KVEndpoint.swift` has `KVEndpointTests.swift`. The parts of a large resource, such as
     /// `AgentCheckEndpoint.swift`, share the resource's tests.
     @Test func everyEndpointHasItsTests() {
-        for room in ["Consul/Endpoints", "Mesh"] {
-            let tested = SourceFile.all(under: "Tests/FakeConsulTests/" + room)
+        for folder in ["Consul/Endpoints", "Mesh"] {
+            let tested = SourceFile.all(under: "Tests/FakeConsulTests/" + folder)
                 .map { $0.name }
                 .filter { $0.hasSuffix("EndpointTests.swift") }
                 .map { String($0.dropLast("EndpointTests.swift".count)) }
 
-            for file in SourceFile.all(under: "Sources/FakeConsul/" + room) where file.name.hasSuffix("Endpoint.swift")
-            {
+            for file in SourceFile.all(under: "Sources/FakeConsul/" + folder)
+            where file.name.hasSuffix("Endpoint.swift") {
                 expect(
                     tested.contains { file.name.hasPrefix($0) },
-                    "\(file.path) has no tests in Tests/FakeConsulTests/\(room)"
+                    "\(file.path) has no tests in Tests/FakeConsulTests/\(folder)"
                 )
             }
         }

@@ -39,32 +39,6 @@ struct SourceFile: Sendable, CustomTestStringConvertible {
             .joined(separator: "\n")
     }
 
-    /// The functions of more than 80 lines. A function ends at the first line that closes its indentation.
-    var longFunctions: [String] {
-        let lines = self.lines
-        var found: [String] = []
-        for (start, line) in lines.enumerated() {
-            let trimmed = line.drop { $0 == " " }
-            guard trimmed.contains("func ") || trimmed.hasPrefix("init("),
-                !trimmed.hasPrefix("//"),
-                trimmed.hasSuffix("{") || trimmed.hasSuffix("(")
-            else {
-                continue
-            }
-
-            let indent = String(repeating: " ", count: line.count - trimmed.count)
-            guard let end = lines[(start + 1)...].firstIndex(where: { $0 == indent + "}" }) else {
-                continue
-            }
-
-            if end - start + 1 > 80 {
-                found.append("\(trimmed.prefix(60)) has \(end - start + 1) lines")
-            }
-        }
-
-        return found
-    }
-
     static let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appendingPathComponent("../..")
         .standardized.path
 
@@ -92,12 +66,5 @@ struct SourceFile: Sendable, CustomTestStringConvertible {
 
     static func exists(_ path: String) -> Bool {
         FileManager.default.fileExists(atPath: root + "/" + path)
-    }
-}
-
-extension Substring {
-    /// True if the line is mostly a string literal, which cannot easily be wrapped.
-    var holdsLongText: Bool {
-        firstIndex(of: "\"").map { distance(from: startIndex, to: $0) < 60 } ?? false
     }
 }
