@@ -46,7 +46,7 @@ package struct BuiltInFile: @unchecked Sendable {
         }
     }
 
-    /// Returns the names of the files in a directory, without directory and extension, in the order of `CFakeConsulFiles.c`.
+    /// Returns the names of the files in a directory, without their extensions, in the order of `CFakeConsulFiles.c`.
     package static func names(in folder: String) -> [String] {
         all.map(\.name)
             .filter { $0.hasPrefix(folder + "/") }

@@ -179,15 +179,11 @@ extension Cluster {
             precondition(!fault.fault.isInstantaneous, "nothing carries out \(fault.fault.kind)")
             let before = conditions(of: fault.agents)
 
-            // A crash replaces a pause.
+            // A crash replaces a pause, and a restart that is in progress.
             if fault.fault.endsProcesses {
                 for number in fault.agents {
                     release(number, from: \.freezes)
                 }
-            }
-
-            // It also replaces a restart that is in progress.
-            if fault.fault.endsProcesses {
                 for number in fault.agents {
                     cancelRestart(of: number)
                 }
