@@ -62,7 +62,7 @@ def survives_a_lock(cluster):
             {
                 "match": {"method": "DELETE", "path": "/v1/kv/kombu/orders.lock"},
                 "count": 1,
-                "action": {"answer": {"status": 500, "body": "No cluster leader"}},
+                "action": {"respond": {"status": 500, "body": "No cluster leader"}},
             }
         ),
     )

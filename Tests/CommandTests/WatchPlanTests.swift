@@ -69,7 +69,7 @@ struct WatchPlanTests {
     }
 
     @Test(arguments: [
-        "index-goes-back", "index-zero", "early-answer", "token-dies", "rate-limit", "connection-refused", "html-page",
+        "index-goes-back", "index-zero", "early-response", "token-dies", "rate-limit", "connection-refused", "html-page",
         "cut-json",
     ])
     func watch_continues_afterAConsulFailure_withFewRequests(_ failure: String) throws {

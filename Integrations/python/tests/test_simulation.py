@@ -191,7 +191,7 @@ def test_rules_break_what_clients_see(consul):
         assert send(consul, "GET", "/v1/kv/color") == 500
         assert send(consul, "GET", "/v1/kv/color") == 404
         assert rule.applied() == 1
-    consul.wire.add(actions.hang(), lifetime="1h", also_waiting=True).undo()
+    consul.wire.add(actions.hang(), lifetime="1h", includes_in_flight=True).undo()
     assert consul.wire.rules() == []
 
 

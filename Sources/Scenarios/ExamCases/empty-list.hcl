@@ -2,7 +2,7 @@ summary          = "Consul returns empty lists for 30 seconds, although nothing 
 servers          = 1
 required_feature = "services"
 
-step { at = "5s"  for = "30s"  wire = { match = { method = "GET" }  action = "empty_list"  also_waiting = true } }
+step { at = "5s"  for = "30s"  wire = { match = { method = "GET" }  action = "empty_list"  includes_in_flight = true } }
 
 # Blocking queries don't wake up by themselves. After the fault, a change makes them return the full lists.
 step { at = "6s"   fail       = "watches-abandoned" }

@@ -8,7 +8,7 @@ step {
   for = "30s"
   wire = {
     match        = { path = ["/v1/kv/*", "/v1/catalog/*", "/v1/health/*", "/v1/session/*", "/v1/txn", "/v1/query*"] }
-    actions      = [{ delay = { fixed = "5ms" } }, { answer = { status = 500, body = "No cluster leader" } }]
-    also_waiting = true
+    actions      = [{ delay = { fixed = "5ms" } }, { respond = { status = 500, body = "No cluster leader" } }]
+    includes_in_flight = true
   }
 }

@@ -3,4 +3,4 @@ servers          = 1
 required_feature = "HTTP"
 duration         = "35s"
 
-step { at = "5s"  wire = { count = 1  action = { rate_limit = { kind = "rpc" } }  also_waiting = true } }
+step { at = "5s"  wire = { count = 1  action = { rate_limit = { kind = "rpc" } }  includes_in_flight = true } }

@@ -7,7 +7,7 @@ step "fault" {
   for  = "40s"
   wire = {
     match   = { path = ["/v1/health/service/{service}", "/v1/catalog/service/{service}"] }
-    actions = [{ delay = { fixed = "5ms" } }, { answer = { status = 500  body = "rpc error making call: EOF" } }]
+    actions = [{ delay = { fixed = "5ms" } }, { respond = { status = 500  body = "rpc error making call: EOF" } }]
   }
 }
 step { at = "7s"  register = "{other}" }

@@ -7,6 +7,6 @@ step {
   for = "30s"
   wire = {
     actions      = [{ delay = { fixed = "5ms" } }, { rate_limit = { kind = "rpc" } }]
-    also_waiting = true
+    includes_in_flight = true
   }
 }

@@ -6,7 +6,7 @@ given { register = "web"  instances = 3 }
 
 load "shop" { watchers = 4  service = "web" }
 
-step { at = "5s"   fail     = "early-answer"  for       = "6s" }
+step { at = "5s"   fail     = "early-response"  for       = "6s" }
 step { at = "6s"   register = "web"           instances = 4 }
 step { at = "9s"   register = "web"           instances = 5 }
 

@@ -11,8 +11,8 @@ extension Subcommand {
 
     private static func wire(_ call: CommandCall) throws {
         let words = call.arguments
-        if call.isOn("also-waiting"), words.first != "add" {
-            throw CommandError("-also-waiting requires `add RULE`")
+        if call.isOn("in-flight"), words.first != "add" {
+            throw CommandError("-in-flight requires `add RULE`")
         }
 
         switch (words.first, words.count) {
@@ -22,8 +22,8 @@ extension Subcommand {
             }
         case ("add", 2):
             var body = Array(words[1].utf8)
-            if call.isOn("also-waiting"), case .object(var members)? = JSONValue.reading(body) {
-                members.append(("also_waiting", .bool(true)))
+            if call.isOn("in-flight"), case .object(var members)? = JSONValue.reading(body) {
+                members.append(("includes_in_flight", .bool(true)))
                 body = JSONValue.object(members).json
             }
             try call.report("POST", "/sim/v1/wire", body: body) { [rule($0)] }

@@ -80,7 +80,7 @@ struct Mutation: Sendable {
         ),
         .adding(
             #"step { wire = { match = { method = "PUT" }  "#
-                + #"action = { answer = { status = 200  body = "true" } }  count = 9 } }"#,
+                + #"action = { respond = { status = 200  body = "true" } }  count = 9 } }"#,
             to: "isolated-leader"
         ),
         .replacing(#"time      = "10s""#, in: "lagging-follower", with: #"time      = "20s""#),

@@ -243,7 +243,7 @@ struct ScenarioRunTests {
             bars,
             [
                 "wire rule|delay fixed 1s, path /v1/kv/*|2|5",
-                "failure|slow-answers|2|6",
+                "failure|slow-responses|2|6",
                 "stop|1 of orders|2|7",
                 "slow_disk|latency 10ms|2|8",
             ]

@@ -52,7 +52,7 @@ def drip(size: int, every: Duration) -> Action:
 
 def respond(status: int, body: str = "", headers: dict[str, str] | None = None) -> Action:
     """Sends this response, with the headers that Consul adds to every response."""
-    return _action("answer", status=status, body=body, headers=headers)
+    return _action("respond", status=status, body=body, headers=headers)
 
 
 def html_page(status: int = 502) -> Action:
@@ -75,12 +75,12 @@ def rate_limit(per_second: int = 0, kind: str = "server") -> Action:
 
 def respond_early(after: Duration = "1ms") -> Action:
     """Makes blocking queries return after this time, even if nothing has changed."""
-    return _action("answer_early", after=duration_text(after))
+    return _action("respond_early", after=duration_text(after))
 
 
-def token_dies(after: Duration = 0, reply: str = "forbidden") -> Action:
+def invalidate_token(after: Duration = 0, reply: str = "forbidden") -> Action:
     """Deletes the token of a waiting blocking query. `reply` is `forbidden` or `empty_list`."""
-    return _action("token_dies", after=duration_text(after), **{"as": reply})
+    return _action("invalidate_token", after=duration_text(after), **{"as": reply})
 
 
 # Modified responses
@@ -88,7 +88,7 @@ def token_dies(after: Duration = 0, reply: str = "forbidden") -> Action:
 
 def stale_response() -> Action:
     """Repeats the first response that the rule saw for each request, ignoring later changes."""
-    return _action("stale_answer")
+    return _action("stale_response")
 
 
 def acl_filter() -> Action:

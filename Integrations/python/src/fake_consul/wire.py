@@ -54,14 +54,14 @@ class Wire:
         count: int | None = None,
         lifetime: Duration | None = None,
         executes_request: bool = False,
-        also_waiting: bool = False,
+        includes_in_flight: bool = False,
     ) -> Rule:
         """Adds a rule for the requests that match all arguments. `*` in a path is a wildcard.
 
         The rule skips the first `after` requests, then applies with `probability`, at most `count`
         times, and ends after its `lifetime`. If it replaces Consul's response, the request is not
         executed unless `executes_request` is true. It applies to new requests, and with
-        `also_waiting` to pending ones too, such as blocking queries.
+        `includes_in_flight` to pending ones too, such as blocking queries.
         """
         match = {
             "method": method,
@@ -78,8 +78,8 @@ class Wire:
             "after": after,
             "count": count,
             "for": duration_text(lifetime),
-            "carried_out": executes_request,
-            "also_waiting": also_waiting,
+            "executes_request": executes_request,
+            "includes_in_flight": includes_in_flight,
         }
         return Rule(self._control, self._control.call("POST", "/wire", rule))
 

@@ -70,7 +70,7 @@ extension WireAction: CodecRepresentable {
 
     private static let responseCodecs: [Codec<WireAction>] = [
         Codec(
-            "answer",
+            "respond",
             "Sends this response, with Consul's usual headers",
             .integer("status", in: statuses, ""),
             .text("body", upTo: WirePlan.maxBodySize, else: "", ""),
@@ -113,7 +113,7 @@ extension WireAction: CodecRepresentable {
 
     private static let queryCodecs: [Codec<WireAction>] = [
         Codec(
-            "answer_early",
+            "respond_early",
             "Ends blocking queries, even if nothing has changed",
             .duration("after", in: delays, else: .milliseconds(1), ""),
             make: { .respondEarly(after: $0) }
@@ -125,7 +125,7 @@ extension WireAction: CodecRepresentable {
             }
         },
         Codec(
-            "token_dies",
+            "invalidate_token",
             "Invalidates the token of a blocking query",
             .duration("after", in: delays, else: .zero, ""),
             .choice("as", else: .forbidden, "What the client sees."),
@@ -141,7 +141,7 @@ extension WireAction: CodecRepresentable {
 
     private static let rewriteCodecs: [Codec<WireAction>] = [
         plain("acl_filter", "Responds to reads as if the token could read nothing", .aclFilter),
-        plain("stale_answer", "Repeats the first response to the same request", .staleResponse),
+        plain("stale_response", "Repeats the first response to the same request", .staleResponse),
         plain("empty_list", "Empties lists", .emptyList),
         plain("index_zero", "Sets X-Consul-Index to 0", .indexZero),
         Codec(

@@ -90,8 +90,8 @@ extension WireRule {
         after = try object.integer("after", in: 0...Self.maxRequests) ?? 0
         count = try object.integer("count", in: 1...Self.maxRequests)
         lifetime = try object.duration("for")
-        executesRequest = try object.bool("carried_out") ?? false
-        includesInFlight = try object.bool("also_waiting") ?? false
+        executesRequest = try object.bool("executes_request") ?? false
+        includesInFlight = try object.bool("includes_in_flight") ?? false
         try object.finish()
 
         do throws(SettingError) {
@@ -147,10 +147,10 @@ extension WireRule {
             json.member("for", lifetime)
         }
         if executesRequest {
-            json.member("carried_out", true)
+            json.member("executes_request", true)
         }
         if includesInFlight {
-            json.member("also_waiting", true)
+            json.member("includes_in_flight", true)
         }
     }
 }

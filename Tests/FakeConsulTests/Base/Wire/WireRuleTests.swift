@@ -26,8 +26,8 @@ struct WireRuleTests {
             {"id": "slow", "match": {"method": "GET", "path": "/v1/kv/*", "query": {"index": true, "dc": "dc1", "stale": false},
               "agent": "node1", "client": "127.0.0.1", "token": "root"},
              "actions": [{"delay": {"mean": "1s", "deviation": "200ms"}}, "empty_list"],
-             "probability": 0.25, "after": 2, "count": 3, "for": "1m30s", "carried_out": true,
-             "also_waiting": true}
+             "probability": 0.25, "after": 2, "count": 3, "for": "1m30s", "executes_request": true,
+             "includes_in_flight": true}
             """#
         )
 
@@ -117,7 +117,7 @@ struct WireRuleTests {
         (#"{"action": "hang", "actions": ["reset"]}"#, "actions: cannot be combined with action"),
         (
             #"{"action": "hang", "colour": 1}"#,
-            "colour: unknown field; valid fields are id, match, action, actions, probability, after, count, for, carried_out, also_waiting"
+            "colour: unknown field; valid fields are id, match, action, actions, probability, after, count, for, executes_request, includes_in_flight"
         ),
         (#"{"action": "hang", "count": 1, "count": 2}"#, "count: is specified more than once"),
         (#"{"action": "hang", "count": 0}"#, "count: must be an integer from 1 to 1000000000, not 0"),
@@ -140,20 +140,20 @@ struct WireRuleTests {
         (#"{"action": {"delay": {}}}"#, "action.delay: pass either fixed, or from and to, or mean and deviation"),
         (#"{"action": {"delay": {"from": "2s", "to": "1s"}}}"#, "action.delay.to: must not be less than from"),
         (
-            #"{"actions": [{"answer": {"status": 99}}]}"#,
-            "actions[0].answer.status: must be an integer from 200 to 599, not 99"
+            #"{"actions": [{"respond": {"status": 99}}]}"#,
+            "actions[0].respond.status: must be an integer from 200 to 599, not 99"
         ),
         (
             #"{"actions": [{"set_headers": {"headers": {"a b": "c"}}}]}"#,
             #"actions[0].set_headers: "a b" is not a valid header name"#
         ),
         (
-            #"{"actions": [{"answer": {"status": 200, "headers": {"A": "b\r\nC: d"}}}]}"#,
+            #"{"actions": [{"respond": {"status": 200, "headers": {"A": "b\r\nC: d"}}}]}"#,
             "actions[0].answer: the value of A is not a valid header value"
         ),
         (
-            #"{"actions": [{"token_dies": {"as": "ghost"}}]}"#,
-            #"actions[0].token_dies.as: must be one of forbidden, empty_list, not "ghost""#
+            #"{"actions": [{"invalidate_token": {"as": "ghost"}}]}"#,
+            #"actions[0].invalidate_token.as: must be one of forbidden, empty_list, not "ghost""#
         ),
         (#"{"actions": ["reset", "empty_reply"]}"#, "actions[1].empty_reply: conflicts with an earlier action"),
         (#"{"actions": ["hang", "empty_list"]}"#, "actions: hang and refuse cannot be combined with other actions"),

@@ -190,7 +190,7 @@ struct WorldWireTests {
     }
 
     @Test(arguments: [(WireInvalidTokenResponse.forbidden, 403, "ACL not found"), (.emptyList, 200, "[]")])
-    func token_diesInTheWait(_ death: WireInvalidTokenResponse, _ status: Int, _ body: String) throws {
+    func invalidatedToken_endsTheQuery(_ death: WireInvalidTokenResponse, _ status: Int, _ body: String) throws {
         let world = try world()
         let index = try require(world.index("/v1/kv/a"))
         try world.add(WireRule("", RequestMatch(token: "t1"), .invalidateToken(after: .seconds(3), death)))

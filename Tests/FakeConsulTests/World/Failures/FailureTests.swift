@@ -284,7 +284,7 @@ struct FailureTests {
     }
 
     @Test(arguments: [("/v1/health/service/web", 200, "[]"), ("/v1/kv/a", 403, "ACL not found")])
-    func token_diesAfterASecond(path: String, status: Int, text: String) throws {
+    func token_isInvalidatedAfterASecond(path: String, status: Int, text: String) throws {
         let world = try world()
         let index = try require(world.index(path))
         let start = world.now

@@ -83,10 +83,10 @@ struct HistoryTests {
     }
 
     @Test func faultsOfAKnownFailure_haveItsName() throws {
-        _ = world.submit("POST", "/sim/v1/failures", #"{"name":"slow-answers"}"#, at: "s1")
+        _ = world.submit("POST", "/sim/v1/failures", #"{"name":"slow-responses"}"#, at: "s1")
         let rule = try require(history()["faults"]?.elements.first)
-        expectEqual(rule.text("failure"), "slow-answers")
-        expectEqual(rule.text("id"), "wire/slow-answers")
+        expectEqual(rule.text("failure"), "slow-responses")
+        expectEqual(rule.text("id"), "wire/slow-responses")
     }
 
     @Test func locks_haveTheNamesOfTheirHolders() throws {

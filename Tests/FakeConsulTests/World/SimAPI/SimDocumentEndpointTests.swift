@@ -234,7 +234,7 @@ struct SimDocumentEndpointTests {
         let match = #""method":"GET","path":"/v1/kv/*","query":{"index":true},"agent":"s1","client":"@","token":"""#
         let rule =
             #"{"id":"r","match":{\#(match)},"actions":["hang"],"probability":"1/3","after":1,"count":2,"#
-            + #""for":"1h","carried_out":true,"also_waiting":true}"#
+            + #""for":"1h","executes_request":true,"includes_in_flight":true}"#
         let wire = [
             ("POST", "/sim/v1/wire", rule),
             ("POST", "/sim/v1/wire", #"{"action":{"reset":{}}}"#),

@@ -28,12 +28,12 @@ struct SimFailureEndpointTests {
 
     @Test func allFailures_areEndedTogether() throws {
         let world = try TestWorld()
-        for name in ["C9", "slow-answers"] {
+        for name in ["C9", "slow-responses"] {
             expectEqual(world.text("POST", "/sim/v1/failures", #"{"name":"\#(name)"}"#).status, 200)
         }
 
-        expectEqual(world.world.activeFailures, ["index-zero", "slow-answers"])
-        expect(world.text("DELETE", "/sim/v1/failures").text, contains: "slow-answers")
+        expectEqual(world.world.activeFailures, ["index-zero", "slow-responses"])
+        expect(world.text("DELETE", "/sim/v1/failures").text, contains: "slow-responses")
         expect(world.world.wire.isIdle)
     }
 
