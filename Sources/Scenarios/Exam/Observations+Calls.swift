@@ -53,7 +53,7 @@ extension Observations {
 
         let message =
             "keeps calling \(worst.instance) for \(time(worst.seconds)) after Consul marked it unhealthy "
-            + "(\(pluralize(worst.calls, "call")))"
+            + "(\(counted(worst.calls, "call")))"
         return Measurement(value: worst.seconds, message: message)
     }
 
@@ -152,7 +152,7 @@ extension Observations {
 
         let missing = Int((100 - Double(succeeded) * 100 / expected).rounded())
         let message =
-            "does not retry \(unretried) of \(pluralize(failed.count, "failed call")), "
+            "does not retry \(unretried) of \(counted(failed.count, "failed call")), "
             + "so \(missing)% fewer calls succeed"
         return Measurement(value: Double(unretried * 100) / Double(failed.count), message: message)
     }

@@ -236,7 +236,7 @@ extension Observations {
             rest.removeAll(where: kind.isOne)
             let plural: String = kind.name.hasSuffix("y") ? kind.name.dropLast() + "ies" : kind.name + "s"
             if count > 0 {
-                parts.append(pluralize(count, kind.name, plural: plural))
+                parts.append(counted(count, kind.name, plural: plural))
             }
         }
 

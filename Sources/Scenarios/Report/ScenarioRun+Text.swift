@@ -58,17 +58,17 @@ extension ScenarioRun: CustomStringConvertible {
         let requestCount = requests.count { $0.response == nil }
         if requestCount > 0 {
             let errorCount = requests.count { $0.response?.isError ?? false }
-            parts += [pluralize(requestCount, "request"), pluralize(errorCount, "error")]
+            parts += [counted(requestCount, "request"), pluralize(errorCount, "error")]
         }
 
         let skippedCount = scenario.steps.count - Set(timeline.steps.map(\.step)).count
         if skippedCount > 0 {
-            parts.append("\(skippedCount) of \(pluralize(scenario.steps.count, "step")) not run")
+            parts.append("\(skippedCount) of \(counted(scenario.steps.count, "step")) not run")
         }
 
         let untestedCount = passed ? checks.count { $0.untestedReason != nil } : 0
         if untestedCount > 0 {
-            parts.append("\(untestedCount) of \(pluralize(checks.count, "expectation")) not tested")
+            parts.append("\(untestedCount) of \(counted(checks.count, "expectation")) not tested")
         }
 
         return (parts + [Self.timing([raftMultiplier])]).joined(separator: ", ")

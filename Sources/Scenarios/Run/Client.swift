@@ -139,9 +139,9 @@ final class Client {
                 ""
             }
         case .instances(let found):
-            pluralize(found.count, "instance")
+            counted(found.count, "instance")
         case .addresses(let count):
-            pluralize(count, "address", plural: "addresses")
+            counted(count, "address", plural: "addresses")
         case .value(let value):
             value ?? "no value"
         }

@@ -228,7 +228,7 @@ extension Rerun {
     /// Returns the names of the recording's requests to agents, in the order of `responses`.
     package static func requestNames(in recording: Recording) -> [RequestName] {
         let router = Router(World.routes)
-        return recording.inputs.map(\.fact).compactMap { input -> RequestName? in
+        return recording.inputs.map(\.input).compactMap { input -> RequestName? in
             switch input {
             case .request(let request, _, agent: .some):
                 let name = "\(request.method.name) \(Redaction.path(request.rawPath))"
