@@ -72,7 +72,7 @@ extension FakeConsul {
     }
 
     /// The number of clients that are waiting in blocking queries.
-    public var blockedQueries: Int { host?.world.cluster.blockedClientCount ?? 0 }
+    public var blockedQueries: Int { host?.world.cluster.requests.blockedClientCount ?? 0 }
 
     /// Restarts the simulation without data or faults, and closes all client connections. The seed, the ports and the
     /// configuration stay the same.

@@ -66,9 +66,7 @@ package final class Testbed {
         datacenters = Set(agents.map(\.datacenter)).sorted()
         let clients = agents.enumerated().filter { !$0.element.isServer }.map(\.offset)
         defaultAgents = clients.isEmpty ? Array(agents.indices) : clients
-        let previous = cluster.observer
-        cluster.observer = { [weak self] observation in
-            previous?(observation)
+        cluster.addObserver { [weak self] _, observation in
             switch observation {
             case .process(let agent, _):
                 self?.changedProcesses.insert(agent)
@@ -238,12 +236,12 @@ extension Testbed {
         }
 
         for observer in cluster.agents {
-            if cluster.gossip.lan[observer.identity.datacenter]?.seesAll(observer.number) == true {
+            if cluster.membership.seesAllMembers(observer) {
                 continue
             }
 
             for member in cluster.agents where member.identity.datacenter == observer.identity.datacenter {
-                if cluster.memberStatus(of: member, seenBy: observer) != .alive {
+                if cluster.membership.status(of: member, seenBy: observer) != .alive {
                     return "\(observer.name) does not see \(member.name)"
                 }
             }

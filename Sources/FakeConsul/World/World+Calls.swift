@@ -45,12 +45,12 @@ extension World {
 
         switch links[machine] {
         case .dead:
-            return cluster.drop(id)
+            return cluster.requests.drop(id)
         case .frozen:
-            return cluster.machines.hold(on: machine) { [unowned self] in
+            return cluster.machines.hold(on: machine) { [unowned self] _ in
                 proceed(with: request, id: id, to: instance)
-            } dropped: { [unowned self] in
-                cluster.drop(id)
+            } dropped: { cluster in
+                cluster.requests.drop(id)
             }
         case .running:
             break
@@ -106,7 +106,7 @@ extension World {
         cluster.requests.await(id, at: instance.number)
         guard let time else { return }
 
-        cluster.machines.schedule(at: cluster.now + time, on: instance.machine) { [unowned self] in
+        cluster.machines.schedule(at: cluster.now + time, on: instance.machine) { cluster in
             if cluster.requests.arrived(id) {
                 work()
             }

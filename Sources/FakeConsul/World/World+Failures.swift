@@ -146,10 +146,10 @@ extension World {
             }
         case .action(.abandonQueries):
             for agent in cluster.serverAgents {
-                cluster.abandonQueries(on: agent)()
+                cluster.parked.abandonQueries(on: agent)
             }
             for agent in cluster.agents {
-                cluster.abandonViewQueries(of: agent)
+                cluster.parked.abandonViewQueries(of: agent)
             }
         case .action(.lowerIndexes):
             try lowerIndexes(for: failure)
@@ -169,7 +169,7 @@ extension World {
     /// Stops or restores an agent's gossip, and schedules the opposite.
     private func flapGossip(_ flap: GossipFlap, isOn: Bool) {
         setGossip(of: flap.agent, isOn: isOn)
-        flap.next = cluster.machines.schedule(at: cluster.now + GossipFlap.interval) { [unowned self] in
+        flap.next = cluster.machines.schedule(at: cluster.now + GossipFlap.interval) { [unowned self] _ in
             flapGossip(flap, isOn: !isOn)
         }
     }
@@ -181,13 +181,7 @@ extension World {
             return
         }
 
-        cluster.gossip(of: agent) { pool, now in
-            if isOn {
-                pool.resumed(number, at: now)
-            } else {
-                pool.froze(number, at: now)
-            }
-        }
+        cluster.membership.setGossip(of: agent, isOn: isOn)
     }
 
     private func lowerIndexes(for failure: Failure) throws(SettingError) {

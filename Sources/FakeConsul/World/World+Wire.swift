@@ -111,7 +111,7 @@ extension World {
 
             if interception.phase == .hanging {
                 wire.interceptions[id] = nil
-                _ = cluster.clientHungUp(id)
+                _ = cluster.requests.clientHungUp(id)
                 cluster.effects.append(.hangUp(id, .reset, Response()))
             } else if interception.phase == .dispatched, interception.substitute == nil {
                 removeInterception(id)
@@ -119,7 +119,7 @@ extension World {
                 request.hidesData = false
                 wire.waiting[id] = (request, interception.agent)
 
-                if interception.request.hidesData, !cluster.clientHungUp(id) {
+                if interception.request.hidesData, !cluster.requests.clientHungUp(id) {
                     redispatch(request, id: id, at: interception.agent)
                 }
             }
@@ -201,7 +201,7 @@ extension World {
             if isNew {
                 return !plan.executesRequest
             }
-            if plan.executesRequest && interception.request.method != .get || cluster.clientHungUp(id) {
+            if plan.executesRequest && interception.request.method != .get || cluster.requests.clientHungUp(id) {
                 return false
             }
 
@@ -229,7 +229,7 @@ extension World {
         if isNew {
             return dispatch(interception.request, id: id, at: interception.agent)
         }
-        if interception.request.hidesData, !cluster.clientHungUp(id) {
+        if interception.request.hidesData, !cluster.requests.clientHungUp(id) {
             redispatch(interception.request, id: id, at: interception.agent)
         }
     }
@@ -250,11 +250,11 @@ extension World {
         wire.waiting[id] = nil
         guard let interception = wire.interceptions[id] else { return nil }
 
-        if interception.phase == .dispatched, cluster.clientHungUp(id) {
+        if interception.phase == .dispatched, cluster.requests.clientHungUp(id) {
             return true
         }
         if interception.phase == .hanging {
-            _ = cluster.clientHungUp(id)
+            _ = cluster.requests.clientHungUp(id)
         }
         if let timer = interception.timer {
             cluster.machines.cancel(timer)

@@ -6,7 +6,7 @@ extension World {
         for effect in effects {
             if case .respond(let id, let response) = effect, let interception = wire.interceptions[id] {
                 handleInterceptedResponse(response, to: interception, id)
-                out += cluster.takeEffects()
+                out += cluster.effects.takeAll()
             } else {
                 switch effect {
                 case .drop(let id), .hangUp(let id, _, _): removeInterception(id)
@@ -124,12 +124,7 @@ extension World {
     func response(_ substitute: WireResponse, to interception: WireInterception) -> Response {
         var response = Response(status: substitute.status)
         if substitute.addsConsulHeaders, interception.agent < Instance.first {
-            response = QueryMetadata.response(
-                Reply(substitute.status),
-                readInfo: nil,
-                format: ResponseFormat(),
-                agent: cluster.agents[interception.agent]
-            )
+            response = cluster.response(Reply(substitute.status), from: cluster.agents[interception.agent])
         }
 
         for field in substitute.headers {
@@ -146,7 +141,7 @@ extension World {
 
     @discardableResult
     func schedule(after delay: Duration, _ event: @escaping () -> Void) -> EventID {
-        cluster.machines.schedule(at: cluster.now + delay, event)
+        cluster.machines.schedule(at: cluster.now + delay) { _ in event() }
     }
 
     func interrupt(_ id: RequestID) {
@@ -161,7 +156,7 @@ extension World {
         wire.interceptions[id] = interception
 
         // A write that is already in the log will get its response soon.
-        if cluster.clientHungUp(id) {
+        if cluster.requests.clientHungUp(id) {
             return
         }
 

@@ -36,10 +36,14 @@ final class World {
     /// - Parameter now: The virtual time when this returns.
     init(_ plan: WorldPlan, now: Instant) {
         let warmUp = plan.warmUp
-        cluster = Cluster(seed: plan.seed, startingAt: now - warmUp, raftCallbacks: .all, mesh: .complete)
-        cluster.requests.isMultiProcess = plan.isMultiProcess
+        cluster = Cluster(
+            seed: plan.seed,
+            startingAt: now - warmUp,
+            mesh: .complete,
+            isMultiProcess: plan.isMultiProcess
+        )
         readyAt = now
-        cluster.observer = { [history, unowned cluster] in history.record($0, in: cluster) }
+        cluster.addObserver { [history] in history.record($1, in: $0) }
         api = API(cluster: cluster, routes: Self.routes)
         dns = DNSResponder(cluster: cluster)
         wireRandom = cluster.random.fork("wire")
@@ -84,7 +88,7 @@ final class World {
         cluster = new
         api = API(cluster: new, routes: Self.routes)
         dns = DNSResponder(cluster: new)
-        new.observer = { [history, unowned new] in history.record($0, in: new) }
+        new.addObserver { [history] in history.record($1, in: $0) }
         wireRandom = new.random.fork("wire")
         wire = Wire(ruleTable: WireRuleTable(random: wireRandom))
         history.begin(new)
@@ -161,7 +165,7 @@ final class World {
         case .fetched(let agent, let request, let result):
             cluster.fetched(request, at: agent, result)
         case .effectCompleted(let number, let failure):
-            cluster.requests.reported(number)?(failure)
+            cluster.requests.reported(number)?(cluster, failure)
         default:
             break
         }
@@ -264,13 +268,13 @@ final class World {
         case .running:
             handle(request, id: id, at: agent)
         case .frozen:
-            cluster.machines.hold(on: agent.machine) { [unowned self] in
+            cluster.machines.hold(on: agent.machine) { [unowned self] _ in
                 handle(request, id: id, at: agent)
-            } dropped: { [unowned self] in
-                cluster.drop(id)
+            } dropped: { cluster in
+                cluster.requests.drop(id)
             }
         case .dead:
-            cluster.drop(id)
+            cluster.requests.drop(id)
         }
     }
 
@@ -286,7 +290,7 @@ final class World {
     ///
     /// - Returns: True if a response will still be sent.
     func clientHungUp(_ id: RequestID) -> Bool {
-        let continues = wire.interceptions[id] == nil && cluster.outlivesClient(id)
+        let continues = wire.interceptions[id] == nil && cluster.requests.outlivesClient(id)
         if replicateOrRecord(.hangUp(id)) {
             return continues
         }
@@ -297,7 +301,7 @@ final class World {
             return true
         }
 
-        let willRespond = clientHungUpOnWire(id) ?? cluster.clientHungUp(id)
+        let willRespond = clientHungUpOnWire(id) ?? cluster.requests.clientHungUp(id)
         if willRespond, cluster.requests.open.contains(id) {
             cluster.requests.abandon(id)
         }
@@ -346,7 +350,7 @@ final class World {
 
     /// Returns the effects for the shell, in order. Call this after each input.
     func takeEffects() -> [Effect] {
-        var taken = cluster.takeEffects()
+        var taken = cluster.effects.takeAll()
         if !taken.isEmpty {
             recorder?.record(.effectsTaken)
         }

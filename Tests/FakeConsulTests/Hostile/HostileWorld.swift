@@ -117,8 +117,8 @@ final class HostileWorld {
         }
 
         waiting.removeFirst(min(count, waiting.count))
-        if waiting.isEmpty && world.cluster.blockedClientCount != 0 {
-            problems.append("\(world.cluster.blockedClientCount) queries are parked for nobody")
+        if waiting.isEmpty && world.cluster.requests.blockedClientCount != 0 {
+            problems.append("\(world.cluster.requests.blockedClientCount) queries are parked for nobody")
         }
 
         let hasStreams = world.cluster.agents.contains { !$0.streams.isEmpty }

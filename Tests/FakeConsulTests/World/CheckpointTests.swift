@@ -163,7 +163,7 @@ struct CheckpointTests {
         try start()
         let record = AgentRecord(world["c2"])
         world.change { $0.processExited("c2") }
-        let status = { world.cluster.memberStatus(of: world["c2"], seenBy: world["s1"]) }
+        let status = { world.cluster.membership.status(of: world["c2"], seenBy: world["s1"]) }
         try pass(seconds: 2, step: 1)
         expectEqual(status(), .alive)
 
@@ -195,7 +195,7 @@ struct CheckpointTests {
 
     @Test func checkpoint_doesNotWait_forTheJoinOfAProcessThatHasEnded() throws {
         try start()
-        world.change { $0.cluster.join(world["c2"], at: "127.0.0.99", wan: false) { _ in } }
+        world.change { $0.cluster.joins.join(world["c2"], at: "127.0.0.99", wan: false) { _ in } }
         try expectNil(world.change { try $0.takeCheckpoint() })
         world.change { $0.processExited("c2") }
         try checkpoint()

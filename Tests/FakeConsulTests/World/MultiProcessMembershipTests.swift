@@ -59,7 +59,7 @@ struct MultiProcessMembershipTests {
     /// Returns the members that a process's agent sees, as `name address status`.
     private func members(at number: Int, in network: ReplicationNetwork) throws -> [String] {
         let host = try require(network.processes[number].host)
-        return host.world.cluster.members(seenBy: host.agent)
+        return host.world.cluster.membership.members(seenBy: host.agent)
             .map { "\($0.name) \($0.address) \($0.status)" }
             .sorted()
     }
@@ -174,7 +174,7 @@ struct MultiProcessMembershipTests {
         try expectEqual(members(at: client, in: network), ["c1 127.0.0.6 alive", "s1 127.0.0.5 alive"])
 
         let host = try require(network.processes[server].host)
-        expectEqual(host.world.cluster.wanMembers(seenBy: host.agent)?.map(\.name), ["s1.dc1", "s1.dc2"])
+        expectEqual(host.world.cluster.membership.wanMembers(seenBy: host.agent)?.map(\.name), ["s1.dc1", "s1.dc2"])
         expectEqual(host.world.cluster.agents.map(\.name), ["s1", "c1", "s1.dc2", "c1.dc2"])
     }
 

@@ -146,6 +146,6 @@ struct PausedClockTests {
         world.undo(fault)
         world.advance(by: .seconds(1))
         expectEqual(Self.send("PUT", "/v1/kv/a", "", at: 0, in: world)?.status.code, 200)
-        expectEqual(world.cluster.blockedClientCount, 0)
+        expectEqual(world.cluster.requests.blockedClientCount, 0)
     }
 }

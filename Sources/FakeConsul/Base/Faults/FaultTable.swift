@@ -72,11 +72,11 @@ extension Injection: JSONWritable {
 }
 
 /// The active faults. The table describes the intended state; the cluster applies it.
-struct FaultTable: Sendable {
+final class FaultTable {
     private(set) var active: [ActiveFault] = []
-    var lastNumber = 0
+    private(set) var lastNumber = 0
     /// The pending restarts of agents and service instances, by number.
-    var restarts: [Int: PendingRestart] = [:]
+    private(set) var restarts: [Int: PendingRestart] = [:]
 
     /// The maximum number of active faults. Each one costs time in every lookup.
     static let maxActiveFaults = 1_000
@@ -91,24 +91,29 @@ struct FaultTable: Sendable {
         }
     }
 
-    mutating func allocateID() -> FaultID {
+    func allocateID() -> FaultID {
         lastNumber += 1
         return FaultID(lastNumber)
     }
 
-    mutating func insert(_ fault: ActiveFault) {
+    /// Continues the numbering of a checkpoint.
+    func resume(after number: Int) {
+        lastNumber = number
+    }
+
+    func insert(_ fault: ActiveFault) {
         active.append(fault)
     }
 
     @discardableResult
-    mutating func remove(_ id: FaultID) -> ActiveFault? {
+    func remove(_ id: FaultID) -> ActiveFault? {
         active.firstIndex { $0.id == id }.map { active.remove(at: $0) }
     }
 
     /// Removes an agent from matching faults, because it was restarted or resumed. A fault without agents ends.
     ///
     /// - Returns: the faults that have ended.
-    mutating func release(_ agent: Int, from matches: (Fault) -> Bool) -> [ActiveFault] {
+    func release(_ agent: Int, from matches: (Fault) -> Bool) -> [ActiveFault] {
         var ended: [ActiveFault] = []
         for index in active.indices where matches(active[index].fault) {
             guard active[index].agents.contains(agent) else { continue }
@@ -120,6 +125,19 @@ struct FaultTable: Sendable {
 
         active.removeAll { fault in ended.contains { $0.id == fault.id } }
         return ended
+    }
+
+    func addRestart(_ restart: PendingRestart, of number: Int) {
+        restarts[number] = restart
+    }
+
+    /// Records the event that ends the downtime of a restart.
+    func setRestartTimer(_ timer: EventID, of number: Int) {
+        restarts[number]?.timer = timer
+    }
+
+    func removeRestart(of number: Int) -> PendingRestart? {
+        restarts.removeValue(forKey: number)
     }
 
     func state(of agent: Int) -> AgentFaults {

@@ -4,7 +4,12 @@
 ///
 /// An event can belong to the process on a machine. Such an event is held while the process is frozen, and dropped when
 /// the process exits.
-final class Machines {
+///
+/// Each event receives the `Context`, the object that owns the machines, as a parameter. So its closure does not need
+/// to capture the owner, which would be a retain cycle.
+final class Machines<Context: AnyObject> {
+    typealias Work = (Context) -> Void
+
     private struct Event {
         /// The machine whose process must be running; nil if the event is not tied to a process.
         let machine: MachineID?
@@ -12,9 +17,9 @@ final class Machines {
         var isMessage = false
         /// True if the event runs before all other waiting events when its frozen process resumes.
         var isTimer = false
-        let run: () -> Void
+        let run: Work
         /// Called if the process exits before the event has run.
-        var dropped: (() -> Void)?
+        var dropped: Work?
         /// The event's original ID. Set once the event has been held for a frozen process.
         var id: EventID?
     }
@@ -41,7 +46,7 @@ final class Machines {
 
     /// Advances the time to the next event and runs it. If no event is due by `limit`, advances to `limit` and returns
     /// false. Time never moves backwards.
-    func runNext(upTo limit: Instant) -> Bool {
+    func runNext(upTo limit: Instant, in context: Context) -> Bool {
         let id = queue.nextID
         guard let (deadline, event) = queue.popNext(upTo: limit) else {
             now = max(now, limit)
@@ -58,7 +63,7 @@ final class Machines {
 
         switch event.machine.map({ links[$0] }) ?? .running {
         case .running:
-            event.run()
+            event.run(context)
         case .frozen:
             var held = event
             held.id = event.id ?? id
@@ -66,7 +71,7 @@ final class Machines {
                 waiting[machine, default: []].append(held)
             }
         case .dead:
-            event.dropped?()
+            event.dropped?(context)
         }
 
         return true
@@ -77,14 +82,14 @@ final class Machines {
     func schedule(
         at time: Instant,
         on machine: MachineID? = nil,
-        _ run: @escaping () -> Void
+        _ run: @escaping Work
     ) -> EventID {
         queue.schedule(at: time, Event(machine: machine, run: run))
     }
 
     /// Schedules a timer of a process. A process that resumes fires its overdue timers before it reads its sockets.
     @discardableResult
-    func setTimer(at time: Instant, on machine: MachineID, _ run: @escaping () -> Void) -> EventID {
+    func setTimer(at time: Instant, on machine: MachineID, _ run: @escaping Work) -> EventID {
         queue.schedule(at: time, Event(machine: machine, isTimer: true, run: run))
     }
 
@@ -102,7 +107,7 @@ final class Machines {
     }
 
     /// Sends a message through the network. It arrives at the machine after the delay.
-    func send(to machine: MachineID, after delay: Duration, _ arrived: @escaping () -> Void) {
+    func send(to machine: MachineID, after delay: Duration, _ arrived: @escaping Work) {
         messageCount += 1
         queue.schedule(at: now + delay, Event(machine: machine, isMessage: true, run: arrived))
     }
@@ -112,7 +117,7 @@ final class Machines {
     }
 
     /// Holds work for a frozen process until the process resumes.
-    func hold(on machine: MachineID, _ run: @escaping () -> Void, dropped: (() -> Void)? = nil) {
+    func hold(on machine: MachineID, _ run: @escaping Work, dropped: Work? = nil) {
         waiting[machine, default: []].append(Event(machine: machine, run: run, dropped: dropped))
     }
 
@@ -137,9 +142,10 @@ final class Machines {
         }
     }
 
-    func drop(_ machine: MachineID) {
+    /// Discards the held events of a process that has exited.
+    func drop(_ machine: MachineID, in context: Context) {
         for event in waiting.removeValue(forKey: machine) ?? [] {
-            event.dropped?()
+            event.dropped?(context)
         }
     }
 }

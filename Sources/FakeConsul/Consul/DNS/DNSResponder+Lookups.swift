@@ -151,7 +151,7 @@ extension DNSResponder {
     ) {
         let agent = pending.agent
         let settings = pending.settings
-        let replyTarget = ReplyTarget(caller: caller(for: pending)) { [unowned self] outcome in
+        let replyTarget = ReplyTarget(caller: caller(for: pending)) { [unowned self] _, outcome in
             switch outcome {
             case .success(let success):
                 if read.options.consistency == .stale,

@@ -34,7 +34,7 @@ final class DNSResponder {
         switch cluster.links[agent.machine] {
         case .running: proceed()
         // The packet stays in the socket until the process resumes.
-        case .frozen: cluster.machines.hold(on: agent.machine, proceed)
+        case .frozen: cluster.machines.hold(on: agent.machine) { _ in proceed() }
         case .dead: send(nil, to: id)
         }
     }
@@ -83,7 +83,7 @@ final class DNSResponder {
         guard let time else { return finish(pending, nil) }
 
         cluster.requests.stall(pending.id)
-        cluster.runAfter(time, at: pending.agent) { [unowned self] in
+        cluster.runAfter(time, at: pending.agent) { [unowned self] _ in
             cluster.requests.resume(pending.id)
             start(pending)
         }

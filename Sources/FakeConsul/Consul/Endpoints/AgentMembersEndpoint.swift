@@ -19,8 +19,11 @@ enum AgentMembersEndpoint: Endpoint {
         try call.rejectPartitions()
         let filter = call.query["filter"] ?? ""
         return .agent(as: call.token) { (view) throws(ConsulError) in
-            view.cluster.track(view.agent)
-            let found = wan ? view.cluster.wanMembers(seenBy: view.agent) : view.cluster.members(seenBy: view.agent)
+            view.cluster.membership.track(view.agent)
+            let found =
+                wan
+                ? view.cluster.membership.wanMembers(seenBy: view.agent)
+                : view.cluster.membership.members(seenBy: view.agent)
             let authorizer = try view.authorizer()
             guard let found else { return .json { $0.null() } }
 
@@ -44,7 +47,7 @@ enum AgentMembersEndpoint: Endpoint {
                 throw .internal("Must be a server to join WAN cluster")
             }
 
-            view.cluster.join(view.agent, at: address, wan: wan) { failure in
+            view.cluster.joins.join(view.agent, at: address, wan: wan) { failure in
                 done(failure.map { .failure($0) } ?? .success(.empty))
             }
         }
@@ -54,11 +57,10 @@ enum AgentMembersEndpoint: Endpoint {
     @Sendable static func leave(_ call: Call) -> Operation {
         .work(as: call.token) { (view, done) throws(ConsulError) in
             _ = try view.authorizer(with: .agent(.write, of: call))
-            let cluster = view.cluster
             let agent = view.agent
-            cluster.leave(agent) {
+            view.cluster.leave(agent) { cluster in
                 done(.success(.empty))
-                if cluster.agents.count == 1 || cluster.requests.isMultiProcess {
+                if cluster.agents.count == 1 || cluster.isMultiProcess {
                     cluster.effects.append(.stop(agent: agent.number))
                 }
             }
@@ -79,7 +81,7 @@ enum AgentMembersEndpoint: Endpoint {
                 throw .internal("Must be a server to force-leave a node from the WAN cluster")
             }
 
-            let targets = cluster.forceLeaveTargets(named: name, seenBy: agent, onlyWAN: wan)
+            let targets = cluster.membership.forceLeaveTargets(named: name, seenBy: agent, onlyWAN: wan)
             guard !targets.isEmpty else {
                 // For the WAN pool, Consul's message omits the name.
                 throw .internal("agent: No node found with name '\(wan ? "" : name)'")
@@ -88,11 +90,13 @@ enum AgentMembersEndpoint: Endpoint {
             // Consul matches the name case-insensitively, but Serf removes only the member with exactly that name.
             let exact = targets.first(where: \.isExact)
             if let exact {
-                cluster.forceLeave(exact.member, by: agent, prune: prune, onlyWAN: exact.isInWAN)
+                cluster.membership.forceLeave(exact.member, by: agent, prune: prune, onlyWAN: exact.isInWAN)
             }
 
             guard (exact ?? targets[0]).member !== agent else { return done(.success(.empty)) }
-            cluster.resumeRequest(after: cluster.forceLeaveTime, at: agent) { done(.success(.empty)) }
+
+            let delay = cluster.random.gossip.duration(in: .milliseconds(1_000)..<(.milliseconds(1_300)))
+            cluster.machines.resumeRequest(after: delay, at: agent) { _ in done(.success(.empty)) }
         }
     }
 }

@@ -11,7 +11,7 @@ enum AgentMetricsEndpoint: Endpoint {
             call.query["format"] == "prometheus" || acceptsPrometheus(call.request.headers[.accept] ?? "")
         return .agent(as: call.token) { (view) throws(ConsulError) in
             _ = try view.authorizer(with: .agent(.read, of: call))
-            view.cluster.track(view.agent)
+            view.cluster.membership.track(view.agent)
 
             if !wantsPrometheus {
                 let summary = view.cluster.metricsSummary(of: view.agent)
@@ -37,7 +37,7 @@ enum AgentMetricsEndpoint: Endpoint {
     @Sendable static func stream(_ call: Call) -> Operation {
         .stream(as: call.token) { (view) throws(ConsulError) in
             _ = try view.authorizer(with: .agent(.read, of: call))
-            view.cluster.track(view.agent)
+            view.cluster.membership.track(view.agent)
             return .metrics { [unowned cluster = view.cluster, unowned agent = view.agent] in
                 let summary = cluster.metricsSummary(of: agent)
                 if summary.hasNaN {
@@ -81,7 +81,7 @@ enum AgentMonitorEndpoint: Endpoint {
     @Sendable static func monitor(_ call: Call) -> Operation {
         .stream(as: call.token) { (view) throws(ConsulError) in
             _ = try view.authorizer(with: .agent(.read, of: call))
-            view.cluster.track(view.agent)
+            view.cluster.membership.track(view.agent)
             let name = call.query["loglevel"] ?? ""
             guard let level = LogLevel(name: name.isEmpty ? "INFO" : name) else {
                 throw .badRequest("Unknown log level: \(name)")

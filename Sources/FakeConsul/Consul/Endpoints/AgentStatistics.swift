@@ -23,9 +23,9 @@ struct AgentStatistics {
             "version": agent.identity.release.build.compiler,
         ]
 
-        let eventTime = cluster.gossip.eventClocks[agent.identity.datacenter, default: 1]
+        let eventTime = cluster.membership.eventTime(in: agent.identity.datacenter)
         groups["serf_lan"] = Self.gossip(
-            cluster.members(seenBy: agent),
+            cluster.membership.members(seenBy: agent),
             of: agent,
             eventTime: eventTime,
             isEncrypted: agent.keyrings[.lan] != nil
@@ -34,7 +34,7 @@ struct AgentStatistics {
         guard let server = agent.server else { return }
 
         groups["raft"] = Self.raft(server.raft, applied: server.store.appliedIndex, now: cluster.now)
-        guard let members = cluster.wanMembers(seenBy: agent),
+        guard let members = cluster.membership.wanMembers(seenBy: agent),
             agent.identity.serfWANPort > 0
         else {
             return

@@ -44,7 +44,7 @@ enum OperatorEndpoint: Endpoint {
                     return done(.failure(.internal("Could not find address for server id \(target)")))
                 }
 
-                cluster.transferLeadership(from: leader, to: target.map { ServerID($0) }) { error in
+                cluster.transferLeadership(from: leader, to: target.map { ServerID($0) }) { _, error in
                     if let error {
                         return done(.failure(.internal(error.message)))
                     }
@@ -162,11 +162,11 @@ extension Cluster {
         return group.servers.map { member in
             let owners = serverAgents.filter { peer in
                 peer.identity.datacenter == agent.identity.datacenter && peer.identity.serverAddress == member.address
-                    && memberStatus(of: peer, seenBy: agent) != .none
+                    && membership.status(of: peer, seenBy: agent) != .none
             }
 
             // A new server may have the address of a dead one.
-            let peer = owners.first { memberStatus(of: $0, seenBy: agent) == .alive } ?? owners.first
+            let peer = owners.first { membership.status(of: $0, seenBy: agent) == .alive } ?? owners.first
             return [
                 "ID": member.id.name,
                 "Node": peer?.identity.nodeName ?? "(unknown)",
@@ -184,7 +184,7 @@ extension Cluster {
     func knowsServer(_ id: String, _ agent: Agent) -> Bool {
         serverAgents.contains { peer in
             peer.identity.nodeID == id && peer.identity.datacenter == agent.identity.datacenter
-                && [.alive, .leaving].contains(memberStatus(of: peer, seenBy: agent))
+                && [.alive, .leaving].contains(membership.status(of: peer, seenBy: agent))
         }
     }
 }
@@ -223,7 +223,7 @@ enum OperatorUsageEndpoint: Endpoint {
                         return .empty
                     }
 
-                    view.cluster.request(.read(read), from: view.agent, "usage") { outcome in
+                    view.cluster.request(.read(read), from: view.agent, "usage") { _, outcome in
                         if case .success = outcome {
                             found[datacenter] = usage
                         }

@@ -51,7 +51,8 @@ enum UIEndpoint: Endpoint {
 
     /// Fills in missing node versions from the gossip member with the same address.
     private static func versioned(_ infos: [NodeInfo], by agent: Agent, in view: ReadView) -> [NodeInfo] {
-        let members = (view.cluster.wanMembers(seenBy: agent) ?? []) + view.cluster.members(seenBy: agent)
+        let members =
+            (view.cluster.membership.wanMembers(seenBy: agent) ?? []) + view.cluster.membership.members(seenBy: agent)
         let versions = SortedMap(
             members.map { member in
                 let build = (member.tags["build"] ?? "").prefix { $0 != ":" }

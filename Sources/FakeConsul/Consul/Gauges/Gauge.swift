@@ -102,8 +102,8 @@ struct GaugeSource {
     /// The number of members in each state, for each pool with more than one member.
     var memberStates: [Gauge.Reading] {
         let pools = [
-            ("lan", cluster.members(seenBy: agent)),
-            ("wan", cluster.wanMembers(seenBy: agent) ?? []),
+            ("lan", cluster.membership.members(seenBy: agent)),
+            ("wan", cluster.membership.wanMembers(seenBy: agent) ?? []),
         ]
 
         return pools.flatMap { network, members in
@@ -126,7 +126,7 @@ struct GaugeSource {
     /// Memberlist's health score. It rises when no member responds to the agent's probes.
     var healthScore: [Gauge.Reading] {
         guard !agent.metrics.failures.isEmpty else { return [] }
-        let others = cluster.members(seenBy: agent).filter { $0.name != agent.identity.nodeName }
+        let others = cluster.membership.members(seenBy: agent).filter { $0.name != agent.identity.nodeName }
         let isAlone = !others.isEmpty && others.allSatisfy { $0.status == .failed }
         return [Gauge.Reading(values: ["lan"], value: isAlone ? 7 : 0)]
     }

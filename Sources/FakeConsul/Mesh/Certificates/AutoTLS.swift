@@ -21,7 +21,7 @@ final class AutoTLS {
         agent.autoTLS = work
 
         // An agent that resumes from a checkpoint gets its certificate back first.
-        cluster.runAfter(.zero, at: agent) { [unowned work] in
+        cluster.runAfter(.zero, at: agent) { [unowned work] _ in
             work.adoptCertificate()
             work.awaitServer(delay: .milliseconds(10))
         }
@@ -84,7 +84,7 @@ final class AutoTLS {
     /// addresses directly.
     private func awaitServer(delay: Duration) {
         guard agent.servers.isEmpty else { return refresh() }
-        cluster.runAfter(delay, at: agent) { [unowned self] in
+        cluster.runAfter(delay, at: agent) { [unowned self] _ in
             awaitServer(delay: min(delay * 2, .milliseconds(500)))
         }
     }
@@ -120,7 +120,7 @@ final class AutoTLS {
         }
 
         // Without this delay, a certificate that is always due or a rate limit would keep virtual time from advancing.
-        cluster.runAfter(.seconds(1), at: agent) { [unowned self] in refresh() }
+        cluster.runAfter(.seconds(1), at: agent) { [unowned self] _ in refresh() }
     }
 
     /// Retries immediately after the first failure, then with exponential backoff from one second and up to 25% jitter.
@@ -136,6 +136,6 @@ final class AutoTLS {
         failures += 1
         let delay = failures == 1 ? .zero : min(.seconds(1 << min(failures - 2, 10)), Self.maxRetryDelay)
         let jitter = delay > .zero ? cluster.random.leaves.duration(upTo: delay / 4) : .zero
-        cluster.runAfter(delay + jitter, at: agent) { [unowned self] in refresh() }
+        cluster.runAfter(delay + jitter, at: agent) { [unowned self] _ in refresh() }
     }
 }

@@ -30,9 +30,9 @@ extension LeaderView {
         let certificate = IssuedCertificate(leaf, id: trusted, chain: root.intermediateCerts ?? [])
         let store = store
         return .perform { cluster, leader, done in
-            let issue = {
+            let issue = { (cluster: Cluster) in
                 let command = Command.connect([.useSerial(serial), .issueLeaf])
-                cluster.propose(command, on: leader) { outcome in
+                cluster.propose(command, on: leader) { _, outcome in
                     if case .failure(let error) = outcome {
                         return done(.failure(error))
                     }
@@ -45,9 +45,9 @@ extension LeaderView {
             }
 
             if wait > .zero {
-                cluster.resumeRequest(after: wait, at: leader, issue)
+                cluster.machines.resumeRequest(after: wait, at: leader, issue)
             } else {
-                issue()
+                issue(cluster)
             }
         }
     }
@@ -255,7 +255,7 @@ extension LeaderView {
         random = server.random
         return .perform { [weak authority] cluster, leader, done in
             let command = Command.connect(steps)
-            cluster.propose(command, on: leader) { outcome in
+            cluster.propose(command, on: leader) { _, outcome in
                 let reply = Self.updated(outcome)
                 authority?.finishUpdate(isAccepted: (try? reply.get()) != nil, before: phase)
                 done(reply)

@@ -103,7 +103,7 @@ final class LeafCertificates {
 
     @discardableResult
     private func later(_ delay: Duration, _ work: @escaping () -> Void) -> EventID {
-        cluster.machines.runAfter(delay, at: agent, work)
+        cluster.machines.runAfter(delay, at: agent) { _ in work() }
     }
 
     private func readRoots(
@@ -323,7 +323,7 @@ final class LeafCertificates {
         ) { (view) throws(ConsulError) in
             try request.checkServer?(view.agent.configuration)
             return try view.signLeaf(signed.pem) { issued = $0 }
-        } completed: { [unowned self] outcome in
+        } completed: { [unowned self] _, outcome in
             if case .failure(let error) = outcome {
                 return signingFailed(error, request.key)
             }
@@ -409,7 +409,7 @@ extension Cluster {
             consistency: .default,
             countsAsQuery: false,
             { (view) throws(ConsulError) in try view.trustedRoots() },
-            completed: completed
+            completed: { completed($1) }
         )
     }
 }

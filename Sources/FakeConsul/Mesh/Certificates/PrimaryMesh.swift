@@ -41,7 +41,7 @@ extension Leadership: PrimaryMesh {
             try read.authorizer().require(.read, .operator)
             return (read.store.federationStates.all, 0)
         } completed: {
-            completed($0.map { $0.0 })
+            completed($1.map { $0.0 })
         }
     }
 
@@ -68,7 +68,7 @@ extension Leadership: PrimaryMesh {
             as: tokens.replication,
             purpose,
             prepare,
-            completed: ifStillLeading(completed)
+            completed: { [completed = ifStillLeading(completed)] in completed($1) }
         )
     }
 }

@@ -42,14 +42,14 @@ extension LeaderView {
 
         // The state is set after the secrets are exchanged, so that a bad token does not break a working peering.
         return .perform { [peering] cluster, leader, done in
-            cluster.write(peering, nil, on: leader, done) {
+            cluster.write(peering, nil, on: leader, done) { cluster in
                 cluster.exchangeSecret(
                     of: peering,
                     token.establishmentSecret,
                     from: leader,
                     until: cluster.now + Cluster.establishmentTimeout,
                     done
-                ) { secret in
+                ) { cluster, secret in
                     var peering = peering
                     peering.state = .establishing
                     let change = PeeringSecretsChange(
@@ -57,8 +57,8 @@ extension LeaderView {
                         secrets: PeeringSecrets(peerID: peering.id, activeStream: secret)
                     )
 
-                    cluster.write(peering, change, on: leader, done) {
-                        cluster.runAfter(Cluster.dialDelay, at: leader) { leader.peerings?.open(peering.id) }
+                    cluster.write(peering, change, on: leader, done) { cluster in
+                        cluster.runAfter(Cluster.dialDelay, at: leader) { _ in leader.peerings?.open(peering.id) }
                         done(.success(.json { json in json.object { _ in } }))
                     }
                 }
@@ -80,16 +80,16 @@ extension Cluster {
         _ secrets: PeeringSecretsChange?,
         on leader: Agent,
         _ done: @escaping Completion<Reply>,
-        then proceed: @escaping () -> Void
+        then proceed: @escaping (Cluster) -> Void
     ) {
-        propose(.peering(.write(peering, secrets)), on: leader) { outcome in
+        propose(.peering(.write(peering, secrets)), on: leader) { cluster, outcome in
             switch outcome {
             case .failure(let error):
                 done(.failure(.internal("failed to write peering: \(error.message)")))
             case .success(.rejected(let message)):
                 done(.failure(.internal("failed to write peering: \(message)")))
             case .success:
-                proceed()
+                proceed(cluster)
             }
         }
     }
@@ -102,7 +102,7 @@ extension Cluster {
         until deadline: Instant,
         errors: [String] = [],
         _ done: @escaping Completion<Reply>,
-        then proceed: @escaping (String) -> Void
+        then proceed: @escaping (Cluster, String) -> Void
     ) {
         guard now < deadline else {
             return done(.failure(ConsulError(.serviceUnavailable, GoMultiError.text(errors))))
@@ -113,8 +113,8 @@ extension Cluster {
         var granted = ""
         sendToPeer(at: address, from: leader, timeout: deadline - now) { (view) throws(ConsulError) in
             try view.exchangePeeringSecret(peering.peerID, secret) { granted = $0 }
-        } complete: { [unowned self] error in
-            guard let error else { return proceed(granted) }
+        } complete: { cluster, error in
+            guard let error else { return proceed(cluster, granted) }
 
             if error.status == .forbidden {
                 let message = "a new peering token must be generated: \(error.message)"
@@ -123,9 +123,9 @@ extension Cluster {
 
             let failure =
                 "failed to exchange peering secret through address \(GoQuote.quote(address)): \(error.message)"
-            let jitter = random.peerings.duration(upTo: Self.retryDelay / 4)
-            runAfter(Self.retryDelay + jitter, at: leader) { [unowned self] in
-                exchangeSecret(
+            let jitter = cluster.random.peerings.duration(upTo: Self.retryDelay / 4)
+            cluster.runAfter(Self.retryDelay + jitter, at: leader) { cluster in
+                cluster.exchangeSecret(
                     of: peering,
                     secret,
                     from: leader,
@@ -145,7 +145,7 @@ extension Cluster {
         from leader: Agent,
         timeout: Duration,
         _ prepare: @escaping Write.Preparation,
-        complete: @escaping (ConsulError?) -> Void
+        complete: @escaping (Cluster, ConsulError?) -> Void
     ) {
         let connectionRefused = ConsulError.internal(
             "rpc error: code = Unavailable desc = connection error: desc = \"transport: Error while dialing: dial tcp "
@@ -153,23 +153,23 @@ extension Cluster {
         )
 
         guard let target = peerServer(at: address, dialedBy: leader) else {
-            guard requests.isMultiProcess else { return complete(connectionRefused) }
+            guard isMultiProcess else { return complete(self, connectionRefused) }
             // Once the processes are connected, the next attempt finds the server.
-            let number = requests.awaitReport(at: leader.number) { _ in complete(connectionRefused) }
+            let number = requests.awaitReport(at: leader.number) { cluster, _ in complete(cluster, connectionRefused) }
             return effects.append(.connectToProcess(number, agent: leader.number, address: address, .peering))
         }
-        guard isReachable(target, by: leader) else { return complete(connectionRefused) }
+        guard isReachable(target, by: leader) else { return complete(self, connectionRefused) }
 
-        sendToPeer(target, from: leader, timeout: timeout, prepare) { outcome in
+        sendToPeer(target, from: leader, timeout: timeout, prepare) { cluster, outcome in
             switch outcome {
             case .success:
-                complete(nil)
+                complete(cluster, nil)
             case .failure(let error):
                 var error = error.withoutHops
                 if error.status != .forbidden {
                     error.message = "rpc error: code = Unavailable desc = \(error.message)"
                 }
-                complete(error)
+                complete(cluster, error)
             }
         }
     }
@@ -180,9 +180,9 @@ extension Cluster {
         from leader: Agent,
         timeout: Duration,
         _ prepare: @escaping Write.Preparation,
-        complete: @escaping (RequestOutcome) -> Void
+        complete: @escaping ClusterCompletion<SharedReply>
     ) {
-        let caller = internalCaller(leader, purpose: "peering")
+        let caller = requests.internalCaller(leader, purpose: "peering")
         let write = Write(datacenter: target.identity.datacenter, token: "", prepare: prepare)
         call(
             target,

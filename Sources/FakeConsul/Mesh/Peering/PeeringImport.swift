@@ -50,7 +50,7 @@ final class PeeringImport {
 
             var isDone = false
             var isWaiting = false
-            cluster.propose(command, on: leader) { [self] outcome in
+            cluster.propose(command, on: leader) { [self] _, outcome in
                 if case .failure(let error) = outcome {
                     return completed(error)
                 }

@@ -65,7 +65,7 @@ final class PeeringStreams: LeaderRoutine {
             }
 
             for id in ended {
-                cluster.runAfter(.zero, at: other) { other.peerings?.check(id) }
+                cluster.runAfter(.zero, at: other) { _ in other.peerings?.check(id) }
             }
         }
     }
@@ -131,7 +131,7 @@ final class PeeringStreams: LeaderRoutine {
             remote = view.agent
             return try view.acceptStream(peering.peerID, secret, from: agent, id, dialedAt: dialedAt)
         } complete: {
-            complete($0)
+            complete($1)
         }
     }
 
@@ -228,7 +228,7 @@ final class PeeringStreams: LeaderRoutine {
         cluster.sendToPeer(remote, from: agent, timeout: .seconds(10)) { view in
             view.agent.peerings?.streams[id] = nil
             return .propose(.peering(.terminate(id: id))) { _ in .empty }
-        } complete: { _ in
+        } complete: { _, _ in
         }
     }
 
@@ -294,7 +294,7 @@ final class PeeringStreams: LeaderRoutine {
         leader.cluster.sendToPeer(remote, from: leader.agent, timeout: .zero) { (view) throws(ConsulError) in
             try view.receiveExports(resources, of: stream.remoteID, dialedAt: stream.dialedAt, at: remote)
         } complete: {
-            complete($0)
+            complete($1)
         }
     }
 

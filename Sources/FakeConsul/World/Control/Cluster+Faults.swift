@@ -57,7 +57,7 @@ extension Cluster {
             throw FaultError("count: there can be at most \(InstanceSettings.maxInstances) instances")
         }
 
-        if case .scale = injection.fault, requests.isMultiProcess, agents.count > 1 {
+        if case .scale = injection.fault, isMultiProcess, agents.count > 1 {
             throw FaultError(
                 "scale: instances cannot live in several processes: start one with more agents, such as -sim-clients 2"
             )
@@ -204,8 +204,8 @@ extension Cluster {
 
             var fault = fault
             fault.expiry = fault.until.map {
-                machines.schedule(at: $0) { [unowned self] in
-                    undo(fault.id)
+                machines.schedule(at: $0) { cluster in
+                    cluster.undo(fault.id)
                 }
             }
 
@@ -225,13 +225,14 @@ extension Cluster {
             }
 
             if case .deploy(_, let plan) = fault.fault {
-                deploy(fault.agents, as: plan) { [unowned self] in
-                    faults[fault.id] != nil
-                } replace: { [unowned self] in
-                    endFaults(thatStop: $0)
-                } done: { [unowned self] in
-                    undo(fault.id)
-                }
+                let deployment = InstanceDeployment(
+                    of: fault.agents.compactMap { instances[$0] },
+                    plan: plan,
+                    fault: fault.id,
+                    willReplace: { cluster, instance in cluster.endFaults(thatStop: instance.number) },
+                    done: { [id = fault.id] cluster in cluster.undo(id) }
+                )
+                deployment.begin(in: self)
             }
         }
     }
@@ -349,7 +350,7 @@ extension Cluster {
         }
 
         if before.gray == .stall(nil) {
-            resumeStalledStreams(at: agent)
+            streams.resumeStalledStreams(at: agent)
         }
 
         releaseBacklog(of: agent)
@@ -400,7 +401,7 @@ extension Cluster {
             throw FaultError("nothing to resume: \(names) \(numbers.count == 1 ? "is" : "are") not paused")
         }
 
-        let isDead = { [unowned self] in links[MachineID($0)] == .dead && instances[$0]?.start == nil }
+        let isDead = { [links, instances] in links[MachineID($0)] == .dead && instances[$0]?.start == nil }
         let allAreDead = numbers.allSatisfy(isDead)
         for number in numbers {
             // A service's name also selects instances that are dead already.
@@ -465,7 +466,7 @@ extension Cluster {
         }
 
         for order in transfers {
-            transferLeadership(from: order.leader, to: order.target?.server?.id) { _ in }
+            transferLeadership(from: order.leader, to: order.target?.server?.id) { _, _ in }
         }
     }
 }

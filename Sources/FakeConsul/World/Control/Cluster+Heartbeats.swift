@@ -19,13 +19,13 @@ extension Cluster {
             throw FaultError("dead: no session and no TTL check is called \(GoQuote.quote(unknown))\(hint)")
         }
 
-        heartbeats.dead = requested.dead.union(heartbeats.dead)
+        heartbeats.declareDead(requested.dead)
     }
 
     /// Renews sessions and TTL checks immediately, and then at half of each TTL until `stopHeartbeats`.
     func startHeartbeats(_ requested: Heartbeats) {
         guard requested.clients != .lapse else { return }
-        heartbeats.clients = sessionClients(requested) + checkClients(requested)
+        heartbeats.start(sessionClients(requested) + checkClients(requested))
         for index in heartbeats.clients.indices {
             heartbeat(index)
         }
@@ -34,7 +34,7 @@ extension Cluster {
 
     /// Renews everything once more, so that every client has its full TTL left.
     func stopHeartbeats() {
-        for client in heartbeats.clients.takeAll() {
+        for client in heartbeats.stop() {
             if let event = client.next {
                 machines.cancel(event)
             }
@@ -47,7 +47,7 @@ extension Cluster {
     private func heartbeat(_ index: Int) {
         renew(heartbeats.clients[index])
         let due = now + heartbeats.clients[index].interval
-        heartbeats.clients[index].next = machines.schedule(at: due) { [unowned self] in heartbeat(index) }
+        heartbeats.setTimer(machines.schedule(at: due) { $0.heartbeat(index) }, ofClient: index)
     }
 
     private func renew(_ client: HeartbeatClient) {
@@ -63,7 +63,7 @@ extension Cluster {
                     view.renewedSessions.append(session)
                 }
                 return .reply(.empty)
-            } completed: { _ in
+            } completed: { _, _ in
             }
         }
     }

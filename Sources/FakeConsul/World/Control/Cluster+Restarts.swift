@@ -14,15 +14,15 @@ extension Cluster {
         }
 
         kill(number)
-        faults.restarts[number] = restart
+        faults.addRestart(restart, of: number)
         scheduleStart(of: number)
     }
 
     /// Starts an agent again after its running process has exited and the downtime has passed.
     func restartAfterExit(_ agent: Agent, _ restart: PendingRestart) {
         let number = agent.number
-        faults.restarts[number] = restart
-        agent.onExit = { [unowned self] in scheduleStart(of: number) }
+        faults.addRestart(restart, of: number)
+        agent.onExit = { cluster in cluster.scheduleStart(of: number) }
     }
 
     /// Kills the process of an agent or a service instance, like `kill -9`.
@@ -48,7 +48,7 @@ extension Cluster {
 
     /// Removes a pending restart without starting anything. Its fault ends with the last of its restarts.
     func cancelRestart(of number: Int) {
-        guard let restart = faults.restarts.removeValue(forKey: number) else { return }
+        guard let restart = faults.removeRestart(of: number) else { return }
 
         if let timer = restart.timer {
             machines.cancel(timer)
@@ -70,7 +70,7 @@ extension Cluster {
 
             restart.fault = nil
             restart.downtime = min(restart.downtime, PendingRestart.defaultDowntime)
-            faults.restarts[number] = restart
+            faults.addRestart(restart, of: number)
 
             if restart.timer != nil {
                 completeRestart(of: number)
@@ -80,10 +80,10 @@ extension Cluster {
 
     private func scheduleStart(of number: Int) {
         guard let downtime = faults.restarts[number]?.downtime else { return }
-        let timer = machines.schedule(at: now + downtime) { [unowned self] in
-            completeRestart(of: number)
+        let timer = machines.schedule(at: now + downtime) { cluster in
+            cluster.completeRestart(of: number)
         }
-        faults.restarts[number]?.timer = timer
+        faults.setRestartTimer(timer, of: number)
     }
 
     private func completeRestart(of number: Int) {

@@ -317,7 +317,7 @@ extension Cluster {
             raft: isRunning ? agent.server.map(raftState) : nil,
             members: !isRunning || agents.count > Self.maxListedAgents
                 ? []
-                : members(seenBy: agent).map { MemberState(name: $0.name, status: $0.status.state) }
+                : membership.members(seenBy: agent).map { MemberState(name: $0.name, status: $0.status.state) }
         )
     }
 

@@ -89,8 +89,8 @@ final class RollingUpgrade {
 
             advise("\(agent.name) leads, and hands that over first (`operator raft transfer-leader`)")
             // The operator continues even if the leader dies in the meantime.
-            cluster.transferLeadership(from: agent, to: nil) { _ in }
-            cluster.machines.schedule(at: cluster.now + .seconds(1)) { [self] in
+            cluster.transferLeadership(from: agent, to: nil) { _, _ in }
+            cluster.machines.schedule(at: cluster.now + .seconds(1)) { [self] _ in
                 wait(for: anyServer) { [self] in replaceServer(agent) }
             }
         }
@@ -181,7 +181,7 @@ final class RollingUpgrade {
         if isDone() {
             return proceed()
         }
-        cluster.machines.schedule(at: cluster.now + Self.pollInterval) { [self] in
+        cluster.machines.schedule(at: cluster.now + Self.pollInterval) { [self] _ in
             poll(until: isDone, then: proceed)
         }
     }

@@ -4,7 +4,7 @@
 extension Cluster {
     /// Adds the configured instances, already running and registered.
     func begin(_ groups: [InstanceSettings], at addresses: InstanceAddressRange) {
-        instances.addressRange = addresses
+        instances.useAddresses(addresses)
         for group in groups {
             for _ in 0..<group.count {
                 addInstance(of: group, isRunning: true)
@@ -40,13 +40,37 @@ extension Cluster {
         return instance
     }
 
+    /// Starts or removes instances of a service until there are this many.
+    func scale(_ service: String, to count: Int) {
+        let all = instances.of(service)
+        let present = all.filter(\.exists)
+        for instance in present.dropFirst(count) {
+            deregister(instance)
+            instance.exists = false
+            crash(instance)
+        }
+
+        let missing = count - present.count
+        for instance in all.filter({ !$0.exists }).prefix(max(0, missing)) {
+            instances.move(instance)
+            start(instance)
+        }
+
+        guard count > all.count else { return }
+
+        let settings = all.first?.settings ?? InstanceSettings(service)
+        for _ in all.count..<count {
+            addInstance(of: settings)
+        }
+    }
+
     /// Starts an instance's process. Like a real program, it registers immediately and starts serving a little later.
     func start(_ instance: Instance, within time: Duration? = nil) {
         guard links[instance.machine] == .dead, instance.start == nil else { return }
 
         instance.exists = true
-        instance.start = machines.schedule(at: now + (time ?? instance.settings.startsIn)) { [unowned self] in
-            markReady(instance)
+        instance.start = machines.schedule(at: now + (time ?? instance.settings.startsIn)) { cluster in
+            cluster.markReady(instance)
         }
         record(.process(agent: instance.number, .dead))
         let isKnown = agents[instance.agent].local.state.service(instance.name) != nil
@@ -76,12 +100,8 @@ extension Cluster {
         guard links[instance.machine] != .dead || !instance.exists else { return }
 
         change(instance, to: .dead)
-        machines.drop(instance.machine)
-
-        for id in requests.endWaits(at: instance.number) {
-            drop(id)
-        }
-
+        machines.drop(instance.machine, in: self)
+        requests.dropWaiting(at: instance.number)
         effects.append(.refuseConnections(agent: instance.number))
     }
 
@@ -118,7 +138,7 @@ extension Cluster {
             syncOnce(for: instance)
         }
 
-        instance.nextReport = machines.schedule(at: now + ttl / 2) { [unowned self] in reportHealth(of: instance) }
+        instance.nextReport = machines.schedule(at: now + ttl / 2) { cluster in cluster.reportHealth(of: instance) }
     }
 
     private func change(_ instance: Instance, to condition: MachineCondition) {
@@ -139,7 +159,7 @@ extension Cluster {
     /// Registers an instance with its agent, as soon as the agent is available.
     func register(_ instance: Instance, status: String = "") {
         instance.isRegistered = true
-        withAgent(of: instance) { [unowned self] agent in
+        withAgent(of: instance) { cluster, agent in
             // The instance may have been deregistered while the agent was down.
             guard instance.isRegistered,
                 var definition = try? instance.settings.registration(
@@ -162,10 +182,10 @@ extension Cluster {
                 token: definition.token
             )
 
-            registration.centralConfig = centralConfig(for: registration.service, at: agent)
-            withLocal(of: agent) { local in
+            registration.centralConfig = cluster.centralConfig(for: registration.service, at: agent)
+            cluster.withLocal(of: agent) { local in
                 do throws(ConsulError) {
-                    try local.add(registration, at: now)
+                    try local.add(registration, at: cluster.now)
                 } catch {
                     local.log(
                         .warn,
@@ -175,44 +195,44 @@ extension Cluster {
                 }
             }
 
-            syncOnce(for: instance)
+            cluster.syncOnce(for: instance)
             instance.ttl = definition.checks.map(\.ttl).filter { $0 > .zero }.min()
-            reportHealth(of: instance)
+            cluster.reportHealth(of: instance)
         }
     }
 
-    func deregister(_ instance: Instance, then proceed: @escaping () -> Void = {}) {
+    func deregister(_ instance: Instance, then proceed: @escaping (Cluster) -> Void = { _ in }) {
         instance.isRegistered = false
-        withAgent(of: instance) { [unowned self] agent in
+        withAgent(of: instance) { cluster, agent in
             // While the agent was down, the instance may have started again.
             if !instance.isRegistered {
-                withLocal(of: agent) { $0.remove(service: instance.name) }
-                syncOnce(for: instance)
+                cluster.withLocal(of: agent) { $0.remove(service: instance.name) }
+                cluster.syncOnce(for: instance)
             }
-            proceed()
+            proceed(cluster)
         }
     }
 
     /// Makes an instance's agent sync with the catalog, once for all instances that changed at the same moment. A sync
     /// visits every service, so syncing separately for a thousand instances would be very slow.
     private func syncOnce(for instance: Instance) {
-        guard instances.changedAgents.insert(instance.agent).inserted else { return }
+        guard instances.requestSync(for: instance) else { return }
 
-        machines.schedule(at: now) { [unowned self] in
-            instances.changedAgents.remove(instance.agent)
-            withAgent(of: instance) { [unowned self] agent in
-                withLocal(of: agent) { $0.drainSignals(at: now) }
+        machines.schedule(at: now) { cluster in
+            cluster.instances.syncStarted(for: instance)
+            cluster.withAgent(of: instance) { cluster, agent in
+                cluster.withLocal(of: agent) { $0.drainSignals(at: cluster.now) }
             }
         }
     }
 
     /// Calls the closure once the instance's agent is available, retrying every second.
-    private func withAgent(of instance: Instance, _ body: @escaping (Agent) -> Void) {
+    private func withAgent(of instance: Instance, _ body: @escaping (Cluster, Agent) -> Void) {
         let agent = agents[instance.agent]
         if links[agent.machine] == .running, !agent.local.isLocked {
-            return body(agent)
+            return body(self, agent)
         }
         let pause = agent.local.isLocked ? Duration.milliseconds(10) : .seconds(1)
-        machines.schedule(at: now + pause) { [unowned self] in withAgent(of: instance, body) }
+        machines.schedule(at: now + pause) { cluster in cluster.withAgent(of: instance, body) }
     }
 }

@@ -30,7 +30,8 @@ extension World {
     }
 
     private func checkpoint() throws(FormatError) -> Checkpoint? {
-        let gossip = cluster.gossip
+        guard let membership = cluster.membership.snapshot else { return nil }
+
         let deadlines = cluster.machines.deadlines
         var seeds = cluster.random.fork("checkpoint")
         var saved = Checkpoint(
@@ -39,20 +40,14 @@ extension World {
             readyAt: readyAt,
             processes: processes,
             launchTimes: launchTimes,
-            federations: gossip.federations,
-            eventClocks: gossip.eventClocks,
-            lan: gossip.lan.compactMapValues(\.checkpoint),
+            membership: membership,
             lastProbe: cluster.probes.lastNumber,
             lastFault: cluster.faults.lastNumber
         )
 
-        guard let wan = gossip.wan.checkpoint, saved.lan.count == gossip.lan.count else { return nil }
-
-        saved.wan = wan
-        for member in cluster.parked.all.flatMap(\.waiters) where member.replyTarget.caller.isClient {
-            let id = member.replyTarget.caller.id
+        for (id, event) in cluster.parked.clientDeadlines {
             guard let (request, agent) = wire.waiting[id],
-                let deadline = deadlines[member.deadline]
+                let deadline = deadlines[event]
             else {
                 return nil
             }
@@ -87,9 +82,9 @@ extension World {
         let new = Cluster(
             seed: saved.seed,
             startingAt: old.now,
-            raftCallbacks: .all,
             mesh: .complete,
-            journal: old.journal
+            journal: old.journal,
+            isMultiProcess: true
         )
 
         try new.resume(from: saved)
@@ -100,15 +95,18 @@ extension World {
         }
 
         // The shell has these files and listeners already.
-        new.effects.removeAll { effect in
+        let started = new.effects.takeAll().filter { effect in
             switch effect {
-            case .file, .refuseConnections: true
-            default: false
+            case .file, .refuseConnections: false
+            default: true
             }
         }
 
         let probes = old.agents.flatMap { old.probes.removeProbes($0.number) }
-        new.effects = old.effects + probes.map(Effect.cancelProbe) + new.effects
+        for effect in old.effects.takeAll() + probes.map(Effect.cancelProbe) + started {
+            new.effects.append(effect)
+        }
+
         new.readDataFile = old.readDataFile
         readyAt = saved.readyAt
         processes = saved.processes
@@ -117,7 +115,7 @@ extension World {
 
         for query in saved.queries {
             guard let request = query.request, new.agents.indices.contains(query.agent) else { continue }
-            new.parked.restoredDeadlines[query.id] = query.deadline
+            new.parked.restoreDeadline(query.deadline, of: query.id)
             wire.waiting[query.id] = (request, query.agent)
             dispatch(request, id: query.id, at: query.agent)
         }
@@ -131,7 +129,7 @@ extension Cluster {
     fileprivate var isQuiescent: Bool {
         guard requests.open.count == parked.waiterCount,
             !requests.awaitsReports,
-            gossip.eventsArriveBy <= now
+            !membership.hasEventsInTransit
         else {
             return false
         }
@@ -249,43 +247,9 @@ extension Cluster {
             throw FormatError("a checkpoint names an agent that it does not have")
         }
 
-        requests.isMultiProcess = true
-        probes.lastNumber = saved.lastProbe
-        faults.lastNumber = saved.lastFault
-        gossip.federations = saved.federations
-        gossip.eventClocks = saved.eventClocks
-
-        for agent in saved.agents {
-            var record = agent.record
-            record.configuration.release = record.configuration.release ?? ConsulRelease(agent.release)
-            var plan = try record.plan()
-            plan.registrations = LocalFiles()
-            plan.isResumed = true
-            plan.name = unusedName(for: plan.identity)
-            plan.registrations[.data] = agent.record.data.files[.data]
-            start(plan)
-        }
-
-        topologyChanged()
-        for (agent, saved) in zip(agents, saved.agents) {
-            if let start = saved.startedAt {
-                resume(agent, since: start, saved)
-            } else {
-                crash(agent)
-            }
-            agent.disk = saved.record.data.files
-        }
-
-        for datacenter in gossip.datacenters {
-            guard let agent = agents.first(where: { $0.identity.datacenter == datacenter }) else {
-                continue
-            }
-            gossip(of: agent) { $0.resume(saved.lan[datacenter] ?? [], at: $1) }
-        }
-
-        if let agent = agents.first {
-            gossip(of: agent, wan: true) { $0.resume(saved.wan, at: $1) }
-        }
+        probes.resume(after: saved.lastProbe)
+        faults.resume(after: saved.lastFault)
+        try membership.restore(saved.membership) { () throws(FormatError) in try startAgents(from: saved.agents) }
 
         let running = zip(agents, saved.agents).filter { $1.startedAt != nil }
         for (agent, saved) in running {
@@ -297,6 +261,29 @@ extension Cluster {
         }
 
         settle()
+    }
+
+    private func startAgents(from checkpoints: [AgentCheckpoint]) throws(FormatError) {
+        for agent in checkpoints {
+            var record = agent.record
+            record.configuration.release = record.configuration.release ?? ConsulRelease(agent.release)
+            var plan = try record.plan()
+            plan.registrations = LocalFiles()
+            plan.isResumed = true
+            plan.name = unusedName(for: plan.identity)
+            plan.registrations[.data] = agent.record.data.files[.data]
+            start(plan)
+        }
+
+        topologyChanged()
+        for (agent, saved) in zip(agents, checkpoints) {
+            if let start = saved.startedAt {
+                resume(agent, since: start, saved)
+            } else {
+                crash(agent)
+            }
+            agent.disk = saved.record.data.files
+        }
     }
 
     private func resume(_ agent: Agent, since start: Instant, _ saved: AgentCheckpoint) {

@@ -43,7 +43,7 @@ extension World {
             return
         }
 
-        cluster.gossip.federate(process.datacenter, with: process.federation)
+        cluster.membership.federate(process.datacenter, with: process.federation)
         var numbers: [Int] = []
         for record in records {
             numbers.append(admit(try record.plan(), of: process).number)
@@ -72,7 +72,7 @@ extension World {
         if let holder = cluster.nameHolder(for: plan.identity) {
             if holder === known {
                 plan.identity.nameClaim = .holds
-            } else if plan.identity.nameClaim == .holds, known == nil, cluster.hasProcessEnded(holder) {
+            } else if plan.identity.nameClaim == .holds, known == nil, cluster.links.hasProcessEnded(holder) {
                 // The agent has moved to another address.
                 processes = processes.mapValues { $0.filter { $0 != holder.number } }
                 known = holder
@@ -145,7 +145,7 @@ extension World {
     /// leader's address yet.
     private func scheduleSync(_ newAgents: [Int]) {
         for agent in newAgents.map({ cluster.agents[$0] }) where agent.identity.isServer {
-            cluster.runAfter(.seconds(1), at: agent) { [cluster] in
+            cluster.runAfter(.seconds(1), at: agent) { cluster in
                 cluster.withLocal(of: agent) { $0.serverCameUp(at: cluster.now) }
             }
         }
@@ -183,7 +183,7 @@ extension World {
         }
 
         for number in processes[process] ?? [] {
-            cluster.leave(cluster.agents[number]) { [cluster] in
+            cluster.leave(cluster.agents[number]) { cluster in
                 cluster.effects.append(.stop(agent: number))
             }
         }
@@ -195,7 +195,7 @@ extension World {
         }
 
         for number in processes[process] ?? [] {
-            cluster.terminate(cluster.agents[number]) { [cluster] in
+            cluster.terminate(cluster.agents[number]) { cluster in
                 cluster.effects.append(.stop(agent: number, status: 1))
             }
         }
@@ -210,7 +210,7 @@ extension World {
         state.hasServer = agents.contains { $0.identity.isServer }
         state.isIneligibleToVote = agents.contains { agent in
             agent.identity.nameClaim != .holds
-                || [.leaving, .left].contains(cluster.memberStatus(of: agent, seenBy: agent))
+                || [.leaving, .left].contains(cluster.membership.status(of: agent, seenBy: agent))
         }
 
         state.isRunning = agents.contains { cluster.links[$0.machine] != .dead }
@@ -218,8 +218,8 @@ extension World {
         guard let observer else { return state }
 
         state.hasLeft = agents.allSatisfy { agent in
-            let isReplaced = agent.identity.nameClaim != .holds && cluster.hasProcessEnded(agent)
-            return isReplaced || cluster.memberStatus(of: agent, seenBy: observer) == .left
+            let isReplaced = agent.identity.nameClaim != .holds && cluster.links.hasProcessEnded(agent)
+            return isReplaced || cluster.membership.status(of: agent, seenBy: observer) == .left
         }
 
         return state

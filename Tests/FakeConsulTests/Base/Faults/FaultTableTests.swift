@@ -6,9 +6,9 @@ import Testing
 @testable import FakeConsul
 
 struct FaultTableTests {
-    private var table = FaultTable()
+    private let table = FaultTable()
 
-    private mutating func add(_ fault: Fault, agents: [Int] = []) -> FaultID {
+    private func add(_ fault: Fault, agents: [Int] = []) -> FaultID {
         let id = table.allocateID()
         table.insert(
             ActiveFault(
@@ -23,7 +23,7 @@ struct FaultTableTests {
         return id
     }
 
-    @Test mutating func agent_staysDown_untilItsLastCrashIsRemoved() {
+    @Test func agent_staysDown_untilItsLastCrashIsRemoved() {
         let first = add(.crash("s1"), agents: [0])
         let second = add(.crash(.servers), agents: [0, 1])
         table.remove(first)
@@ -34,7 +34,7 @@ struct FaultTableTests {
         expectEqual(table.state(of: 0), AgentFaults())
     }
 
-    @Test mutating func release_endsFaultsWithoutAgents() {
+    @Test func release_endsFaultsWithoutAgents() {
         _ = add(.crash("s1"), agents: [0])
         let second = add(.crash(.servers), agents: [0, 1])
         let over = table.release(0) { $0.kind == "crash" }
@@ -44,7 +44,7 @@ struct FaultTableTests {
         expect(table.state(of: 1).isDown)
     }
 
-    @Test mutating func faultsOfOneAgent_areCombined() {
+    @Test func faultsOfOneAgent_areCombined() {
         _ = add(.skewClock("s1", offset: .seconds(5), rate: 2), agents: [0])
         _ = add(.skewClock("s1", offset: .seconds(-2), rate: 0.25), agents: [0])
         _ = add(.lag("s1", by: .time(.seconds(3))), agents: [0])
@@ -61,7 +61,7 @@ struct FaultTableTests {
         expectEqual(table.state(of: 1), AgentFaults())
     }
 
-    @Test mutating func clockRate_hasALowerLimit() {
+    @Test func clockRate_hasALowerLimit() {
         for _ in 0..<3 {
             _ = add(.skewClock("s1", rate: 0.001), agents: [0])
         }

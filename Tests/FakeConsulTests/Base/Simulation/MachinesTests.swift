@@ -6,7 +6,7 @@ import Testing
 @testable import FakeConsul
 
 struct MachinesTests {
-    private let machines = Machines(startingAt: Instant(nanoseconds: 0), random: SeededRandom(seed: 1))
+    private let machines = Machines<Log>(startingAt: Instant(nanoseconds: 0), random: SeededRandom(seed: 1))
     private let machine = MachineID(0)
 
     private final class Log {
@@ -16,13 +16,13 @@ struct MachinesTests {
     private let log = Log()
 
     private func schedule(_ line: String, at seconds: Int64, on machine: MachineID? = nil) {
-        machines.schedule(at: Instant(nanoseconds: 0) + .seconds(seconds), on: machine) { [log] in
+        machines.schedule(at: Instant(nanoseconds: 0) + .seconds(seconds), on: machine) { log in
             log.lines.append(line)
         }
     }
 
     private func advance(to seconds: Int64) {
-        while machines.runNext(upTo: Instant(nanoseconds: 0) + .seconds(seconds)) {}
+        while machines.runNext(upTo: Instant(nanoseconds: 0) + .seconds(seconds), in: log) {}
     }
 
     @Test func events_runInOrder_atTheirTime() {
@@ -40,8 +40,8 @@ struct MachinesTests {
 
     @Test func frozenProcess_firesOverdueTimersFirst_whenResumed() {
         machines.links[machine] = .frozen
-        machines.send(to: machine, after: .seconds(1)) { [log] in log.lines.append("message") }
-        machines.setTimer(at: machines.now + .seconds(2), on: machine) { [log] in
+        machines.send(to: machine, after: .seconds(1)) { log in log.lines.append("message") }
+        machines.setTimer(at: machines.now + .seconds(2), on: machine) { log in
             log.lines.append("timer")
         }
         advance(to: 5)
@@ -55,7 +55,7 @@ struct MachinesTests {
         schedule("timer", at: 1, on: machine)
         schedule("other", at: 2)
         machines.links[machine] = .frozen
-        machines.hold(on: machine, { [log] in log.lines.append("request") }, dropped: {})
+        machines.hold(on: machine, { log in log.lines.append("request") }, dropped: { _ in })
         expectEqual(machines.heldCount, 1)
 
         advance(to: 5)
@@ -70,13 +70,13 @@ struct MachinesTests {
 
     @Test func frozenProcess_doesNotRunTheTimersThatItCancels() {
         func timer(_ line: String) -> EventID {
-            machines.schedule(at: machines.now + .seconds(1), on: machine) { [log] in log.lines.append(line) }
+            machines.schedule(at: machines.now + .seconds(1), on: machine) { log in log.lines.append(line) }
         }
 
         let first = timer("first")
         let second = timer("second")
         machines.links[machine] = .frozen
-        machines.hold(on: machine) { [machines] in machines.cancel(second) }
+        machines.hold(on: machine) { [machines] _ in machines.cancel(second) }
         advance(to: 5)
         machines.cancel(first)
         machines.links[machine] = .running
@@ -88,26 +88,26 @@ struct MachinesTests {
     @Test func endedProcess_losesItsEvents_andOwnersHearOfIt() {
         schedule("timer", at: 1, on: machine)
         machines.links[machine] = .frozen
-        machines.hold(on: machine, {}, dropped: { [log] in log.lines.append("dropped") })
+        machines.hold(on: machine, { _ in }, dropped: { log in log.lines.append("dropped") })
         machines.links[machine] = .dead
-        machines.drop(machine)
+        machines.drop(machine, in: log)
         advance(to: 5)
         expectEqual(log.lines, ["dropped"])
     }
 
     @Test func processThatExits_whileResuming_losesItsEvents() {
         machines.links[machine] = .frozen
-        machines.hold(on: machine, {}, dropped: { [log] in log.lines.append("dropped") })
+        machines.hold(on: machine, { _ in }, dropped: { log in log.lines.append("dropped") })
         machines.links[machine] = .running
         machines.release(machine)
         machines.links[machine] = .dead
-        machines.drop(machine)
+        machines.drop(machine, in: log)
         advance(to: 5)
         expectEqual(log.lines, ["dropped"])
     }
 
     @Test func messages_areCounted_whileTheyAreInTheNetwork() {
-        machines.send(to: machine, after: .seconds(1)) { [log] in log.lines.append("message") }
+        machines.send(to: machine, after: .seconds(1)) { log in log.lines.append("message") }
         expectEqual(machines.messageCount, 1)
 
         machines.links[machine] = .frozen

@@ -39,7 +39,7 @@ struct CheckProbeTests {
     }
 
     @Test func probes_areFoundByTheirCheckAndByTheirNumber() {
-        var probes = Probes()
+        let probes = Probes()
         let purpose = Probes.Purpose(agent: 0, run: CheckRun(checkID: "c", number: 1))
         let first = probes.begin(for: purpose)
         let found = probes.end(first)

@@ -69,7 +69,7 @@ struct NameCaseTests {
         world.cluster.crash(world["c1"])
         world.advance(by: .seconds(30))
         let name = world["c1"].identity.nodeName
-        let status = { world.cluster.memberStatus(of: world["c1"], seenBy: world["s1"]) }
+        let status = { world.cluster.membership.status(of: world["c1"], seenBy: world["s1"]) }
         try world.json("PUT", "/v1/agent/force-leave/" + name.uppercased(), at: "s1")
         expectEqual(status(), .failed)
 

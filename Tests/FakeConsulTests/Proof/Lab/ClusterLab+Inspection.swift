@@ -36,7 +36,7 @@ extension ClusterLab {
     }
 
     func status(of member: Int, seenBy observer: Int) -> Member.Status {
-        cluster.memberStatus(of: cluster.agents[member], seenBy: cluster.agents[observer])
+        cluster.membership.status(of: cluster.agents[member], seenBy: cluster.agents[observer])
     }
 
     /// Whether a member counts as failed or gone for an observer.

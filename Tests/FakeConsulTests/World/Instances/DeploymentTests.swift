@@ -71,8 +71,9 @@ struct DeploymentTests {
     }
 
     @Test func scale_isRejected_ifOtherProcessesHaveJoined() throws {
-        let world = try TestWorld(servers: 1, clients: 1)
-        world.cluster.requests.isMultiProcess = true
+        var plan = try WorldPlan.deployed([("s1", #""server":true,"bootstrap_expect":1"#), ("c1", #""server":false"#)])
+        plan.isMultiProcess = true
+        let world = TestWorld(plan)
         expect(
             world.errorMessage(.scale("web", to: 2))?.contains("instances cannot live in several processes") ?? false
         )

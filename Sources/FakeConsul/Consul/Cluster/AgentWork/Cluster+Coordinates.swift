@@ -1,82 +1,26 @@
 // SPDX-License-Identifier: MIT
 
-/// The agents' network coordinates. Real agents measure them with Vivaldi. Here they are computed from the links.
+/// The agents' network coordinates.
 extension Cluster {
     /// Returns an agent's coordinate in the gossip pool of its datacenter.
     func coordinate(of agent: Agent) -> Coordinate {
         let datacenter = agent.identity.datacenter
-        return coordinate(of: agent, pool: "lan " + datacenter) { $0.identity.datacenter == datacenter }
-    }
-
-    func wanCoordinate(of agent: Agent) -> Coordinate {
-        coordinate(of: agent, pool: "wan", \.identity.isServer)
-    }
-
-    private func coordinate(of agent: Agent, pool: String, _ isMember: (Agent) -> Bool) -> Coordinate {
-        guard agents.contains(where: { $0 !== agent && isMember($0) }) else { return .origin }
-
-        if links.isUniform {
-            let quality = links.defaultQuality
-            return Self.coordinate(NetworkSpace.Point(height: (quality.latency + quality.jitter / 2).seconds))
+        return coordinates.coordinate(of: agent, pool: "lan " + datacenter, among: agents) {
+            $0.identity.datacenter == datacenter
         }
-
-        let known = gossip.coordinates.pools[pool]
-        if let known, known.revision == links.revision, known.zones.count == agents.count {
-            return known.coordinates[known.zones[agent.number]] ?? .origin
-        }
-
-        let zones = links.zones(of: agents.map(\.machine))
-        // Agents with equal links have equal coordinates, so a few of them are enough.
-        var samples: [(zone: Int, agent: Agent)] = []
-        var counts: [Int: Int] = [:]
-        for member in agents where isMember(member) && counts[zones[member.number], default: 0] < 3 {
-            counts[zones[member.number], default: 0] += 1
-            samples.append((zones[member.number], member))
-        }
-
-        let distances = samples.map { a in
-            samples.map { b in a.agent === b.agent ? 0 : roundTripTime(between: a.agent, and: b.agent) }
-        }
-        let points = zip(samples, NetworkSpace.points(distances)).map { ($0.zone, Self.coordinate($1)) }
-        let coordinates = Dictionary(points) { first, _ in first }
-        gossip.coordinates.pools[pool] = CoordinateCache.Pool(
-            revision: links.revision,
-            zones: zones,
-            coordinates: coordinates
-        )
-
-        return coordinates[zones[agent.number]] ?? .origin
     }
-
-    /// Returns the average round-trip time in seconds.
-    private func roundTripTime(between a: Agent, and b: Agent) -> Double {
-        let there = links.quality(from: a.machine, to: b.machine)
-        let back = links.quality(from: b.machine, to: a.machine)
-        return (there.latency + there.jitter / 2 + back.latency + back.jitter / 2).seconds
-    }
-
-    private static func coordinate(_ point: NetworkSpace.Point) -> Coordinate {
-        Coordinate(
-            vector: point.vector,
-            error: settledError,
-            height: max(point.height, Coordinate.minHeight)
-        )
-    }
-
-    /// The error estimate of a node that has measured a stable network for a while.
-    private static let settledError = 0.01
 
     /// Returns the servers of each datacenter with their coordinates, as a server knows them from the WAN pool (`consul
     /// agent/router GetDatacenterMaps`).
     func datacenterMaps(knownTo agent: Agent) -> [DatacenterMap] {
         var maps: [String: [NodeCoordinate]] = [:]
         for server in serverAgents {
-            let status = server === agent ? .alive : gossip.wan.status(of: server.number, seenBy: agent.number)
+            let status = server === agent ? .alive : membership.wanStatus(of: server, seenBy: agent)
             guard status != .none, status != .left else { continue }
 
             let coordinate = NodeCoordinate(
                 node: server.identity.nodeName,
-                coordinate: wanCoordinate(of: server)
+                coordinate: coordinates.coordinate(of: server, pool: "wan", among: agents, where: \.identity.isServer)
             )
 
             maps[server.identity.datacenter, default: []].append(coordinate)
@@ -103,10 +47,6 @@ struct DatacenterMap: JSONWritable {
     }
 }
 
-extension Duration {
-    fileprivate var seconds: Double { Double(nanoseconds) / 1e9 }
-}
-
 /// Updates the coordinates in the catalog. The leader collects the updates from `CoordinateUpdates` and writes them to
 /// the log in batches (`consul agent/consul/coordinate_endpoint.go`).
 extension Cluster {
@@ -116,8 +56,7 @@ extension Cluster {
 
     /// Schedules updates from all agents, because a change of the links' quality changes the coordinates.
     func linkQualitiesChanged() {
-        guard links.revision != gossip.coordinates.reviewedLinks else { return }
-        gossip.coordinates.reviewedLinks = links.revision
+        guard coordinates.takeLinkChange() else { return }
         for agent in agents where links[agent.machine] != .dead {
             agent.coordinates?.sendLater()
         }
@@ -140,7 +79,7 @@ extension Cluster {
         guard server.pendingCoordinates.count == 1 else { return }
         let period = leader.configuration.isDevMode ? Duration.milliseconds(100) : .seconds(5)
         let due = server.autopilot.nextTick(of: period, after: now) - now
-        runAfter(due, at: leader) { [unowned self] in logCoordinates(on: leader, server) }
+        runAfter(due, at: leader) { cluster in cluster.logCoordinates(on: leader, server) }
     }
 
     private func logCoordinates(on leader: Agent, _ server: Server) {
@@ -148,7 +87,7 @@ extension Cluster {
         server.pendingCoordinates = [:]
         var remaining = pending.prefix(Self.batchSize * Self.maxBatches)
         while !remaining.isEmpty {
-            propose(.coordinates(Array(remaining.prefix(Self.batchSize))), on: leader) { _ in }
+            propose(.coordinates(Array(remaining.prefix(Self.batchSize))), on: leader) { _, _ in }
             remaining = remaining.dropFirst(Self.batchSize)
         }
     }

@@ -16,9 +16,9 @@ extension Cluster {
         _ body: (inout LocalAgent) throws(Failure) -> Result
     ) throws(Failure) -> Result {
         defer { perform(agent.local.takeEffects(), of: agent) }
-        requests.localWaits.changed(agent.number)
+        requests.localStateChanged(at: agent)
         if agents.count > LocalAntiEntropy.scaleThreshold {
-            agent.local.antiEntropy.clusterSize = memberCount(seenBy: agent)
+            agent.local.antiEntropy.clusterSize = membership.memberCount(seenBy: agent)
         }
         return try body(&agent.local)
     }
@@ -57,7 +57,7 @@ extension Cluster {
     /// Schedules an event for an agent's `LocalAgent`, by default right after the current event.
     @discardableResult
     func schedule(_ event: LocalEvent, to agent: Agent, at time: Instant? = nil) -> EventID {
-        machines.runAfter((time ?? now) - now, at: agent) { [unowned self] in handle(event, at: agent) }
+        machines.runAfter((time ?? now) - now, at: agent) { cluster in cluster.handle(event, at: agent) }
     }
 
     private func perform(_ effects: [LocalEffect], of agent: Agent) {
@@ -65,8 +65,8 @@ extension Cluster {
             switch effect {
             case .schedule(let timer, let deadline):
                 cancel(timer, of: agent)
-                agent.localTimers[timer] = machines.setTimer(after: deadline - now, at: agent) { [unowned self] in
-                    handle(.input(.timer(timer)), at: agent)
+                agent.localTimers[timer] = machines.setTimer(after: deadline - now, at: agent) { cluster in
+                    cluster.handle(.input(.timer(timer)), at: agent)
                 }
             case .cancel(let timer):
                 cancel(timer, of: agent)
@@ -113,8 +113,8 @@ extension Cluster {
             command(for: write, of: agent),
             from: agent,
             as: write.token
-        ) { [unowned self] result in
-            schedule(.wrote(write, outcome(result, of: write, from: agent)), to: agent)
+        ) { cluster, result in
+            cluster.schedule(.wrote(write, cluster.outcome(result, of: write, from: agent)), to: agent)
         }
     }
 
@@ -207,8 +207,8 @@ extension Cluster {
             )
 
             return (view, 0)
-        } completed: { [unowned self] outcome in
-            schedule(.input(.readCatalog(outcome.map { $0.0 })), to: agent)
+        } completed: { cluster, outcome in
+            cluster.schedule(.input(.readCatalog(outcome.map { $0.0 })), to: agent)
         }
     }
 
@@ -232,17 +232,17 @@ extension Cluster {
             )
 
             return (result, checks.index)
-        } completed: { [unowned self] outcome in
+        } completed: { cluster, outcome in
             // The blocking query timed out without a change.
             if minIndex > 0,
                 case .success(let (result, index)) = outcome,
                 index <= minIndex,
                 agent.local.runners[run]?.foundAliasedService == result.hasService
             {
-                return readAlias(run, node: node, as: token, minIndex: minIndex, of: agent)
+                return cluster.readAlias(run, node: node, as: token, minIndex: minIndex, of: agent)
             }
 
-            schedule(.input(.readAlias(run, outcome.map { $0.0 })), to: agent)
+            cluster.schedule(.input(.readAlias(run, outcome.map { $0.0 })), to: agent)
         }
     }
 
@@ -294,8 +294,8 @@ extension Cluster {
             } catch {
                 throw .internal(error.message)
             }
-        } completed: { [unowned self] outcome in
-            schedule(.input(.readServiceConfig(run, outcome.map { $0.0 })), to: agent)
+        } completed: { cluster, outcome in
+            cluster.schedule(.input(.readServiceConfig(run, outcome.map { $0.0 })), to: agent)
         }
     }
 

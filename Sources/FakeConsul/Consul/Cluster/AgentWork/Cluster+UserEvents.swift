@@ -12,23 +12,23 @@ extension Cluster {
         let datacenter = agent.identity.datacenter
         event.id = random.events.uuid()
         var carried = event
-        let time = gossip.eventClocks[datacenter, default: 1]
+        let time = membership.eventTime(in: datacenter)
 
         if let sizeError = event.sizeError(at: time) {
             throw .internal("error broadcasting event: " + sizeError)
         }
 
         carried.lamportTime = time
-        gossip.eventClocks[datacenter] = time + 1
-        let reached = gossipReach(of: agent)
-        retainForUnreached(from: agent, reached: reached) { [unowned self, carried] in
-            receive(carried, at: $0)
+        membership.advanceEventTime(in: datacenter)
+        let reached = membership.gossipReach(of: agent)
+        retainForUnreached(from: agent, reached: reached) { [carried] cluster, agent in
+            cluster.receive(carried, at: agent)
         }
 
         for other in reached {
             let delay = other === agent ? Duration.zero : GossipDelay.message.draw(&random.gossip)
             schedule(.userEvent(carried), to: other, at: now + delay)
-            gossip.eventsArriveBy = max(gossip.eventsArriveBy, now + delay)
+            membership.expectEvent(at: now + delay)
         }
 
         return event
@@ -36,7 +36,7 @@ extension Cluster {
 
     /// Keeps an event for the running and frozen members that gossip does not reach now. They get it when they next
     /// exchange their state with a member that has it (serf's `MergeRemoteState`).
-    func retainForUnreached(from sender: Agent, reached: [Agent], deliver: @escaping (Agent) -> Void) {
+    func retainForUnreached(from sender: Agent, reached: [Agent], deliver: @escaping (Cluster, Agent) -> Void) {
         guard reached.count < agents.count else { return }
 
         let event = GossipEvent(deliver: deliver)
@@ -48,7 +48,7 @@ extension Cluster {
         for agent in agents where !reachedNumbers.contains(agent.number) {
             guard agent.identity.datacenter == sender.identity.datacenter,
                 links[agent.machine] != .dead,
-                memberStatus(of: sender, seenBy: agent) != .none
+                membership.status(of: sender, seenBy: agent) != .none
             else {
                 continue
             }
@@ -71,18 +71,18 @@ extension Cluster {
     }
 
     private func pushPullInterval(of agent: Agent) -> Duration {
-        GossipTimings.pushPullInterval(members: memberCount(seenBy: agent))
+        GossipTimings.pushPullInterval(members: membership.memberCount(seenBy: agent))
     }
 
     /// Delivers the missed events that an agent can get from other members, and tries again for the rest.
     private func exchangeEvents(at agent: Agent, after delay: Duration) {
-        runAfter(delay, at: agent) { [unowned self] in
+        runAfter(delay, at: agent) { cluster in
             var remaining: [GossipEvent] = []
             for event in agent.missedEvents.takeAll() {
-                let holders = holders(of: event, knownTo: agent)
-                if holders.contains(where: { canExchangeState(agent, with: $0) }) {
+                let holders = cluster.holders(of: event, knownTo: agent)
+                if holders.contains(where: { cluster.membership.canExchangeState(agent, with: $0) }) {
                     event.addHolder(agent)
-                    event.deliver(agent)
+                    event.deliver(cluster, agent)
                 } else if !holders.isEmpty {
                     remaining.append(event)
                 }
@@ -90,7 +90,7 @@ extension Cluster {
 
             agent.missedEvents = remaining
             if !remaining.isEmpty {
-                exchangeEvents(at: agent, after: pushPullInterval(of: agent))
+                cluster.exchangeEvents(at: agent, after: cluster.pushPullInterval(of: agent))
             }
         }
     }
@@ -99,13 +99,8 @@ extension Cluster {
         event.holders.compactMap { number, incarnation in
             let holder = agents[number]
             let isSameProcess = holder.incarnation == incarnation && links[holder.machine] != .dead
-            return isSameProcess && memberStatus(of: holder, seenBy: agent) != .none ? holder : nil
+            return isSameProcess && membership.status(of: holder, seenBy: agent) != .none ? holder : nil
         }
-    }
-
-    private func canExchangeState(_ agent: Agent, with other: Agent) -> Bool {
-        gossip.lan[agent.identity.datacenter]?.canCommunicate(agent.number, other.number) == true
-            && memberStatus(of: other, seenBy: agent) == .alive
     }
 
     /// Handles an event that gossip has delivered to an agent.
@@ -123,5 +118,21 @@ extension Cluster {
         log(.debug, AgentLog.Line("agent", "new event", values), of: agent)
         agent.events.append(event)
         parked.touch(.events(agent: agent.number))
+    }
+
+    /// Counts an event that gossip has delivered to an agent.
+    func countEvent(_ name: String, at agent: Agent) {
+        agent.metrics.count(.serfEvents, ["lan"], at: now)
+        agent.metrics.count(.serfEvent, [name, "lan"], at: now)
+        guard agent.metrics.isOngoing(.inLAN) else { return }
+
+        for direction in ["received", "sent"] {
+            agent.metrics.count(
+                .serfMessages,
+                [direction, "lan"],
+                by: Double(name.utf8.count + 12),
+                at: now
+            )
+        }
     }
 }

@@ -19,7 +19,7 @@ extension Cluster {
                 server.replayEnd > now ? server.replayEnd - now : .zero
             ),
             at: agent
-        ) { [unowned self] in releaseBacklog(of: agent) }
+        ) { cluster in cluster.releaseBacklog(of: agent) }
 
         return true
     }
@@ -46,10 +46,10 @@ extension Cluster {
         }
 
         if due > server.lastApplied {
-            var callbacks: [() -> Void] = []
+            var callbacks: [(Cluster) -> Void] = []
             applyNow((server.lastApplied + 1)...due, on: agent, server, &callbacks)
             for callback in callbacks {
-                callback()
+                callback(self)
             }
         }
 

@@ -15,9 +15,9 @@ extension Cluster {
     func propose(
         _ command: Command,
         on leader: Agent,
-        then completion: @escaping Completion<CommandResult>
+        then completion: @escaping ClusterCompletion<CommandResult>
     ) {
-        guard let server = leader.server else { return completion(.failure(.noKnownServers)) }
+        guard let server = leader.server else { return completion(self, .failure(.noKnownServers)) }
 
         if server.disk.isWriting {
             return postpone(command, on: leader, server, then: completion)
@@ -34,7 +34,7 @@ extension Cluster {
         }
 
         if let raftError {
-            completion(.failure(.internal(command.failurePrefix + raftError.message)))
+            completion(self, .failure(.internal(command.failurePrefix + raftError.message)))
         }
     }
 
@@ -43,31 +43,31 @@ extension Cluster {
         of index: LogIndex,
         by leader: Agent,
         _ server: Server,
-        then completion: @escaping Completion<CommandResult>
+        then completion: @escaping ClusterCompletion<CommandResult>
     ) {
         let startedAt = now
         leader.metrics.count(.raftApply, at: now)
-        server.proposals[index] = { [unowned self] outcome in
-            countCommit(by: leader, since: startedAt)
-            completion(outcome)
+        server.proposals[index] = { cluster, outcome in
+            cluster.countCommit(by: leader, since: startedAt)
+            completion(cluster, outcome)
         }
     }
 
     /// Confirms with a quorum that a server is still the leader, then calls `completion`.
-    func verifyLeader(_ leader: Agent, then completion: @escaping Completion<Void>) {
-        guard let server = leader.server else { return completion(.failure(.noKnownServers)) }
+    func verifyLeader(_ leader: Agent, then completion: @escaping ClusterCompletion<Void>) {
+        guard let server = leader.server else { return completion(self, .failure(.noKnownServers)) }
 
-        onMainThread(of: server) { [unowned self] in
-            leader.metrics.count(.raftVerifyLeader, at: now)
-            server.raft.now = now
+        onMainThread(of: server) { cluster in
+            leader.metrics.count(.raftVerifyLeader, at: cluster.now)
+            server.raft.now = cluster.now
 
             do throws(RaftError) {
                 server.verifications[try server.raft.verifyLeader()] = completion
             } catch {
-                return completion(.failure(.internal(error.message)))
+                return completion(cluster, .failure(.internal(error.message)))
             }
 
-            performEffects(of: leader, server)
+            cluster.performEffects(of: leader, server)
         }
     }
 
@@ -76,20 +76,20 @@ extension Cluster {
     func transferLeadership(
         from leader: Agent,
         to target: ServerID?,
-        then completion: @escaping (RaftError?) -> Void
+        then completion: @escaping (Cluster, RaftError?) -> Void
     ) {
-        guard let server = leader.server else { return completion(.notLeader) }
+        guard let server = leader.server else { return completion(self, .notLeader) }
 
-        onMainThread(of: server) { [unowned self] in
-            server.raft.now = now
+        onMainThread(of: server) { cluster in
+            server.raft.now = cluster.now
             do throws(RaftError) {
                 try server.raft.transferLeadership(to: target)
             } catch {
-                return completion(error)
+                return completion(cluster, error)
             }
 
             server.transfers.append(completion)
-            performEffects(of: leader, server)
+            cluster.performEffects(of: leader, server)
         }
     }
 
@@ -107,7 +107,7 @@ extension Cluster {
     /// Performs effects, then calls the callbacks. The callbacks run last, because they may pass the next input to the
     /// node.
     func perform(_ effects: [RaftEffect<Command>], of agent: Agent, _ server: Server) {
-        var callbacks: [() -> Void] = []
+        var callbacks: [(Cluster) -> Void] = []
         effects: for (index, effect) in effects.enumerated() {
             switch effect {
             case .setTimer(let timer, let deadline):
@@ -124,18 +124,18 @@ extension Cluster {
                 fail(range, with: error, on: server, &callbacks)
             case .leaderVerified(let id):
                 if let completion = server.verifications.removeValue(forKey: id) {
-                    callbacks.append { completion(.success(())) }
+                    callbacks.append { completion($0, .success(())) }
                 }
             case .leaderNotVerified(let id, let error):
                 guard let completion = server.verifications.removeValue(forKey: id) else { continue }
-                callbacks.append { completion(.failure(.internal(error.message))) }
+                callbacks.append { completion($0, .failure(.internal(error.message))) }
             case .became(let role, let term):
                 record(.became(agent: agent.number, role, term: term))
                 logRole(role, term: term, of: agent, server)
                 if role == .leader {
                     releaseBacklog(of: agent)
                 }
-                callbacks.append { [unowned self] in raftCallbacks.changedRole(self)(agent, server, role) }
+                callbacks.append { $0.raftCallbacks.changedRole($0)(agent, server, role) }
             case .leaderChanged(let leader):
                 record(.followed(agent: agent.number, leader: leader.flatMap { agentsByServerID[$0] }))
                 server.lastLeader = leader ?? server.lastLeader
@@ -145,7 +145,7 @@ extension Cluster {
                 let waiting = server.transfers
                 server.transfers = []
                 for completion in waiting {
-                    callbacks.append { completion(error) }
+                    callbacks.append { completion($0, error) }
                 }
             case .persistVote, .persistEntries, .truncate, .persistSnapshot:
                 persist(effect, of: agent, server)
@@ -155,9 +155,10 @@ extension Cluster {
                     break effects
                 }
             case .restore(let mark):
-                callbacks.append(raftCallbacks.replacesState(self)(agent))
+                let replies = parked.lastReplies(on: agent)
+                callbacks.append { $0.parked.abandon(replies) }
                 restore(server, mark)
-                parked.changed(server: agent.number)
+                parked.changed(server: agent)
                 record(.restored(agent: agent.number, index: mark.index))
             case .send(let message, let target):
                 send(message, to: target, from: agent, server)
@@ -167,7 +168,7 @@ extension Cluster {
         }
 
         for callback in callbacks {
-            callback()
+            callback(self)
         }
 
         if server.raft.wantsSnapshot {
@@ -178,8 +179,8 @@ extension Cluster {
     // MARK: Timers
 
     private func setTimer(_ timer: RaftTimer, at deadline: Instant, of agent: Agent, _ server: Server) {
-        let event = machines.setTimer(at: deadline, on: agent.machine) { [unowned self] in
-            raftTimerFired(timer, of: agent)
+        let event = machines.setTimer(at: deadline, on: agent.machine) { cluster in
+            cluster.raftTimerFired(timer, of: agent)
         }
         if let old = server.timers.updateValue(event, forKey: timer) {
             machines.cancel(old)
@@ -195,7 +196,7 @@ extension Cluster {
                 return
             }
         } else if server.disk.isWriting {
-            return onMainThread(of: server) { [unowned self] in withRaft(agent) { $0.timerFired(timer) } }
+            return onMainThread(of: server) { cluster in cluster.withRaft(agent) { $0.timerFired(timer) } }
         }
 
         withRaft(agent) { $0.timerFired(timer) }
@@ -207,7 +208,7 @@ extension Cluster {
         _ range: ClosedRange<LogIndex>,
         on agent: Agent,
         _ server: Server,
-        _ callbacks: inout [() -> Void]
+        _ callbacks: inout [(Cluster) -> Void]
     ) {
         for index in range {
             guard let entry = server.raft.log[index] else {
@@ -219,7 +220,7 @@ extension Cluster {
                 server.sampleOverview(at: now)
                 sampleUsage(of: agent)
                 result = apply(command, of: entry, server)
-                parked.changed(server: agent.number)
+                parked.changed(server: agent)
                 count(command, index: index, on: agent, server)
 
                 if server.leadership != nil {
@@ -235,7 +236,7 @@ extension Cluster {
             server.lastApplied = index
             record(.applied(agent: agent.number, index: index, term: entry.term))
             guard let completion = server.proposals.removeValue(forKey: index) else { continue }
-            callbacks.append { [result] in completion(.success(result)) }
+            callbacks.append { [result] cluster in completion(cluster, .success(result)) }
         }
     }
 
@@ -278,7 +279,7 @@ extension Cluster {
         _ range: ClosedRange<LogIndex>,
         with error: RaftError,
         on server: Server,
-        _ callbacks: inout [() -> Void]
+        _ callbacks: inout [(Cluster) -> Void]
     ) {
         for index in server.proposals.keys.filter({ range.contains($0) }).sorted() {
             guard let completion = server.proposals.removeValue(forKey: index) else { continue }
@@ -286,7 +287,7 @@ extension Cluster {
             if case .command(let command)? = server.raft.log[index]?.kind {
                 prefix = command.failurePrefix
             }
-            callbacks.append { completion(.failure(.internal(prefix + error.message))) }
+            callbacks.append { completion($0, .failure(.internal(prefix + error.message))) }
         }
     }
 
@@ -301,9 +302,9 @@ extension Cluster {
         }
 
         server.snapshotAt = now + interval
-        runAfter(interval, at: agent) { [unowned self] in
+        runAfter(interval, at: agent) { cluster in
             if server.raft.wantsSnapshot {
-                compact(agent, server)
+                cluster.compact(agent, server)
             }
         }
     }
@@ -366,7 +367,7 @@ extension Cluster {
             return completion(.internal(RaftError.notLeader.message))
         }
 
-        let retry = { [unowned self] in changeGroup(change, by: leader, then: completion, if: isNeeded) }
+        let retry = { (cluster: Cluster) in cluster.changeGroup(change, by: leader, then: completion, if: isNeeded) }
         if server.disk.isWriting {
             return server.disk.tasks.append(retry)
         }
@@ -378,7 +379,7 @@ extension Cluster {
         withRaft(leader) { raft in
             do throws(RaftError) {
                 let index = try raft.changeMembership(change)
-                server.proposals[index] = { outcome in
+                server.proposals[index] = { _, outcome in
                     if case .failure(let error) = outcome {
                         completion(error)
                     } else {

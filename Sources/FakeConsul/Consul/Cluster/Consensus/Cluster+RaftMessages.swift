@@ -25,8 +25,8 @@ extension Cluster {
             runAfter(
                 links.quality(from: agent.machine, to: target.machine).latency * 2,
                 at: agent
-            ) { [unowned self] in
-                withRaft(agent) { $0.sendFailed(message, to: id, reason: reason) }
+            ) { cluster in
+                cluster.withRaft(agent) { $0.sendFailed(message, to: id, reason: reason) }
             }
         case .delivered(let delay):
             // The snapshot's state travels with the message. It is in an array, because an optional would make every
@@ -40,27 +40,21 @@ extension Cluster {
 
             let source = server.id
             let incarnation = target.incarnation
-            let deliver = { [unowned self] in
+            let deliver = { (cluster: Cluster) in
                 guard target.incarnation == incarnation, let receiver = target.server else { return }
 
                 for state in snapshot {
                     receiver.incoming = state
                 }
 
-                withRaft(target) { $0.receive(message, from: source) }
+                cluster.withRaft(target) { $0.receive(message, from: source) }
                 if receiver.incoming != nil {
                     receiver.incoming = nil
                 }
             }
 
             let arrived =
-                target.faults.diskLatency == .zero
-                ? deliver
-                : { [unowned self] in
-                    if !postpone(message, at: target, deliver) {
-                        deliver()
-                    }
-                }
+                target.faults.diskLatency == .zero ? deliver : { $0.handle(message, at: target, with: deliver) }
 
             // Clients only wait for heartbeats that confirm the leader for a consistent read.
             let confirmsLeader = server.raft.isVerifying || target.server?.raft.isVerifying == true
@@ -94,52 +88,45 @@ extension Cluster {
 
         let source = server.id
         let arrival = now + machines.travelTime(from: agent.machine, to: target.machine)
-        machines.schedule(at: arrival) { [unowned self] in
-            guard target.server === receiver, links[target.machine] != .dead else { return }
+        machines.schedule(at: arrival) { cluster in
+            guard target.server === receiver, cluster.links[target.machine] != .dead else { return }
             let wasEmpty = receiver.unreadMessages.isEmpty
             receiver.unreadMessages.add(message, from: source)
             guard wasEmpty, !receiver.unreadMessages.isEmpty else { return }
-            runAfter(.zero, at: target) { [unowned self] in readSockets(of: target, receiver) }
+            cluster.runAfter(.zero, at: target) { cluster in cluster.readSockets(of: target, receiver) }
         }
     }
 
     private func readSockets(of agent: Agent, _ server: Server) {
         let delay = machines.random.duration(in: Self.acceptDelay)
         for (message, source) in server.unreadMessages.takeAll() {
-            let deliver = { [unowned self] in withRaft(agent) { $0.receive(message, from: source) } }
-            let read = { [unowned self] in
-                if !postpone(message, at: agent, deliver) {
-                    deliver()
-                }
-            }
+            let deliver = { (cluster: Cluster) in cluster.withRaft(agent) { $0.receive(message, from: source) } }
 
             if case .appendEntries = message, source != server.lastLeader {
-                runAfter(delay, at: agent, read)
+                runAfter(delay, at: agent) { $0.handle(message, at: agent, with: deliver) }
             } else {
-                read()
+                handle(message, at: agent, with: deliver)
             }
         }
     }
 
-    /// Queues a message while the receiver writes to a slow disk. Heartbeats are not queued, unless they carry a new
-    /// term, which must also be written.
-    ///
-    /// - Returns: false if the receiver can handle the message now.
-    private func postpone(
+    /// Delivers a message, or queues it while the receiver writes to a slow disk. Heartbeats are not queued, unless
+    /// they carry a new term, which must also be written.
+    private func handle(
         _ message: RaftMessage<Command>,
         at agent: Agent,
-        _ deliver: @escaping () -> Void
-    ) -> Bool {
-        guard let server = agent.server, server.disk.isWriting else { return false }
+        with deliver: @escaping (Cluster) -> Void
+    ) {
+        guard let server = agent.server, server.disk.isWriting else { return deliver(self) }
 
         switch message {
         case .appendEntries(let request) where request.isHeartbeat:
             if request.term == server.raft.term, server.raft.role == .follower {
-                return false
+                return deliver(self)
             }
         case .appendReply(let reply) where reply.isHeartbeat:
             if reply.term <= server.raft.term {
-                return false
+                return deliver(self)
             }
         default:
             break
@@ -148,8 +135,6 @@ extension Cluster {
         if server.disk.tasks.count < Self.maxQueuedMessages {
             server.disk.tasks.append(deliver)
         }
-
-        return true
     }
 
     // MARK: Quiescence

@@ -43,31 +43,26 @@ extension Cluster {
         // A snapshot that came with a message.
         let incoming = server.incoming
         let start = now
-        let continuation = { [unowned self, unowned server] in
+        let continuation = { (cluster: Cluster) in
             if let incoming {
                 server.incoming = incoming
             }
 
             // A message counts as a contact once it is handled.
             if server.raft.lastContact == start {
-                server.raft.lastContact = now
+                server.raft.lastContact = cluster.now
             }
 
-            count(effect, writtenIn: delay, by: agent)
-            perform(remaining.compactMap { $0.after(now - start, on: server.raft) }, of: agent, server)
+            cluster.count(effect, writtenIn: delay, by: agent)
+            cluster.perform(remaining.compactMap { $0.after(cluster.now - start, on: server.raft) }, of: agent, server)
         }
 
-        let begin = { [unowned self] in
+        let begin = { (cluster: Cluster) in
             server.disk.continuation = continuation
-            server.disk.write = machines.runAfter(delay, at: agent) { [unowned self] in finishWrite(of: agent) }
+            server.disk.write = cluster.machines.runAfter(delay, at: agent) { $0.finishWrite(of: agent) }
         }
 
-        if server.disk.isWriting {
-            server.disk.tasks.append(begin)
-        } else {
-            begin()
-        }
-
+        onMainThread(of: server, begin)
         return true
     }
 
@@ -83,12 +78,12 @@ extension Cluster {
         machines.cancel(write)
         let remaining = server.disk.continuation
         server.disk.write = nil
-        server.disk.continuation = {}
-        remaining()
+        server.disk.continuation = { _ in }
+        remaining(self)
 
         while !server.disk.isWriting {
             if let task = server.disk.tasks.popFirst() {
-                task()
+                task(self)
             } else if server.disk.proposals.isEmpty {
                 return
             } else {
@@ -98,11 +93,11 @@ extension Cluster {
     }
 
     /// Runs work on Raft's main thread: immediately, or once the disk has caught up.
-    func onMainThread(of server: Server, _ work: @escaping () -> Void) {
+    func onMainThread(of server: Server, _ work: @escaping (Cluster) -> Void) {
         if server.disk.isWriting {
             server.disk.tasks.append(work)
         } else {
-            work()
+            work(self)
         }
     }
 
@@ -111,17 +106,17 @@ extension Cluster {
         _ command: Command,
         on leader: Agent,
         _ server: Server,
-        then completion: @escaping Completion<CommandResult>
+        then completion: @escaping ClusterCompletion<CommandResult>
     ) {
         server.disk.lastNumber += 1
         let number = server.disk.lastNumber
         server.disk.proposals.append(DiskQueue.Proposal(number: number, command: command, completion: completion))
-        runAfter(Self.enqueueTimeout, at: leader) {
+        runAfter(Self.enqueueTimeout, at: leader) { cluster in
             guard let position = server.disk.proposals.firstIndex(where: { $0.number == number }) else {
                 return
             }
             server.disk.proposals.remove(at: position)
-            completion(.failure(.internal(command.failurePrefix + RaftError.enqueueTimeout.message)))
+            completion(cluster, .failure(.internal(command.failurePrefix + RaftError.enqueueTimeout.message)))
         }
     }
 
@@ -145,7 +140,7 @@ extension Cluster {
         guard let raftError else { return }
 
         for proposal in batch {
-            proposal.completion(.failure(.internal(proposal.command.failurePrefix + raftError.message)))
+            proposal.completion(self, .failure(.internal(proposal.command.failurePrefix + raftError.message)))
         }
     }
 

@@ -18,14 +18,14 @@ extension Cluster {
         log(.info, AgentLog.Line("agent.server", "cluster leadership acquired"), of: agent)
         announceLeader(agent)
         checkHealthBeforeLeading(agent, server)
-        onMainThread(of: server) { [unowned self] in
-            withRaft(agent) { [unowned self] raft in
+        onMainThread(of: server) { cluster in
+            cluster.withRaft(agent) { raft in
                 guard let index = try? raft.proposeBarrier() else { return }
 
-                agent.metrics.count(.raftBarrier, at: now)
-                server.proposals[index] = { [unowned self] outcome in
+                agent.metrics.count(.raftBarrier, at: cluster.now)
+                server.proposals[index] = { cluster, outcome in
                     if case .success = outcome {
-                        established(agent, server)
+                        cluster.established(agent, server)
                     }
                 }
             }
@@ -34,12 +34,12 @@ extension Cluster {
 
     /// Announces a new leader to the agents of its datacenter. Each of them soon starts a full sync.
     private func announceLeader(_ leader: Agent) {
-        gossip.eventClocks[leader.identity.datacenter, default: 1] += 1
+        membership.advanceEventTime(in: leader.identity.datacenter)
         // A server that has just started can become the leader before it has joined its own gossip pool.
-        let reached = [leader] + gossipReach(of: leader).filter { $0 !== leader }
-        retainForUnreached(from: leader, reached: reached) { [unowned self, unowned leader] agent in
-            countEvent("consul:new-leader", at: agent)
-            handleNewLeader(of: leader, agent)
+        let reached = [leader] + membership.gossipReach(of: leader).filter { $0 !== leader }
+        retainForUnreached(from: leader, reached: reached) { [number = leader.number] cluster, agent in
+            cluster.countEvent("consul:new-leader", at: agent)
+            cluster.handleNewLeader(of: cluster.agents[number], agent)
         }
 
         for agent in reached {
@@ -53,8 +53,8 @@ extension Cluster {
                 continue
             }
 
-            runAfter(GossipDelay.message.draw(&random.gossip), at: agent) { [unowned self] in
-                handleNewLeader(of: leader, agent)
+            runAfter(GossipDelay.message.draw(&random.gossip), at: agent) { cluster in
+                cluster.handleNewLeader(of: leader, agent)
             }
         }
     }
@@ -151,11 +151,7 @@ extension Cluster {
 
 extension RaftCallbacks {
     static var all: RaftCallbacks {
-        RaftCallbacks(
-            changedRole: Cluster.changedRole,
-            applied: Cluster.applied,
-            replacesState: { cluster in { cluster.abandonQueries(on: $0) } }
-        )
+        RaftCallbacks(changedRole: Cluster.changedRole, applied: Cluster.applied)
     }
 }
 
@@ -190,7 +186,7 @@ extension Leadership: Leader {
     @discardableResult
     func runAfter(_ delay: Duration, _ work: @escaping () -> Void) -> EventID {
         let work = ifStillLeading(work)
-        return cluster.machines.setTimer(after: delay, at: agent) { work(()) }
+        return cluster.machines.setTimer(after: delay, at: agent) { _ in work(()) }
     }
 
     func cancel(_ event: EventID) {
@@ -202,7 +198,8 @@ extension Leadership: Leader {
     }
 
     func propose(_ command: Command, then completion: @escaping Completion<CommandResult>) {
-        cluster.propose(command, on: agent, then: ifStillLeading(completion))
+        let completion = ifStillLeading(completion)
+        cluster.propose(command, on: agent) { completion($1) }
     }
 
     func invalidate(session id: String) {
@@ -220,7 +217,7 @@ extension Leadership: Leader {
     var members: [(identity: AgentIdentity, status: Member.Status)] {
         cluster.agents.compactMap { member in
             guard member.identity.datacenter == identity.datacenter else { return nil }
-            let status = cluster.memberStatus(of: member, seenBy: agent)
+            let status = cluster.membership.status(of: member, seenBy: agent)
             return status == .none ? nil : (member.identity, status)
         }
     }
@@ -240,7 +237,7 @@ extension Leadership: Leader {
 
     func forceLeave(_ id: ServerID) {
         guard let number = cluster.agentsByServerID[id] else { return }
-        cluster.forceLeave(cluster.agents[number], by: agent, prune: false)
+        cluster.membership.forceLeave(cluster.agents[number], by: agent, prune: false)
     }
 }
 
@@ -262,8 +259,8 @@ extension Leadership: PrimaryDatacenter {
             let authorizer = try read.authorizer()
             let entries = read.store.configEntries.list(nil, watch: &read.watch)
             return (entries.filter { $0.isReadable(by: authorizer) }, read.store.configEntries.index)
-        } completed: {
-            completed($0.map { (entries: $0.0, index: $0.1) })
+        } completed: { _, result in
+            completed(result.map { (entries: $0.0, index: $0.1) })
         }
     }
 

@@ -59,7 +59,7 @@ extension Cluster {
         serverAgents.compactMap { peer in
             guard peer.identity.datacenter == agent.identity.datacenter else { return nil }
             // A server knows itself even before gossip has started.
-            let status = peer === agent ? .alive : memberStatus(of: peer, seenBy: agent)
+            let status = peer === agent ? .alive : membership.status(of: peer, seenBy: agent)
             guard status != .none else { return nil }
 
             let node = server.store.catalog.node(named: peer.identity.nodeName)?.value

@@ -16,27 +16,27 @@ extension Cluster {
     }
 
     private func invalidate(session id: String, on agent: Agent, attempt: Int, since start: Instant) {
-        let finish = { [unowned self] in
+        let finish = { (cluster: Cluster) in
             agent.server?.pendingInvalidations -= 1
-            agent.metrics.measure(.sessionInvalidate, since: start, at: now)
+            agent.metrics.measure(.sessionInvalidate, since: start, at: cluster.now)
         }
 
         let command = Command.session(.delete(id: id))
-        propose(command, on: agent) { [unowned self] outcome in
-            guard case .failure(let error) = outcome else { return finish() }
+        propose(command, on: agent) { cluster, outcome in
+            guard case .failure(let error) = outcome else { return finish(cluster) }
 
             let reason = String(error.message.dropFirst(command.failurePrefix.count))
-            log(
+            cluster.log(
                 .error,
                 AgentLog.Line("agent.server", "Invalidation failed", ["error": reason]),
                 of: agent
             )
 
-            guard attempt < Self.maxInvalidationAttempts else { return finish() }
+            guard attempt < Self.maxInvalidationAttempts else { return finish(cluster) }
 
-            runAfter(Self.firstInvalidationDelay * (1 << (attempt - 1)), at: agent) { [unowned self] in
-                guard agent.server?.store.sessions[id] != nil else { return finish() }
-                invalidate(session: id, on: agent, attempt: attempt + 1, since: start)
+            cluster.runAfter(Self.firstInvalidationDelay * (1 << (attempt - 1)), at: agent) { cluster in
+                guard agent.server?.store.sessions[id] != nil else { return finish(cluster) }
+                cluster.invalidate(session: id, on: agent, attempt: attempt + 1, since: start)
             }
         }
     }

@@ -42,8 +42,8 @@ extension Cluster {
             )
         }
 
-        onMainThread(of: server) { [unowned self] in
-            put(state, takenAt: archive.metadata.index, on: leader, server, then: completion)
+        onMainThread(of: server) { cluster in
+            cluster.put(state, takenAt: archive.metadata.index, on: leader, server, then: completion)
         }
     }
 
@@ -71,12 +71,12 @@ extension Cluster {
 
         do throws(RaftError) {
             let noop = try server.raft.restoreUserSnapshot(takenAt: index)
-            server.proposals[noop] = { [unowned self] outcome in
+            server.proposals[noop] = { cluster, outcome in
                 switch outcome {
                 case .failure(let error):
                     completion(error)
                 case .success:
-                    reassert(leader, server)
+                    cluster.reassert(leader, server)
                     completion(nil)
                 }
             }

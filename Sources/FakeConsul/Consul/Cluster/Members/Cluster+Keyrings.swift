@@ -41,11 +41,11 @@ extension Cluster {
         then completion: @escaping ([KeyringResponse]) -> Void
     ) {
         guard onlyLAN || agent.identity.serfWANPort < 0 else {
-            return performOnKeyring(operation, by: agent, .wan) { [unowned self] wan in
-                performOnKeyring(operation, by: agent, .lan) { completion([wan, $0]) }
+            return performOnKeyring(operation, by: agent, .wan) { cluster, wan in
+                cluster.performOnKeyring(operation, by: agent, .lan) { _, lan in completion([wan, lan]) }
             }
         }
-        performOnKeyring(operation, by: agent, .lan) { completion([$0]) }
+        performOnKeyring(operation, by: agent, .lan) { _, lan in completion([lan]) }
     }
 
     /// Runs an operation on every member of a pool. If some members do not respond, it completes after a timeout.
@@ -53,7 +53,7 @@ extension Cluster {
         _ operation: KeyringOperation,
         by agent: Agent,
         _ file: KeyringFile,
-        then completion: @escaping (KeyringResponse) -> Void
+        then completion: @escaping (Cluster, KeyringResponse) -> Void
     ) {
         let members = agents.filter { isMember($0, of: file, seenBy: agent) }
         let reachable = members.filter { $0 === agent || isReachable($0, by: agent) }
@@ -71,8 +71,8 @@ extension Cluster {
         }
 
         response.summarize(responseCount: reachable.count)
-        guard reachable.count < members.count else { return completion(response) }
-        runAfter(Self.queryTimeout(file, members: members.count), at: agent) { completion(response) }
+        guard reachable.count < members.count else { return completion(self, response) }
+        runAfter(Self.queryTimeout(file, members: members.count), at: agent) { completion($0, response) }
     }
 
     private func isMember(_ subject: Agent, of file: KeyringFile, seenBy agent: Agent) -> Bool {
@@ -84,10 +84,10 @@ extension Cluster {
         switch file {
         case .lan:
             guard subject.identity.datacenter == agent.identity.datacenter else { return false }
-            status = memberStatus(of: subject, seenBy: agent)
+            status = membership.status(of: subject, seenBy: agent)
         case .wan:
             guard subject.identity.isServer else { return false }
-            status = gossip.wan.status(of: subject.number, seenBy: agent.number)
+            status = membership.wanStatus(of: subject, seenBy: agent)
         }
 
         return status == .alive || status == .leaving

@@ -1,10 +1,63 @@
 // SPDX-License-Identifier: MIT
 
 /// Handles member events from the gossip pools.
-extension Cluster {
+extension Cluster: MembershipDelegate {
+    func membersWillChange() {
+        for agent in serverAgents {
+            sampleUsage(of: agent)
+        }
+    }
+
+    func handleLANEvents(_ events: [GossipPool.MemberEvent]) {
+        for event in events {
+            if event.isUpdate {
+                react(of: agents[event.observer], toUpdateOf: agents[event.subject], wan: false)
+                continue
+            }
+
+            // An event about a client agent has no effect if the observer is not tracked, which is the usual case in a
+            // large pool.
+            if !agents[event.observer].isTracked, !agents[event.subject].identity.isServer, !isMultiProcess {
+                recordInTrace(.saw(agent: event.observer, member: event.subject, event.status))
+                continue
+            }
+
+            let subject = agents[event.subject]
+            let observer = agents[event.observer]
+            if observer.isTracked {
+                countMember(subject, seenBy: observer, as: event.status, network: "lan")
+            }
+
+            updateServers(of: observer, after: subject, became: event.status)
+            if subject !== observer {
+                membership.knownMembers.record(subject, seenBy: observer, as: event.status, wan: false)
+                react(of: observer, to: subject, being: event.status)
+            }
+        }
+    }
+
+    func handleWANEvents(_ events: [GossipPool.MemberEvent]) {
+        for event in events {
+            let subject = agents[event.subject]
+            let observer = agents[event.observer]
+            if event.isUpdate {
+                react(of: observer, toUpdateOf: subject, wan: true)
+                continue
+            }
+
+            countMember(subject, seenBy: observer, as: event.status, network: "wan")
+            updateRemoteServers(of: observer, after: subject, became: event.status)
+
+            if subject !== observer {
+                logMemberEvent(subject, seenBy: observer, as: event.status, wan: true)
+                membership.knownMembers.record(subject, seenBy: observer, as: event.status, wan: true)
+            }
+        }
+    }
+
     /// Handles a member's new status at an observer: logs it and, on the leader, updates the catalog and the Raft
     /// group.
-    func react(of observer: Agent, to subject: Agent, being status: Member.Status) {
+    private func react(of observer: Agent, to subject: Agent, being status: Member.Status) {
         if observer.isTracked {
             logMemberEvent(subject, seenBy: observer, as: status)
         }
@@ -24,7 +77,7 @@ extension Cluster {
 
     /// Handles the new tags of a member that stayed alive. The leader treats this like a join, so it immediately
     /// replaces a server that has a new ID.
-    func react(of observer: Agent, toUpdateOf subject: Agent, wan: Bool) {
+    private func react(of observer: Agent, toUpdateOf subject: Agent, wan: Bool) {
         let name = wan ? subject.wanMember.name : subject.identity.nodeName
         let network = wan ? "wan" : "lan"
         if observer.configuration.isObserved {
@@ -44,7 +97,8 @@ extension Cluster {
         let expected = agent.configuration.expectedServers
         guard expected > 1 else { return false }
         let seen = serverAgents.count { peer in
-            peer.identity.datacenter == agent.identity.datacenter && memberStatus(of: peer, seenBy: agent) == .alive
+            peer.identity.datacenter == agent.identity.datacenter
+                && membership.status(of: peer, seenBy: agent) == .alive
         }
         return seen >= expected
     }
@@ -89,7 +143,7 @@ extension Cluster {
     }
 
     /// Updates an agent's list of servers after its view of a member of its pool has changed.
-    func updateServers(of observer: Agent, after subject: Agent, became status: Member.Status) {
+    private func updateServers(of observer: Agent, after subject: Agent, became status: Member.Status) {
         record(.saw(agent: observer.number, member: subject.number, status))
         // A leaving server still responds, so it stays in the list.
         guard subject.identity.isServer, subject !== observer, status != .leaving else { return }
@@ -100,7 +154,7 @@ extension Cluster {
             if status == .alive {
                 let isFirst = observer.servers.isEmpty
                 observer.servers.add(subject.number)
-                observer.serverCameUp(isFirst)
+                serverCameUp(at: observer, isFirst: isFirst)
             } else {
                 observer.servers.remove(subject.number)
             }
@@ -136,7 +190,7 @@ extension Cluster {
         let expected = agent.configuration.expectedServers
         let peers = serverAgents.filter { peer in
             peer.identity.datacenter == agent.identity.datacenter
-                && (peer === agent || memberStatus(of: peer, seenBy: agent) == .alive)
+                && (peer === agent || membership.status(of: peer, seenBy: agent) == .alive)
         }
 
         if peers.contains(where: { $0 !== agent && $0.server?.raft.term ?? 0 > 1 }) {
@@ -155,8 +209,8 @@ extension Cluster {
     }
 
     func bootstrap(_ agent: Agent, after delay: Duration) {
-        machines.schedule(at: now + delay, on: agent.machine) { [unowned self] in
-            bootstrapIfComplete(agent)
+        machines.schedule(at: now + delay, on: agent.machine) { cluster in
+            cluster.bootstrapIfComplete(agent)
         }
     }
 
@@ -164,7 +218,7 @@ extension Cluster {
     private static let flapTimeout = Duration.seconds(60)
 
     /// Updates an observer's metrics for a member's new status.
-    func countMember(
+    private func countMember(
         _ subject: Agent,
         seenBy observer: Agent,
         as status: Member.Status,
@@ -206,19 +260,4 @@ extension Cluster {
         }
     }
 
-    /// Counts an event that gossip has delivered to an agent.
-    func countEvent(_ name: String, at agent: Agent) {
-        agent.metrics.count(.serfEvents, ["lan"], at: now)
-        agent.metrics.count(.serfEvent, [name, "lan"], at: now)
-        guard agent.metrics.isOngoing(.inLAN) else { return }
-
-        for direction in ["received", "sent"] {
-            agent.metrics.count(
-                .serfMessages,
-                [direction, "lan"],
-                by: Double(name.utf8.count + 12),
-                at: now
-            )
-        }
-    }
 }

@@ -39,15 +39,15 @@ extension Cluster {
 
     private func scheduleRebalance(of datacenter: String, at agent: Agent, time: Instant) {
         agent.remoteServers[datacenter]?.rebalanceAt = time
-        runAfter(time - now, at: agent) { [unowned self] in
+        runAfter(time - now, at: agent) { cluster in
             guard var servers = agent.remoteServers[datacenter],
                 servers.rebalanceAt == time
             else {
                 return
             }
 
-            servers.shuffle(using: &random.remoteServers)
-            ping(servers.order[...], from: agent) { [unowned self] healthy in
+            servers.shuffle(using: &cluster.random.remoteServers)
+            cluster.ping(servers.order[...], from: agent) { cluster, healthy in
                 // The datacenter may have left meanwhile, and may have joined again with a new timer.
                 guard var current = agent.remoteServers[datacenter],
                     current.rebalanceAt == time
@@ -61,8 +61,8 @@ extension Cluster {
                 }
 
                 agent.remoteServers[datacenter] = current
-                let delay = ServerList.minRebalanceDelay + random.remoteServers.duration(upTo: .seconds(60))
-                scheduleRebalance(of: datacenter, at: agent, time: now + delay)
+                let delay = ServerList.minRebalanceDelay + cluster.random.remoteServers.duration(upTo: .seconds(60))
+                cluster.scheduleRebalance(of: datacenter, at: agent, time: cluster.now + delay)
             }
         }
     }
@@ -71,28 +71,28 @@ extension Cluster {
     private func ping(
         _ servers: ArraySlice<Int>,
         from agent: Agent,
-        completed: @escaping (Int?) -> Void
+        completed: @escaping (Cluster, Int?) -> Void
     ) {
-        guard let number = servers.first else { return completed(nil) }
+        guard let number = servers.first else { return completed(self, nil) }
 
         let target = agents[number]
         // A healthy federation needs no simulated calls.
         if isReachable(target, by: agent), target.faults.gray == nil {
-            return completed(number)
+            return completed(self, number)
         }
 
-        let caller = Caller.internalCaller(agent, id: requests.takeInternalID(), purpose: "ping", at: now)
+        let caller = requests.internalCaller(agent, purpose: "ping")
         rpc.call(
             target,
             from: agent,
             for: caller,
             timeout: agent.configuration.limits.rpcClientTimeout
-        ) { reply in
-            reply(.success(SharedReply(.empty)))
-        } complete: { [unowned self] outcome in
+        ) { cluster, reply in
+            reply(cluster, .success(SharedReply(.empty)))
+        } complete: { cluster, outcome in
             switch outcome {
-            case .success: completed(number)
-            case .failure: ping(servers.dropFirst(), from: agent, completed: completed)
+            case .success: completed(cluster, number)
+            case .failure: cluster.ping(servers.dropFirst(), from: agent, completed: completed)
             }
         }
     }

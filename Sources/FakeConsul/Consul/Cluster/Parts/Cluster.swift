@@ -3,17 +3,18 @@
 /// The simulated cluster: its agents, its virtual time, and all messages in transit between the agents.
 ///
 /// The cluster takes inputs, such as a request or the result of a probe, and produces effects for the shell to perform.
-/// It is a class because its components refer back to it. It is not thread-safe.
+/// Its state is in components that each guard their own. It is not thread-safe.
+///
+/// Scheduled events and stored completions receive the cluster as a parameter. They must not capture it or a component
+/// that stores them, because that would be a retain cycle.
 final class Cluster {
     /// The virtual time, the network between the agents, and the scheduled events.
-    let machines: Machines
-    /// The links between machines, and the state of each machine's process. Changed by `Control`, `Instances` and
-    /// `Processes`, which then call `topologyChanged` for agents.
+    let machines: Machines<Cluster>
+    /// The links between machines, and the state of each machine's process. After a change that affects agents, call
+    /// `topologyChanged`.
     let links: Links
-    /// The effects for the shell to perform, in order. The shell takes them after each input. Changed by all folders.
-    var effects: [Effect] = []
-    /// The random number streams, one for each purpose. Changed by all folders.
-    var random: RandomStreams
+    let effects = EffectQueue()
+    let random: RandomStreams
 
     // MARK: Agents
 
@@ -21,78 +22,108 @@ final class Cluster {
     private(set) var serverAgents: [Agent] = []
     /// Agent numbers by the catalog key of their node name. The same name can occur in several datacenters.
     private(set) var agentsByNode: [KVKey: [Int]] = [:]
-    /// Agent numbers by Raft server ID. Changed by `Processes`.
-    var agentsByServerID: [ServerID: Int] = [:]
-    /// The states after the most recent log entries, cached for servers that apply those entries later. Changed by
-    /// `Consensus`.
-    var applied = AppliedStateCache()
-    /// The gossip pools, which determine how agents see each other. Changed by `Members` and `MultiProcess`.
-    /// `AgentWork` and `Leading` update the Lamport clocks of events and the coordinates.
-    var gossip: GossipPools
-    /// The simulated service instances. Changed by `Instances`.
-    var instances = Instances()
-    /// The health check probes that the shell is running. Changed by `AgentWork` and `Processes`.
-    var probes = Probes()
-    /// The number of the last command that `consul exec` has started. Changed by `Processes`.
-    var lastCommand: UInt64 = 0
+    /// Agent numbers by Raft server ID.
+    private(set) var agentsByServerID: [ServerID: Int] = [:]
+    let applied = AppliedStateCache()
+    let membership: ClusterMembership
+    let joins: Joins
+    let coordinates: NetworkCoordinates
+    let instances = Instances()
+    let probes = Probes()
+    /// The number of the last command that `consul exec` has started.
+    private var lastCommand: UInt64 = 0
 
     // MARK: Requests
 
     let rpc: RPCNetwork
+    let streams: StreamNetwork
     let journal: Journal
-    /// The requests that have no response yet. Changed by `Requests`, and by `AgentWork`, `DNS`, `Endpoints`,
-    /// `Instances`, `Members`, `MultiProcess`, `Peering`, `Processes` and `World`, which make requests wait for other
-    /// events.
-    var requests = PendingRequests()
-    /// The parked blocking queries. Changed by `Requests`. `AgentWork`, `Certificates`, `Consensus` and `Processes`
-    /// record which data has changed.
-    let parked = ParkedQueries()
+    let requests: PendingRequests
+    let parked: ParkedQueries
+    let lastBody = LastBody()
 
     // MARK: Faults
 
-    /// The active faults. Changed by `Control`.
-    var faults = FaultTable()
-    /// The clients' heartbeats. Changed by `Control`. `Requests` and `Leading` record which agent renews each session.
-    var heartbeats = HeartbeatTracker()
+    let faults = FaultTable()
+    let heartbeats = HeartbeatTracker()
 
-    // MARK: Set at startup
+    // MARK: Settings
 
     let raftCallbacks: RaftCallbacks
     let mesh: ServiceMesh
+    /// True if agents of other processes may join. In that case, the shell tries to connect to unknown addresses.
+    let isMultiProcess: Bool
     /// A token with all permissions, for the simulation's own requests to agents. It is never revealed to clients.
     let simulationToken: String
-    /// Reads a file in an agent's data directory. Nil if the simulation has no data directories. Changed by `Recording`
-    /// and `Server`.
+    /// Reads a file in an agent's data directory. Nil if the simulation has no data directories.
     var readDataFile: ((_ agent: Int, _ name: String) -> [UInt8]?)?
-    /// The metrics that agents expose to Prometheus; nil for all. Changed by `World`.
+    /// The metrics that agents expose to Prometheus; nil for all.
     var exposedMetrics: [Metric]?
     /// True if agents expose the metrics of an on-disk Raft log even with `-dev`, because alerts are written for
-    /// production. Changed by `World`.
+    /// production.
     var exposesDiskMetrics = false
-    /// Called with every observation, for example to check invariants. Changed by `World`.
-    var observer: ((Observation) -> Void)?
+
+    // MARK: Observations
+
+    private var observers: [(Cluster, Observation) -> Void] = []
     private(set) var trace: Trace<Observation>
 
+    /// How far the cluster may run ahead of a running clock, so that clients need not wait for calls between agents.
+    /// The lead does not accumulate across requests, because TTLs would otherwise expire early under load.
+    static let maxClockLead = Duration.milliseconds(1)
     private static let traceLength = 10_000
 
+    /// Creates the components. The initializer in `Cluster+Start.swift` calls this, and then sets their delegates.
     init(
         seed: UInt64,
         startingAt now: Instant,
         raftCallbacks: RaftCallbacks,
         mesh: ServiceMesh,
-        journal: Journal = Journal()
+        journal: Journal,
+        isMultiProcess: Bool
     ) {
         self.raftCallbacks = raftCallbacks
         self.mesh = mesh
         self.journal = journal
+        self.isMultiProcess = isMultiProcess
         trace = Trace(start: now, keeping: Self.traceLength)
         random = RandomStreams(seed: seed)
         var tokens = random.fork("simulation token")
         simulationToken = tokens.uuid()
-        gossip = GossipPools(random: random.fork("gossip"))
+
         machines = Machines(startingAt: now, random: random.fork("links"))
         links = machines.links
+        coordinates = NetworkCoordinates(links: links)
         rpc = RPCNetwork(on: machines)
+        parked = ParkedQueries(on: machines, journal: journal)
+        requests = PendingRequests(on: machines, effects: effects, journal: journal, parked: parked, rpc: rpc)
+        membership = ClusterMembership(
+            on: machines,
+            effects: effects,
+            random: random.fork("gossip"),
+            isMultiProcess: isMultiProcess
+        )
+        joins = Joins(
+            to: membership,
+            on: machines,
+            requests: requests,
+            effects: effects,
+            isMultiProcess: isMultiProcess
+        )
+        streams = StreamNetwork(
+            on: machines,
+            membership: membership,
+            requests: requests,
+            parked: parked,
+            random: random
+        )
+    }
+
+    deinit {
+        // The callbacks of a server's work in flight retain its agent, which retains the server.
+        for agent in serverAgents {
+            agent.server?.discardCallbacks()
+        }
     }
 
     var now: Instant { machines.now }
@@ -102,23 +133,8 @@ final class Cluster {
         links[target.machine] == .running && links.passesBothWays(between: agent.machine, and: target.machine)
     }
 
-    func runAfter(_ delay: Duration, at agent: Agent, _ work: @escaping () -> Void) {
+    func runAfter(_ delay: Duration, at agent: Agent, _ work: @escaping (Cluster) -> Void) {
         machines.runAfter(delay, at: agent, work)
-    }
-
-    /// Like `runAfter`, but for a short delay that is a normal part of a request in a healthy cluster. A paused clock
-    /// advances through this delay, as it does through network latency.
-    func resumeRequest(after delay: Duration, at agent: Agent, _ work: @escaping () -> Void) {
-        let incarnation = agent.incarnation
-        machines.send(to: agent.machine, after: delay) {
-            if agent.incarnation == incarnation {
-                work()
-            }
-        }
-    }
-
-    func takeEffects() -> [Effect] {
-        effects.takeAll()
     }
 
     func add(_ agent: Agent) {
@@ -135,10 +151,27 @@ final class Cluster {
         }
     }
 
-    /// Adds an observation to the trace and passes it to the observer.
+    /// Routes the Raft messages for a server's ID to this agent.
+    func assign(_ id: ServerID, to agent: Agent) {
+        agentsByServerID[id] = agent.number
+    }
+
+    func nextCommandID() -> CommandID {
+        lastCommand += 1
+        return CommandID(number: lastCommand)
+    }
+
+    /// Adds a closure that is called with every observation, for example to check invariants.
+    func addObserver(_ observer: @escaping (Cluster, Observation) -> Void) {
+        observers.append(observer)
+    }
+
+    /// Adds an observation to the trace and passes it to the observers.
     func record(_ observation: Observation) {
         recordInTrace(observation)
-        observer?(observation)
+        for observer in observers {
+            observer(self, observation)
+        }
     }
 
     func recordInTrace(_ observation: Observation) {
@@ -153,8 +186,6 @@ final class Cluster {
 struct RaftCallbacks {
     let changedRole: (Cluster) -> (Agent, Server, RaftRole) -> Void
     let applied: (Cluster) -> (Command, CommandResult, Agent, Server) -> Void
-    /// Called before a snapshot replaces a server's state. The returned closure is called afterwards.
-    let replacesState: (Cluster) -> (Agent) -> () -> Void
 }
 
 /// The hooks through which the rest of Consul calls the service mesh. `Mesh/ServiceMesh+Parts.swift` implements them.
@@ -171,7 +202,7 @@ struct ServiceMesh {
 
 /// The random number streams of a cluster. Each purpose has its own stream, so that adding one does not affect the
 /// others.
-struct RandomStreams {
+final class RandomStreams {
     let seed: UInt64
     private let root: SeededRandom
     /// The jitter of blocking queries.

@@ -55,6 +55,21 @@ indirect enum Effect {
     case fetch(agent: Int, FetchRequest)
 }
 
+/// The effects for the shell to perform, in order. The shell takes them after each input.
+final class EffectQueue {
+    private var effects: [Effect] = []
+
+    var isEmpty: Bool { effects.isEmpty }
+
+    func append(_ effect: Effect) {
+        effects.append(effect)
+    }
+
+    func takeAll() -> [Effect] {
+        effects.takeAll()
+    }
+}
+
 /// The reason why an agent connects to an agent in another process.
 enum JoinPurpose: String {
     /// To join the same datacenter.

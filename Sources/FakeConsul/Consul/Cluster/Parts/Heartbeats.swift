@@ -83,18 +83,36 @@ struct HeartbeatClient {
 }
 
 /// The clients that renew sessions and checks while the clock is advanced.
-struct HeartbeatTracker {
-    var clients: [HeartbeatClient] = []
+final class HeartbeatTracker {
+    private(set) var clients: [HeartbeatClient] = []
     /// The clients that have been declared dead so far. Their sessions may no longer exist.
-    var dead: Set<String> = []
+    private(set) var dead: Set<String> = []
     /// The agent through which a client last renewed each session, by session ID.
     private var renewals: [String: Int] = [:]
 
-    mutating func renewed(_ session: String, through agent: Int) {
+    func declareDead(_ names: Set<String>) {
+        dead.formUnion(names)
+    }
+
+    func start(_ clients: [HeartbeatClient]) {
+        self.clients = clients
+    }
+
+    /// Records the event of a client's next heartbeat.
+    func setTimer(_ timer: EventID, ofClient index: Int) {
+        clients[index].next = timer
+    }
+
+    /// Removes and returns all clients.
+    func stop() -> [HeartbeatClient] {
+        clients.takeAll()
+    }
+
+    func renewed(_ session: String, through agent: Int) {
         renewals[session] = agent
     }
 
-    mutating func ended(_ session: String) {
+    func ended(_ session: String) {
         renewals[session] = nil
     }
 

@@ -80,7 +80,7 @@ struct CallCount {
 }
 
 /// All instances, and the addresses that they can have.
-struct Instances {
+final class Instances {
     private(set) var all: [Instance] = []
     /// The instances by address, as `ip:port`. Former addresses are kept until another instance reuses them.
     private var byLocation: [String: Instance] = [:]
@@ -89,9 +89,9 @@ struct Instances {
     /// The number of addresses allocated so far: one counter for each service with a configured address, and one for
     /// all others.
     private var allocationCounts: [String: Int] = [:]
-    var addressRange = InstanceAddressRange()
+    private(set) var addressRange = InstanceAddressRange()
     /// The agents that are about to sync, because instances have registered or deregistered.
-    var changedAgents: Set<Int> = []
+    private var changedAgents: Set<Int> = []
 
     var isEmpty: Bool { all.isEmpty }
     /// True if callers may know former addresses.
@@ -115,8 +115,22 @@ struct Instances {
         all.filter { $0.settings.service == service }
     }
 
+    /// Sets the addresses for the instances that are added from now on.
+    func useAddresses(_ range: InstanceAddressRange) {
+        addressRange = range
+    }
+
+    /// Records that an instance's agent needs a sync. Returns false if one is already scheduled.
+    func requestSync(for instance: Instance) -> Bool {
+        changedAgents.insert(instance.agent).inserted
+    }
+
+    func syncStarted(for instance: Instance) {
+        changedAgents.remove(instance.agent)
+    }
+
     /// Adds an instance with the lowest free number of its service. It has no process yet.
-    mutating func add(_ settings: InstanceSettings, name: String, agent: Int, now: Instant) -> Instance {
+    func add(_ settings: InstanceSettings, name: String, agent: Int, now: Instant) -> Instance {
         let instance = Instance(
             number: Instance.first + all.count,
             of: settings,
@@ -136,13 +150,13 @@ struct Instances {
     }
 
     /// Gives an instance a new address.
-    mutating func move(_ instance: Instance) {
+    func move(_ instance: Instance) {
         let endpoint = allocateAddress(for: instance.settings)
         (instance.address, instance.port) = endpoint
         byLocation[instance.location] = instance
     }
 
-    private mutating func allocateAddress(for settings: InstanceSettings) -> (IPAddress, Int) {
+    private func allocateAddress(for settings: InstanceSettings) -> (IPAddress, Int) {
         let group = settings.address == nil ? "" : settings.service
         var attempt = 0
         while true {

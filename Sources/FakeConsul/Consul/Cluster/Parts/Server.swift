@@ -28,13 +28,13 @@ final class Server {
     var unreadMessages = UnreadMessages()
     /// The number of expired sessions that this server is still trying to destroy.
     var pendingInvalidations = 0
-    var transfers: [(RaftError?) -> Void] = []
+    var transfers: [(Cluster, RaftError?) -> Void] = []
 
     var timers: [RaftTimer: EventID] = [:]
     /// Callbacks for proposed log entries, by index.
-    var proposals: [LogIndex: Completion<CommandResult>] = [:]
+    var proposals: [LogIndex: ClusterCompletion<CommandResult>] = [:]
     /// Callbacks for leadership checks by a quorum.
-    var verifications: [VerificationID: Completion<Void>] = [:]
+    var verifications: [VerificationID: ClusterCompletion<Void>] = [:]
     /// Coordinates that wait for the next batch, by node and segment.
     var pendingCoordinates: [KVKey: NodeCoordinate] = [:]
     /// This server's autopilot. Its intervals count from the start of the process.
@@ -75,6 +75,14 @@ final class Server {
     var isLeader: Bool { raft.role == .leader }
     var knowsLeader: Bool { raft.leader != nil }
 
+    /// Discards the callbacks of all work in flight, without calling them.
+    func discardCallbacks() {
+        proposals = [:]
+        verifications = [:]
+        transfers = []
+        disk = DiskQueue()
+    }
+
     /// Takes the next sample of the catalogs if it is due.
     func sampleOverview(at now: Instant) {
         overview.catchUp(to: now) { [store] in [store.catalog] + store.imported.all.map(\.catalog) }
@@ -100,7 +108,7 @@ final class Server {
 }
 
 /// A cache of the states after the most recent log entries, filled by the servers that applied them first.
-struct AppliedStateCache {
+final class AppliedStateCache {
     typealias Entry = (server: ServerID, index: LogIndex, term: Term, step: StateStore.AppliedEntry)
 
     /// The number of entries by which a follower can lag and still reuse the leader's state.
@@ -113,7 +121,7 @@ struct AppliedStateCache {
             .map { entries[$0].step }
     }
 
-    mutating func add(_ entry: Entry) {
+    func add(_ entry: Entry) {
         if entries.count == Self.capacity {
             entries.removeFirst()
         }
@@ -150,15 +158,15 @@ struct DiskQueue {
     struct Proposal {
         let number: Int
         let command: Command
-        let completion: Completion<CommandResult>
+        let completion: ClusterCompletion<CommandResult>
     }
 
     /// The event that completes the current write; nil if no write is in progress.
     var write: EventID?
     /// The work to run once the current write completes.
-    var continuation: () -> Void = {}
+    var continuation: (Cluster) -> Void = { _ in }
     /// Messages, timers and calls, oldest first.
-    var tasks: ArraySlice<() -> Void> = []
+    var tasks: ArraySlice<(Cluster) -> Void> = []
     var proposals: [Proposal] = []
     var lastNumber = 0
 
@@ -184,7 +192,7 @@ extension Cluster {
         server.usage.catchUp(to: now) {
             let datacenter = agent.identity.datacenter
             let alive = agents.filter {
-                $0.identity.datacenter == datacenter && memberStatus(of: $0, seenBy: agent) == .alive
+                $0.identity.datacenter == datacenter && membership.status(of: $0, seenBy: agent) == .alive
             }
 
             // The closure below must not capture the agents, because they retain the server.

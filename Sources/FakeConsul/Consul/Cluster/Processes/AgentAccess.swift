@@ -15,15 +15,11 @@ final class AgentAccess: RunningAgent {
     var now: Instant { cluster.now }
     var identity: AgentIdentity { agent.identity }
     var configuration: AgentConfiguration { agent.configuration }
-
-    var random: RandomStreams {
-        get { cluster.random }
-        set { cluster.random = newValue }
-    }
+    var random: RandomStreams { cluster.random }
 
     @discardableResult
     func runAfter(_ delay: Duration, _ work: @escaping () -> Void) -> EventID {
-        cluster.machines.runAfter(delay, at: agent, work)
+        cluster.machines.runAfter(delay, at: agent) { _ in work() }
     }
 
     func cancel(_ event: EventID) {
@@ -44,16 +40,16 @@ final class AgentAccess: RunningAgent {
             (read) throws(ConsulError) in
             try read.authorizer().require(.read, .key(key))
             return (read.store.kv.get(key, watch: &read.watch)?.value, 0)
-        } completed: {
-            completed($0.map { $0.0 })
+        } completed: { _, result in
+            completed(result.map { $0.0 })
         }
     }
 
     func write(_ command: Command, _ completed: @escaping Completion<CommandResult>) {
-        cluster.write(command, from: agent, as: agent.tokens.agentOrUser, completed: completed)
+        cluster.write(command, from: agent, as: agent.tokens.agentOrUser) { completed($1) }
     }
 
-    var memberCount: Int { cluster.memberCount(seenBy: agent) }
+    var memberCount: Int { cluster.membership.memberCount(seenBy: agent) }
     var coordinate: Coordinate { cluster.coordinate(of: agent) }
 
     func send(_ coordinate: Coordinate, _ completed: @escaping Completion<Void>) {
@@ -64,7 +60,7 @@ final class AgentAccess: RunningAgent {
             as: token,
             "coordinate",
             { (view) throws(ConsulError) in try view.take(update) },
-            completed: completed
+            completed: { completed($1) }
         )
     }
 
@@ -73,8 +69,7 @@ final class AgentAccess: RunningAgent {
             return nil
         }
 
-        cluster.lastCommand += 1
-        let id = CommandID(number: cluster.lastCommand)
+        let id = cluster.nextCommandID()
         order(.run(command), to: id)
         return id
     }

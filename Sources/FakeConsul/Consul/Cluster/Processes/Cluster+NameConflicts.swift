@@ -37,7 +37,7 @@ extension Cluster {
         let name = agent.identity.nodeName
         let known = holder.member.address.withPort(holder.member.port)
         let new = agent.member.address.withPort(agent.member.port)
-        for observer in [agent] + otherMembers(of: agent, wan: false) {
+        for observer in [agent] + membership.otherMembers(of: agent, wan: false) {
             let loggerName = "agent.\(observer.kind).serf.lan"
             guard observer === agent || observer === holder else {
                 let message = "serf: Name conflict for '\(name)' both \(known) and \(new) are claiming"
@@ -56,26 +56,17 @@ extension Cluster {
     func claimName(for agent: Agent, after delay: Duration = .seconds(1)) {
         guard agent.identity.nameClaim == .waits else { return }
 
-        runAfter(delay, at: agent) { [unowned self] in
+        runAfter(delay, at: agent) { cluster in
             guard agent.identity.nameClaim == .waits else { return }
 
-            let holder = nameHolder(for: agent.identity)
-            if let holder, !hasLostName(holder, to: agent) {
-                let interval = GossipTimings.pushPullInterval(members: memberCount(seenBy: agent))
-                return claimName(for: agent, after: interval)
+            let holder = cluster.nameHolder(for: agent.identity)
+            if let holder, !cluster.membership.hasLostName(holder, to: agent) {
+                let interval = GossipTimings.pushPullInterval(members: cluster.membership.memberCount(seenBy: agent))
+                return cluster.claimName(for: agent, after: interval)
             }
 
-            transferName(from: holder, to: agent)
+            cluster.transferName(from: holder, to: agent)
         }
-    }
-
-    private func hasLostName(_ holder: Agent, to agent: Agent) -> Bool {
-        let witness = gossipReach(of: agent).first { $0 !== holder && $0.identity.nameClaim == .holds }
-        guard let witness, let pool = gossip.lan[agent.identity.datacenter] else {
-            return links[holder.machine] == .dead
-        }
-        return !pool.canCommunicate(holder.number, witness.number)
-            && pool.acceptsNewAddress(of: holder.number, seenBy: witness.number, at: now)
     }
 
     private func transferName(from holder: Agent?, to agent: Agent) {
@@ -89,18 +80,13 @@ extension Cluster {
         }
 
         if let server = agent.server {
-            agentsByServerID[server.id] = agent.number
+            assign(server.id, to: agent)
             // The leader may still associate this ID with the former holder's longer log.
             for leader in serverAgents where leader.isLeader && links[leader.machine] != .dead {
                 withRaft(leader) { $0.restartReplication(to: server.id) }
             }
         }
 
-        updateIgnoredMembers(after: agents)
-        gossip(of: agent) { $0.accept(agent.number, at: $1) }
-
-        if agent.identity.isServer {
-            gossip(of: agent, wan: true) { $0.accept(agent.number, at: $1) }
-        }
+        membership.acceptNameClaim(of: agent)
     }
 }

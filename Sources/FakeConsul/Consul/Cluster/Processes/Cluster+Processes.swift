@@ -13,7 +13,7 @@ extension Cluster {
         rpc.processEnded(agent)
         effects.append(.refuseConnections(agent: agent.number))
         topologyChanged(at: agent)
-        agent.onExit.take()?()
+        agent.onExit.take()?(self)
     }
 
     /// Stops an agent as SIGTERM does: with a leave if `leave_on_terminate` is set. An agent that is already leaving
@@ -30,7 +30,7 @@ extension Cluster {
             leave(agent)
         }
 
-        runAfter(Self.gracefulTimeout, at: agent) { [unowned self] in terminate(agent) }
+        runAfter(Self.gracefulTimeout, at: agent) { cluster in cluster.terminate(agent) }
     }
 
     /// The time after a signal at which Consul exits even though its leave is not complete.
@@ -38,19 +38,19 @@ extension Cluster {
 
     /// Shuts an agent down without a leave. Waiting requests get their responses, then the process exits. `completion`
     /// is called just before that.
-    func terminate(_ agent: Agent, then completion: @escaping () -> Void = {}) {
+    func terminate(_ agent: Agent, then completion: @escaping (Cluster) -> Void = { _ in }) {
         guard links[agent.machine] == .running else { return crash(agent) }
 
         shutDown(agent)
         // Responses to other agents need some time to be sent.
-        runAfter(agents.count == 1 ? .zero : .milliseconds(2), at: agent) { [unowned self] in
+        runAfter(agents.count == 1 ? .zero : .milliseconds(2), at: agent) { cluster in
             // Some requests may have arrived meanwhile. A leader's uncommitted writes fail when its Raft node stops.
-            endRequests(of: agent)
+            cluster.endRequests(of: agent)
             if agent.isLeader {
-                withRaft(agent) { $0.stepDown() }
+                cluster.withRaft(agent) { $0.stepDown() }
             }
-            completion()
-            crash(agent)
+            completion(cluster)
+            cluster.crash(agent)
         }
     }
 
@@ -136,43 +136,17 @@ extension Cluster {
 
             server.timers = [:]
             endLeadership(of: server)
-            server.proposals = [:]
-            server.verifications = [:]
-            server.transfers = []
-            server.disk = DiskQueue()
+            server.discardCallbacks()
         }
 
-        for id in requests.endWaits(at: agent.number) {
-            drop(id)
-        }
-
-        dropParked(of: agent)
+        requests.processEnded(agent)
         agent.remoteExec?.end()
-        agent.streams = []
 
         for id in probes.removeProbes(agent.number) {
             effects.append(.cancelProbe(id))
         }
 
-        machines.drop(agent.machine)
-    }
-
-    /// Drops the blocking queries that the process was serving, and those of its own clients.
-    private func dropParked(of agent: Agent) {
-        for query in agent.identity.isServer ? parked.all : parked.received(by: agent.number) {
-            let isServed = query.dedupKey.server == agent.number || query.dedupKey.agent == agent.number
-            guard isServed else { continue }
-
-            for member in query.waiters {
-                machines.cancel(member.deadline)
-                let caller = member.replyTarget.caller
-                if caller.agent === agent {
-                    drop(caller.id)
-                }
-            }
-
-            parked.remove(query)
-        }
+        machines.drop(agent.machine, in: self)
     }
 
     /// Must be called immediately after every change to `links`. If only one agent's process has changed, pass that
@@ -180,8 +154,8 @@ extension Cluster {
     func topologyChanged(at agent: Agent? = nil) {
         checkQuiescence()
         rpc.linksChanged(at: agent)
-        checkStreams(at: agent)
-        updateGossip(at: agent)
+        streams.linksChanged(at: agent)
+        membership.topologyChanged(at: agent, join: joins.begin)
         linkQualitiesChanged()
 
         if !instances.isEmpty {
@@ -200,29 +174,29 @@ extension Cluster {
     private static let removalGrace = Duration.seconds(5)
 
     /// Makes an agent leave gracefully. `completion` is called when it has left, shortly before its process exits.
-    func leave(_ agent: Agent, then completion: @escaping () -> Void = {}) {
+    func leave(_ agent: Agent, then completion: @escaping (Cluster) -> Void = { _ in }) {
         log(.info, AgentLog.Line("agent.\(agent.kind)", "\(agent.kind) starting leave"), of: agent)
         agent.hasBegunLeave = true
-        let done = { [unowned self] in terminate(agent, then: completion) }
+        let done = { (cluster: Cluster) in cluster.terminate(agent, then: completion) }
         guard hasPeers(agent) else { return leaveWithoutPeers(agent, then: done) }
         guard let server = agent.server else {
-            leavePool(agent, wan: false)
+            membership.leave(agent, wan: false)
             return runAfter(random.gossip.duration(in: Self.clientLeave), at: agent, done)
         }
 
-        giveUpLeadership(of: agent, server) { [unowned self] in leavePools(agent, server, then: done) }
+        giveUpLeadership(of: agent, server) { cluster in cluster.leavePools(agent, server, then: done) }
     }
 
     /// Leaves a cluster without other members. Serf still waits once for each pool, and a server waits for its clients.
-    private func leaveWithoutPeers(_ agent: Agent, then done: @escaping () -> Void) {
-        persistLeave(of: agent)
+    private func leaveWithoutPeers(_ agent: Agent, then done: @escaping (Cluster) -> Void) {
+        membership.knownMembers.recordLeave(of: agent)
         guard agent.server != nil else { return runAfter(Self.leavePropagateDelay, at: agent, done) }
         let pools = agent.configuration.ports.serfWAN >= 0 ? 2 : 1
-        runAfter(Self.leavePropagateDelay * pools, at: agent) { [unowned self] in drain(agent, then: done) }
+        runAfter(Self.leavePropagateDelay * pools, at: agent) { cluster in cluster.drain(agent, then: done) }
     }
 
     /// Gives the clients of a leaving server time to notice.
-    private func drain(_ agent: Agent, then done: @escaping () -> Void) {
+    private func drain(_ agent: Agent, then done: @escaping (Cluster) -> Void) {
         agent.isLeaving = true
         let time = agent.configuration.performance.leaveDrainTime
         let values: KeyValuePairs = ["drain_time": GoDuration.format(time)]
@@ -231,32 +205,33 @@ extension Cluster {
     }
 
     private func hasPeers(_ agent: Agent) -> Bool {
-        memberCount(seenBy: agent) + (agent.server == nil ? 1 : memberCount(seenBy: agent, wan: true)) > 2
+        let wanCount = agent.server == nil ? 1 : membership.memberCount(seenBy: agent, wan: true)
+        return membership.memberCount(seenBy: agent) + wanCount > 2
     }
 
     /// Transfers leadership to another server. If that fails, the leader removes itself from the Raft group.
-    private func giveUpLeadership(of agent: Agent, _ server: Server, then completion: @escaping () -> Void) {
+    private func giveUpLeadership(of agent: Agent, _ server: Server, then completion: @escaping (Cluster) -> Void) {
         guard server.isLeader,
             server.raft.membership.latest.servers.count(where: { $0.suffrage == .voter }) > 1
         else {
-            return completion()
+            return completion(self)
         }
 
-        transferLeadership(from: agent, to: nil) { [unowned self] error in
+        transferLeadership(from: agent, to: nil) { cluster, error in
             if error != nil {
-                removeFromGroup(server.id, by: agent)
+                cluster.removeFromGroup(server.id, by: agent)
             }
-            completion()
+            completion(cluster)
         }
     }
 
-    private func leavePools(_ agent: Agent, _ server: Server, then done: @escaping () -> Void) {
-        leavePool(agent, wan: true)
-        runAfter(random.gossip.duration(in: Self.serverLeave), at: agent) { [unowned self] in
-            leavePool(agent, wan: false)
-            runAfter(random.gossip.duration(in: Self.serverLeave), at: agent) { [unowned self] in
-                drain(agent) { [unowned self] in
-                    awaitRemoval(of: agent, server, until: now + Self.removalGrace, then: done)
+    private func leavePools(_ agent: Agent, _ server: Server, then done: @escaping (Cluster) -> Void) {
+        membership.leave(agent, wan: true)
+        runAfter(random.gossip.duration(in: Self.serverLeave), at: agent) { cluster in
+            cluster.membership.leave(agent, wan: false)
+            cluster.runAfter(cluster.random.gossip.duration(in: Self.serverLeave), at: agent) { cluster in
+                cluster.drain(agent) { cluster in
+                    cluster.awaitRemoval(of: agent, server, until: cluster.now + Self.removalGrace, then: done)
                 }
             }
         }
@@ -266,15 +241,15 @@ extension Cluster {
         of agent: Agent,
         _ server: Server,
         until limit: Instant,
-        then done: @escaping () -> Void
+        then done: @escaping (Cluster) -> Void
     ) {
         let isMember = server.raft.membership.latest.contains(server.id)
         if server.isLeader || !isMember || now >= limit {
-            return done()
+            return done(self)
         }
 
-        runAfter(.milliseconds(50), at: agent) { [unowned self] in
-            awaitRemoval(of: agent, server, until: limit, then: done)
+        runAfter(.milliseconds(50), at: agent) { cluster in
+            cluster.awaitRemoval(of: agent, server, until: limit, then: done)
         }
     }
 }

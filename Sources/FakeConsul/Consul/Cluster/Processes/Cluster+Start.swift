@@ -2,6 +2,28 @@
 
 /// Starts agents and their processes.
 extension Cluster {
+    /// Creates a cluster without agents.
+    convenience init(
+        seed: UInt64,
+        startingAt now: Instant,
+        mesh: ServiceMesh,
+        journal: Journal = Journal(),
+        isMultiProcess: Bool = false
+    ) {
+        self.init(
+            seed: seed,
+            startingAt: now,
+            raftCallbacks: .all,
+            mesh: mesh,
+            journal: journal,
+            isMultiProcess: isMultiProcess
+        )
+        membership.delegate = self
+        joins.delegate = self
+        parked.delegate = self
+        streams.delegate = self
+    }
+
     /// Starts an agent. A server that may bootstrap alone does so; others wait for peers.
     func start(_ plan: AgentPlan) {
         let number = agents.count
@@ -49,7 +71,7 @@ extension Cluster {
         agent.metrics.joined("wan", at: now)
         // A cloned server has the same ID as the original.
         if agent.identity.nameClaim == .holds || agentsByServerID[server.id] == nil {
-            agentsByServerID[server.id] = agent.number
+            assign(server.id, to: agent)
         }
 
         for message in plan.peersFile?.messages ?? [] {
@@ -163,7 +185,6 @@ extension Cluster {
     /// Registers the configured services and checks, then the stored ones, and starts anti-entropy.
     private func startLocal(of agent: Agent, _ plan: AgentPlan) {
         agent.loadTokens()
-        agent.serverCameUp = { [unowned self, unowned agent] in serverCameUp(at: agent, isFirst: $0) }
         withLocal(of: agent) { local in
             local.registerDefinitions(of: plan.configuration, at: now)
             local.load(plan.registrations, at: now)

@@ -2,21 +2,17 @@
 
 /// Agents' internal requests, which have no client.
 extension Cluster {
-    /// Returns a caller for an agent's internal request.
-    func internalCaller(_ agent: Agent, purpose: String) -> Caller {
-        .internalCaller(agent, id: requests.takeInternalID(), purpose: purpose, at: now)
-    }
 
     func request(
         _ operation: Operation,
         from agent: Agent,
         _ purpose: String,
-        completed: @escaping (RequestOutcome) -> Void
+        completed: @escaping ClusterCompletion<SharedReply>
     ) {
         dispatch(
             operation,
             at: agent,
-            for: ReplyTarget(caller: internalCaller(agent, purpose: purpose), completion: completed)
+            for: ReplyTarget(caller: requests.internalCaller(agent, purpose: purpose), completion: completed)
         )
     }
 
@@ -34,7 +30,7 @@ extension Cluster {
         consistency: ConsistencyMode = .stale,
         countsAsQuery: Bool? = nil,
         _ run: @escaping (inout ReadView) throws(ConsulError) -> (Value, UInt64),
-        completed: @escaping Completion<(Value, UInt64)>
+        completed: @escaping ClusterCompletion<(Value, UInt64)>
     ) {
         var options = QueryOptions()
         options.datacenter = datacenter ?? agent.identity.datacenter
@@ -51,20 +47,20 @@ extension Cluster {
         }
 
         if consistency == .stale, readDirectly(read, from: agent), let result {
-            return completed(.success(result))
+            return completed(self, .success(result))
         }
 
         let incarnation = agent.incarnation
-        request(.read(read), from: agent, purpose) { outcome in
+        request(.read(read), from: agent, purpose) { cluster, outcome in
             guard agent.incarnation == incarnation else { return }
 
             switch outcome {
             case .success:
                 if let result {
-                    completed(.success(result))
+                    completed(cluster, .success(result))
                 }
             case .failure(let error):
-                completed(.failure(error))
+                completed(cluster, .failure(error))
             }
         }
     }
@@ -74,7 +70,7 @@ extension Cluster {
         _ command: Command,
         from agent: Agent,
         as token: String,
-        completed: @escaping Completion<CommandResult>
+        completed: @escaping ClusterCompletion<CommandResult>
     ) {
         var result = CommandResult.done
         let metric = command.endpointMetric
@@ -84,8 +80,8 @@ extension Cluster {
                 result = $0
                 return .empty
             }
-        } completed: {
-            completed($0.map { result })
+        } completed: { cluster, outcome in
+            completed(cluster, outcome.map { result })
         }
     }
 
@@ -97,7 +93,7 @@ extension Cluster {
         _ purpose: String,
         metric: MetricsKey? = nil,
         _ prepare: @escaping Write.Preparation,
-        completed: @escaping Completion<Void>
+        completed: @escaping ClusterCompletion<Void>
     ) {
         let write = Write(
             datacenter: datacenter ?? agent.identity.datacenter,
@@ -107,9 +103,9 @@ extension Cluster {
         )
 
         let incarnation = agent.incarnation
-        request(.write(write), from: agent, purpose) { outcome in
+        request(.write(write), from: agent, purpose) { cluster, outcome in
             if agent.incarnation == incarnation {
-                completed(outcome.map { _ in })
+                completed(cluster, outcome.map { _ in })
             }
         }
     }

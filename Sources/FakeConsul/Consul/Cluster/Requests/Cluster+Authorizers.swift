@@ -147,14 +147,6 @@ extension ReadView {
         return try authorizer()
     }
 
-    /// Wakes the query when the permissions of its token may have changed. In Consul, the streaming backend then ends
-    /// the subscription, and the agent subscribes again (`consul agent/consul/state acl_events.go`).
-    mutating func watchTokens() {
-        for table in [WatchKey.Table.aclTokens, .aclPolicies, .aclRoles] {
-            watch.insert(.table(table))
-        }
-    }
-
     /// Returns the elements of a list that the token may see and that pass the request's filter.
     mutating func visible<Element: ACLFilterable>(
         _ all: [Element],

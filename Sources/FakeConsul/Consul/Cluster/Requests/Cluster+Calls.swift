@@ -19,22 +19,27 @@ extension Cluster {
             case .agent(let token, let maxWait, let run):
                 try read(as: token, maxWait, from: caller, run)
             case .local(let token, let isRead, let check):
-                try start(check(view(of: caller, as: token)), isRead: isRead, as: token, from: caller)
+                try start(check(view(of: caller.agent, as: token)), isRead: isRead, as: token, from: caller)
             case .work(let token, let run):
                 let replyTarget = awaited(ReplyTarget(caller: caller))
                 do {
-                    try run(view(of: caller, as: token)) { [unowned self] in
-                        finish($0.map { SharedReply($0) }, for: replyTarget)
+                    let done = endpointCompletion { cluster, result in
+                        cluster.finish(result.map { SharedReply($0) }, for: replyTarget)
                     }
+                    try run(view(of: caller.agent, as: token), done)
                 } catch {
                     finish(.failure(error), for: replyTarget)
                 }
             case .stream(let token, let open):
-                openStream(try open(view(of: caller, as: token)), from: caller)
+                let source = try open(view(of: caller.agent, as: token))
+                requests.openStream(source, head: response(.empty, from: caller.agent), for: caller)
             case .relay(let token, let prepare):
-                relay(try prepare(view(of: caller, as: token)), from: caller)
+                switch try prepare(view(of: caller.agent, as: token)) {
+                case .reply(let reply): respond(with: reply, to: caller)
+                case .pass(let request): requests.relay(request, for: awaited(ReplyTarget(caller: caller)))
+                }
             case .hangUp:
-                hangUp(caller)
+                requests.hangUp(caller.id)
             case .warned(let warning, let operation):
                 caller.keyWarning = warning
                 submit(try operation(), from: caller)
@@ -61,16 +66,6 @@ extension Cluster {
         case .reply, .work, .hangUp, .warned, .stream, .relay:
             false
         }
-    }
-
-    /// Returns true if a waiting request keeps running after its client has disconnected, until it has a response.
-    func outlivesClient(_ id: RequestID) -> Bool {
-        requests.ignoresHangUp(of: id) && (requests.isAwaiting(id) || parked.query(of: id) != nil)
-    }
-
-    /// The number of blocking queries whose clients are still waiting.
-    var blockedClientCount: Int {
-        parked.waiterCount - requests.abandoned.count { parked.query(of: $0) != nil }
     }
 
     private func submit(_ read: consuming Read, from caller: Caller) {
@@ -125,38 +120,15 @@ extension Cluster {
         record(.receivedRequest(agent: agent.number))
     }
 
-    /// Cancels the request of a client that has closed or half-closed its connection.
-    ///
-    /// - Returns: true if the request still gets a response, because its write is already in the log or its agent is
-    ///   frozen. It then stays open. The client may have closed only its own half of the connection.
-    func clientHungUp(_ id: RequestID) -> Bool {
-        if requests.open.contains(id), !requests.isAwaiting(id), parked.query(of: id) == nil {
-            return true
-        }
-
-        let wasWaiting = requests.forget(id)
-        if leaveParked(id) {
-            return false
-        }
-
-        for number in requests.streamingAgents where agents[number].streams.contains(where: { $0.id == id }) {
-            agents[number].streams.removeAll { $0.id == id }
-            return false
-        }
-
-        return !wasWaiting
-    }
-
-    /// Removes a caller from its parked query. Returns false if the caller has no parked query.
-    @discardableResult
-    func leaveParked(_ id: RequestID) -> Bool {
-        guard let query = parked.query(of: id) else { return false }
-        cancelDeadline(of: id, in: query)
-        parked.leave(query, waiter: id)
-        return true
-    }
-
     // MARK: Finishing requests
+
+    /// Returns the completion that an endpoint calls when its asynchronous work is done.
+    ///
+    /// Endpoints call it without the cluster, so it has to capture the cluster. That is safe, because they only call it
+    /// from callbacks that the cluster itself runs.
+    func endpointCompletion(_ completion: @escaping ClusterCompletion<Reply>) -> Completion<Reply> {
+        { [unowned self] result in completion(self, result) }
+    }
 
     /// Registers a caller that waits for another agent. The returned target ignores the outcome if the caller no longer
     /// waits.
@@ -164,11 +136,11 @@ extension Cluster {
         let caller = replyTarget.caller
         requests.await(caller.id, at: caller.agent.number)
         var awaited = replyTarget
-        awaited.completion = { [unowned self] outcome in
-            guard requests.arrived(caller.id) else { return }
+        awaited.completion = { cluster, outcome in
+            guard cluster.requests.arrived(caller.id) else { return }
             // A server may still hold the caller's parked query, for example after a timeout.
-            leaveParked(caller.id)
-            finish(outcome, for: replyTarget)
+            cluster.parked.cancel(caller.id)
+            cluster.finish(outcome, for: replyTarget)
         }
 
         return awaited
@@ -178,7 +150,7 @@ extension Cluster {
     /// fall back to a stale read.
     func finish(_ outcome: RequestOutcome, for replyTarget: ReplyTarget) {
         if let completion = replyTarget.completion {
-            return completion(outcome)
+            return completion(self, outcome)
         }
 
         let caller = replyTarget.caller
@@ -208,7 +180,7 @@ extension Cluster {
 
     func finish(_ reply: Reply, readInfo: ReadInfo? = nil, for replyTarget: ReplyTarget) {
         if let completion = replyTarget.completion {
-            return completion(.success(SharedReply(reply, readInfo: readInfo)))
+            return completion(self, .success(SharedReply(reply, readInfo: readInfo)))
         }
         respond(with: reply, readInfo: readInfo, to: replyTarget.caller)
     }
@@ -220,27 +192,36 @@ extension Cluster {
         respond(with: render(reply, readInfo: readInfo, for: caller), to: caller)
     }
 
+    /// Returns an agent's response, with the headers that all API responses have.
+    func response(
+        _ reply: Reply,
+        readInfo: ReadInfo? = nil,
+        format: ResponseFormat = ResponseFormat(),
+        from agent: Agent
+    ) -> Response {
+        let date = agent.faults.isClockSkewed ? clock(of: agent) : nil
+        return QueryMetadata.response(reply, readInfo: readInfo, format: format, agent: agent, date: date)
+    }
+
     private func render(_ reply: Reply, readInfo: ReadInfo?, for caller: Caller) -> Response {
-        let reply = caller.agent.bodies.rendered(reply, for: caller, after: &requests.lastBody)
-        var response = QueryMetadata.response(reply, readInfo: readInfo, format: caller.format, agent: caller.agent)
-        response.body = requests.lastBody.share(response.body)
+        let reply = caller.agent.bodies.rendered(reply, for: caller, after: lastBody)
+        var response = response(reply, readInfo: readInfo, format: caller.format, from: caller.agent)
+        response.body = lastBody.share(response.body)
         return response
     }
 
     func respond(with error: ConsulError, readInfo: ReadInfo? = nil, to caller: Caller) {
         logRequestError(error, caller)
         measure(caller, isError: true)
-        respond(
-            with: QueryMetadata.errorResponse(error, readInfo: readInfo, format: caller.format, agent: caller.agent),
-            to: caller
-        )
+        let reply = Reply(error.status, body: .text(error.message))
+        respond(with: response(reply, readInfo: readInfo, format: caller.format, from: caller.agent), to: caller)
     }
 
     /// Sends a handler's response. Go doesn't interrupt a handler that exceeds the write timeout, but its response is
     /// lost.
     private func respond(with response: Response, to caller: Caller) {
         if let limit = caller.agent.requests.writeTimeout, now - caller.startedAt >= limit {
-            return hangUp(caller)
+            return requests.hangUp(caller.id)
         }
 
         var response = response
@@ -265,70 +246,10 @@ extension Cluster {
         effects.append(.respond(id, response))
     }
 
-    /// Closes a client's connection normally, but without a response, or without the rest of it.
-    private func hangUp(_ caller: Caller) {
-        requests.close(caller.id)
-        effects.append(.hangUp(caller.id, .emptyReply, Response()))
-    }
-
-    /// Notifies the shell that a client's request gets no response, because the agent's process has exited.
-    func drop(_ id: RequestID) {
-        requests.resume(id)
-        if requests.close(id) {
-            effects.append(.drop(id))
-        }
-    }
-
-    func openStream(_ source: StreamSource, from caller: Caller) {
-        caller.agent.streams.append(ResponseStream(source: source, id: caller.id))
-        requests.streamingAgents.insert(caller.agent.number)
-        requests.close(caller.id)
-        effects.append(.begin(caller.id, QueryMetadata.streamHead(agent: caller.agent)))
-
-        if case .metrics(let read) = source {
-            scheduleMetrics(of: caller.agent, for: caller.id, read)
-        }
-
-        let agent = caller.agent
-        guard let limit = agent.requests.writeTimeout else { return }
-
-        machines.runAfter(limit, at: agent) { [unowned self] in
-            guard let index = agent.streams.firstIndex(where: { $0.id == caller.id }) else { return }
-            agent.streams.remove(at: index)
-            hangUp(caller)
-        }
-    }
-
-    /// Schedules the metrics of the next interval for a client that streams them.
-    private func scheduleMetrics(of agent: Agent, for id: RequestID, _ read: @escaping () -> [UInt8]?) {
-        let length = Metrics.interval.nanoseconds
-        let next = Instant(nanoseconds: (now.nanoseconds / length + 1) * length)
-        machines.schedule(at: next) { [unowned self] in
-            guard agent.streams.contains(where: { $0.id == id }) else { return }
-            guard let chunk = read() else {
-                agent.streams.removeAll { $0.id == id }
-                return effects.append(.end(id))
-            }
-
-            effects.append(.send(id, chunk))
-            scheduleMetrics(of: agent, for: id, read)
-        }
-    }
-
-    func relay(_ step: RelayStep, from caller: Caller) {
-        switch step {
-        case .reply(let reply):
-            respond(with: reply, to: caller)
-        case .pass(let request):
-            requests.relay(awaited(ReplyTarget(caller: caller)))
-            effects.append(.relay(caller.id, request))
-        }
-    }
-
     /// Completes a relayed request. The response is nil if the server was unreachable. Does nothing if the client is no
     /// longer waiting.
     func relayed(_ id: RequestID, _ response: Response?) {
-        guard let replyTarget = requests.relayed(id) else { return }
+        guard let replyTarget = requests.endRelay(of: id) else { return }
         guard let response else { return finish(Reply(.badGateway), for: replyTarget) }
         var reply = Reply(response.status, body: .bytes(response.body, contentType: nil))
         reply.headers = response.headers.forwardable
@@ -337,23 +258,19 @@ extension Cluster {
 
     /// Handles a client's request to an agent with a gray failure.
     ///
-    /// - Parameter proceed: handles the request, once the agent has stalled it for long enough.
+    /// - Parameter completion: handles the request, once the agent has stalled it for long enough.
     func received(_ id: RequestID, at agent: Agent, _ gray: Fault.Gray, completion: @escaping () -> Void) {
         switch gray {
         case .error(let text):
             let reply = Reply(.internalServerError, body: .text(text))
-            respond(
-                with: QueryMetadata.response(reply, readInfo: nil, format: ResponseFormat(), agent: agent),
-                to: id,
-                from: agent
-            )
+            respond(with: response(reply, from: agent), to: id, from: agent)
         case .stall(let time):
             requests.await(id, at: agent.number)
             requests.stall(id)
             guard let time else { return }
-            runAfter(time, at: agent) { [unowned self] in
-                requests.resume(id)
-                if requests.arrived(id) {
+            runAfter(time, at: agent) { cluster in
+                cluster.requests.resume(id)
+                if cluster.requests.arrived(id) {
                     completion()
                 }
             }
@@ -363,8 +280,8 @@ extension Cluster {
 
 /// Reads of the local state of the agent that received the request.
 extension Cluster {
-    func view(of caller: Caller, as token: String) -> AgentView {
-        AgentView(agent: caller.agent, cluster: self, token: token, now: now)
+    func view(of agent: Agent, as token: String) -> AgentView {
+        AgentView(agent: agent, cluster: self, token: token, now: now)
     }
 
     private func read(
@@ -373,21 +290,11 @@ extension Cluster {
         from caller: Caller,
         _ run: @escaping (inout AgentView) throws(ConsulError) -> Reply
     ) throws(ConsulError) {
-        var view = view(of: caller, as: token)
+        var view = view(of: caller.agent, as: token)
         let reply = try run(&view)
         guard let maxWait, reply.changeStatus == .unchanged else { return respond(with: reply, to: caller) }
 
-        let dedupKey = ParkedQuery.DedupKey(
-            agent: caller.agent.number,
-            server: -1,
-            target: caller.target,
-            token: token,
-            format: caller.format,
-            minIndex: 0
-        )
-
-        let query = parked.query(matching: dedupKey, .agent(as: token, run), watching: view.watch.keys)
-        join(query, replyTarget: ReplyTarget(caller: caller), wait: maxWait)
+        parked.park(run, in: view, for: caller, wait: maxWait)
     }
 
     // Runs work on an agent's services and checks. Consul locks them while it syncs them to the catalog, so all
@@ -402,11 +309,11 @@ extension Cluster {
         try wait(
             caller,
             for: isRead ? .readLock(endedSyncs: caller.agent.local.syncs.endedCount) : .writeLock
-        ) { [unowned self] () throws(ConsulError) in
-            let (reply, sync) = try work(view(of: caller, as: token))
-            guard let sync else { return respond(with: reply, to: caller) }
-            try wait(caller, for: .sync(ticket: sync)) { [unowned self] in
-                respond(with: reply, to: caller)
+        ) { (cluster) throws(ConsulError) in
+            let (reply, sync) = try work(cluster.view(of: caller.agent, as: token))
+            guard let sync else { return cluster.respond(with: reply, to: caller) }
+            try cluster.wait(caller, for: .sync(ticket: sync)) { cluster in
+                cluster.respond(with: reply, to: caller)
             }
         }
     }
@@ -414,26 +321,21 @@ extension Cluster {
     private func wait(
         _ caller: Caller,
         for condition: LocalWaits.Condition,
-        then completion: @escaping () throws(ConsulError) -> Void
+        then completion: @escaping (Cluster) throws(ConsulError) -> Void
     ) throws(ConsulError) {
         let wait = LocalWaits.Wait(caller, for: condition, then: completion)
         if wait.isSatisfied {
-            return try completion()
+            return try completion(self)
         }
 
-        requests.await(caller.id, at: caller.agent.number)
-        requests.localWaits.add(wait)
-        journal.recordParked(caller.id, now: caller.startedAt)
+        requests.add(wait)
     }
 
     /// Resumes the requests whose wait has ended.
     func continueLocalWork() {
-        while let wait = requests.localWaits.takeNext() {
-            _ = requests.arrived(wait.caller.id)
-            journal.recordWake(wait.caller.id, .key, now: now)
-
+        while let wait = requests.takeSatisfiedWait() {
             do {
-                try wait.completion()
+                try wait.completion(self)
             } catch {
                 respond(with: error, to: wait.caller)
             }

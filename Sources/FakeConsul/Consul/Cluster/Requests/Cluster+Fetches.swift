@@ -11,34 +11,25 @@ extension Cluster {
         _ replyTarget: ReplyTarget
     ) {
         let replyTarget = replyTarget.completion == nil ? awaited(replyTarget) : replyTarget
-        let completion = { [unowned self] (result: FetchResult) in
+        let completion = { (cluster: Cluster, result: FetchResult) in
             var write = write
             write.fetched[request] = result
             // A frozen server continues when it resumes.
-            runAfter(.zero, at: leader) { [unowned self] in
-                run(.write(write), at: leader, server, for: replyTarget)
+            cluster.runAfter(.zero, at: leader) { cluster in
+                cluster.run(.write(write), at: leader, server, for: replyTarget)
             }
         }
 
-        switch requests.fetches.add(
-            request,
-            at: leader.number,
-            for: replyTarget.caller.id,
-            then: completion
-        ) {
-        case .new:
-            effects.append(.fetch(agent: leader.number, request))
-        case .joined:
-            break
-        case .rejected:
-            completion(FetchResult(requestError: "Get \(GoQuote.quote(request.url)): socket: too many open files"))
+        if !requests.fetch(request, at: leader.number, for: replyTarget.caller.id, then: completion) {
+            let error = "Get \(GoQuote.quote(request.url)): socket: too many open files"
+            completion(self, FetchResult(requestError: error))
         }
     }
 
     /// Resumes the writes that wait for a document. The result is ignored if no write is waiting.
     func fetched(_ request: FetchRequest, at agent: Int, _ result: FetchResult) {
-        for completion in requests.fetches.end(request, at: agent) {
-            completion(result)
+        for completion in requests.endFetch(of: request, at: agent) {
+            completion(self, result)
         }
     }
 }

@@ -80,12 +80,12 @@ extension Cluster {
             return failed(request, .noClusterLeader)
         }
         guard let target = agentsByServerID[leader].map({ agents[$0] }),
-            canLookUp(target, from: agent)
+            membership.canLookUp(target, from: agent)
         else {
             return failed(request, .leaderNotTracked)
         }
 
-        forward(target, request) { [unowned self] in failed(request, $0) }
+        forward(target, request) { cluster, error in cluster.failed(request, error) }
     }
 
     private func forwardToServer(_ request: ForwardedRequest) {
@@ -96,9 +96,9 @@ extension Cluster {
             return finish(.failure(.rpcRateExceeded), for: request.replyTarget)
         }
 
-        forward(target, request) { [unowned self] error in
+        forward(target, request) { cluster, error in
             agent.servers.failed(target.number)
-            failed(request, error, at: target)
+            cluster.failed(request, error, at: target)
         }
     }
 
@@ -112,16 +112,16 @@ extension Cluster {
         }
 
         agent.metrics.count(.rpcCrossDatacenter, [datacenter], at: now)
-        forward(agents[first], request) { [unowned self] error in
+        forward(agents[first], request) { cluster, error in
             agent.remoteServers[datacenter]?.failed(first)
-            finish(.failure(error), for: request.replyTarget)
+            cluster.finish(.failure(error), for: request.replyTarget)
         }
     }
 
     private func forward(
         _ target: Agent,
         _ request: ForwardedRequest,
-        otherwise: @escaping (ConsulError) -> Void
+        otherwise: @escaping (Cluster, ConsulError) -> Void
     ) {
         // Consul responds from its cache immediately. If the server is able to respond, it has the same data, so we
         // call the server instead.
@@ -143,11 +143,11 @@ extension Cluster {
             request.operation,
             for: caller,
             timeout: timeout
-        ) { [unowned self] outcome in
+        ) { cluster, outcome in
             guard request.isCurrent else { return }
             switch outcome {
-            case .success: finish(outcome, for: request.replyTarget)
-            case .failure(let error): otherwise(request.operation.transport.reportedError(error))
+            case .success: cluster.finish(outcome, for: request.replyTarget)
+            case .failure(let error): otherwise(cluster, request.operation.transport.reportedError(error))
             }
         }
     }
@@ -164,7 +164,7 @@ extension Cluster {
         for caller: Caller,
         timeout: Duration,
         metric: Metric.Event? = .rpcRequest,
-        complete: @escaping (RequestOutcome) -> Void
+        complete: @escaping ClusterCompletion<SharedReply>
     ) {
         rpc.call(
             target,
@@ -172,14 +172,14 @@ extension Cluster {
             for: caller,
             over: operation.transport,
             timeout: timeout,
-            perform: { [unowned self] reply in
+            perform: { cluster, reply in
                 if let metric {
-                    target.metrics.count(metric, at: now)
+                    target.metrics.count(metric, at: cluster.now)
                 }
 
                 let release = target.identity.release
                 guard release < source.identity.release else {
-                    return dispatch(
+                    return cluster.dispatch(
                         operation,
                         at: target,
                         for: ReplyTarget(caller: caller, completion: reply)
@@ -188,10 +188,10 @@ extension Cluster {
 
                 let replyTarget = ReplyTarget(
                     caller: caller,
-                    completion: { reply($0.map { $0.forwarded(release) }) }
+                    completion: { cluster, outcome in reply(cluster, outcome.map { $0.forwarded(release) }) }
                 )
 
-                dispatch(operation.forwarded(release), at: target, for: replyTarget)
+                cluster.dispatch(operation.forwarded(release), at: target, for: replyTarget)
             },
             complete: complete
         )
@@ -235,17 +235,12 @@ extension Cluster {
             return false
         }
 
-        let ceiling = firstRetryDelay(of: request.agent).nanoseconds << Int64(min(request.attempts - 1, 16))
+        let ceiling = request.agent.firstRetryDelay.nanoseconds << Int64(min(request.attempts - 1, 16))
         let least = min(request.previousWait.nanoseconds, ceiling)
         request.previousWait = .nanoseconds(least + Int64(random.retries.below(UInt64(max(1, ceiling - least)))))
         request.attempts += 1
         scheduleRetry(request, for: request.previousWait)
         return true
-    }
-
-    /// Returns a sixteenth of the hold timeout, but at least a millisecond, so that time passes between retries.
-    func firstRetryDelay(of agent: Agent) -> Duration {
-        max(agent.configuration.performance.rpcHoldTimeout / 16, .milliseconds(1))
     }
 
     /// Returns true for the rate limit error that an agent retries. A client agent tries the next server after a 429,
@@ -257,7 +252,7 @@ extension Cluster {
 
     private func scheduleRetry(_ request: ForwardedRequest, for pause: Duration) {
         requests.pause(request)
-        machines.schedule(at: now + pause) { [unowned self] in retry(request) }
+        machines.schedule(at: now + pause) { cluster in cluster.retry(request) }
     }
 
     /// Retries a failed read, as an agent's gRPC client does after any error: five attempts in total, with random
@@ -288,7 +283,7 @@ extension Cluster {
         let machine = request.agent.machine
         switch links[machine] {
         case .running: break
-        case .frozen: return machines.hold(on: machine) { [unowned self] in retry(request) }
+        case .frozen: return machines.hold(on: machine) { cluster in cluster.retry(request) }
         case .dead: return
         }
 
@@ -302,14 +297,6 @@ extension Cluster {
     }
 
     // MARK: Known servers
-
-    /// Returns true if a server can find another by its address. For this, gossip must see the other as alive.
-    func canLookUp(_ target: Agent, from agent: Agent) -> Bool {
-        switch memberStatus(of: target, seenBy: agent) {
-        case .alive, .leaving: true
-        case .none, .left, .failed: false
-        }
-    }
 
     /// Returns the agent itself if it is a server, and otherwise the server that it would call.
     func nearestServer(of agent: Agent) throws(ConsulError) -> Agent {
@@ -344,7 +331,7 @@ extension Cluster {
     /// Returns the server that a client agent calls next, or nil if it knows no servers.
     func nextServer(of agent: Agent) -> Agent? {
         if agent.servers.rebalanceAt ?? now <= now {
-            rebalance(&agent.servers, members: memberCount(seenBy: agent))
+            rebalance(&agent.servers, members: membership.memberCount(seenBy: agent))
         }
         return agent.servers.first.map { agents[$0] }
     }

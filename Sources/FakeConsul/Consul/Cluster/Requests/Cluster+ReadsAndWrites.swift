@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-extension Cluster {
+/// Runs reads and writes on a server.
+extension Cluster: ParkedQueriesDelegate {
     /// Starts a read on a server. For a consistent read, a quorum first confirms the leader.
     func startRead(
         _ read: Read,
@@ -29,23 +30,22 @@ extension Cluster {
         for replyTarget: ReplyTarget,
         until limit: Instant
     ) {
-        verifyLeader(agent) { [unowned self] outcome in
+        verifyLeader(agent) { cluster, outcome in
             do throws(ConsulError) {
                 try outcome.get()
                 if server.leadership?.isEstablished == true {
                     let start = limit - agent.configuration.performance.rpcHoldTimeout
-                    agent.metrics.measure(.rpcConsistentRead, since: start, at: now)
-                    return try runRead(read, on: agent, server, for: replyTarget)
+                    agent.metrics.measure(.rpcConsistentRead, since: start, at: cluster.now)
+                    return try cluster.runRead(read, on: agent, server, for: replyTarget)
                 }
 
-                guard now < limit else { throw .notReadyForConsistentReads }
+                guard cluster.now < limit else { throw .notReadyForConsistentReads }
 
-                let pause = firstRetryDelay(of: agent)
-                resumeRequest(after: pause, at: agent) { [unowned self] in
-                    confirm(read, on: agent, server, for: replyTarget, until: limit)
+                cluster.machines.resumeRequest(after: agent.firstRetryDelay, at: agent) { cluster in
+                    cluster.confirm(read, on: agent, server, for: replyTarget, until: limit)
                 }
             } catch {
-                finish(.failure(error), for: replyTarget)
+                cluster.finish(.failure(error), for: replyTarget)
             }
         }
     }
@@ -74,26 +74,14 @@ extension Cluster {
             return finish(read, with: reply, from: agent, server, for: replyTarget)
         }
 
-        let caller = replyTarget.caller
-        let dedupKey = ParkedQuery.DedupKey(
-            agent: caller.agent.number,
-            server: agent.number,
-            target: caller.target + read.bodyKey,
-            token: read.options.token,
-            format: caller.format,
-            minIndex: read.options.minIndex
-        )
+        parked.park(read, after: reply, in: view, for: replyTarget, wait: waitTime(read.options.maxWait, at: agent))
+    }
 
-        let query = parked.query(
-            matching: dedupKey,
-            .read(read, on: agent, server),
-            permissions: view.permissions,
-            foundNothing: reply.changeStatus == .notFound,
-            watching: view.watch.keys
-        )
-
-        query.lastIndex = reply.index
-        join(query, replyTarget: replyTarget, wait: waitTime(read.options.maxWait, at: agent))
+    /// Returns the time after which a blocking query times out. Random jitter of up to 1/16 keeps queries from all
+    /// timing out together (`consul agent/consul/rpc.go RPCQueryTimeout`).
+    private func waitTime(_ requested: Duration, at agent: Agent) -> Duration {
+        let wait = agent.configuration.queries.waitTime(requested)
+        return wait + .nanoseconds(Int64(random.waits.below(UInt64(max(1, wait.nanoseconds / 16)))))
     }
 
     /// Starts a read's asynchronous work, and responds when it is done.
@@ -104,15 +92,17 @@ extension Cluster {
         _ replyTarget: ReplyTarget
     ) {
         let replyTarget = replyTarget.completion == nil ? awaited(replyTarget) : replyTarget
-        do {
-            try work(view) { [unowned self] outcome in
-                switch outcome {
-                case .success(let reply):
-                    finish(read, with: reply, from: view.agent, view.server, for: replyTarget)
-                case .failure(let error):
-                    finish(.failure(error), for: replyTarget)
-                }
+        let done = endpointCompletion { [agent = view.agent, server = view.server] cluster, outcome in
+            switch outcome {
+            case .success(let reply):
+                cluster.finish(read, with: reply, from: agent, server, for: replyTarget)
+            case .failure(let error):
+                cluster.finish(.failure(error), for: replyTarget)
             }
+        }
+
+        do {
+            try work(view, done)
         } catch {
             finish(.failure(error), for: replyTarget)
         }
@@ -184,8 +174,24 @@ extension Cluster {
         finish(.success(shared), for: replyTarget)
     }
 
+    func share(
+        _ reply: Reply,
+        to read: Read,
+        from agent: Agent,
+        _ server: Server,
+        among callers: [Caller]
+    ) -> SharedReply {
+        let first = callers[0]
+        count(reply, to: read, from: agent, requestedAt: first.startedAt, times: callers.count)
+        for caller in callers {
+            recordStaleness(of: server, at: agent, for: caller.id)
+        }
+
+        return SharedReply(reply, readInfo: readInfo(of: read, from: agent, server, requestedBy: first))
+    }
+
     /// Records in the journal how stale the data is that a request reads. A single server's data is never stale.
-    func recordStaleness(of server: Server, at agent: Agent, for id: RequestID) {
+    private func recordStaleness(of server: Server, at agent: Agent, for id: RequestID) {
         guard serverAgents.count > 1 else { return }
         journal.recordRead(id, upTo: server.lastApplied, in: agent.identity.datacenter, now: now)
     }
@@ -203,7 +209,7 @@ extension Cluster {
         return server.lastContact(at: now) > read.options.maxStale
     }
 
-    func readInfo(of read: Read, from agent: Agent, _ server: Server, requestedBy caller: Caller) -> ReadInfo {
+    private func readInfo(of read: Read, from agent: Agent, _ server: Server, requestedBy caller: Caller) -> ReadInfo {
         var readInfo = ReadInfo(
             knownLeader: server.knowsLeader || now < server.replayEnd,
             lastContact: server.lastContact(at: now)
@@ -249,7 +255,7 @@ extension Cluster {
         for replyTarget: ReplyTarget
     ) throws(ConsulError) {
         let startedAt = now
-        let finished = { [unowned self] in
+        let finished = { (now: Instant) in
             if let metric = write.metric {
                 leader.metrics.measure(metric, since: startedAt, at: now)
             }
@@ -269,7 +275,7 @@ extension Cluster {
         do {
             prepared = try write.prepare(&view)
         } catch {
-            finished()
+            finished(now)
             throw error
         }
 
@@ -281,22 +287,23 @@ extension Cluster {
 
         switch prepared {
         case .reply(let reply):
-            finished()
+            finished(now)
             finish(reply, for: replyTarget)
         case .fetch(let request):
             fetch(request, for: write, on: leader, server, replyTarget)
         case .perform(let work):
-            work(self, leader) { [unowned self] in
-                finished()
-                finish($0.map { SharedReply($0) }, for: replyTarget)
+            let done = endpointCompletion { cluster, outcome in
+                finished(cluster.now)
+                cluster.finish(outcome.map { SharedReply($0) }, for: replyTarget)
             }
+            work(self, leader, done)
         case .propose(let command, let render):
-            propose(command, on: leader) { [unowned self] outcome in
-                finished()
+            propose(command, on: leader) { cluster, outcome in
+                finished(cluster.now)
                 do throws(ConsulError) {
-                    finish(try render(outcome.get()), for: replyTarget)
+                    cluster.finish(try render(outcome.get()), for: replyTarget)
                 } catch {
-                    finish(.failure(error), for: replyTarget)
+                    cluster.finish(.failure(error), for: replyTarget)
                 }
             }
         }

@@ -8,10 +8,10 @@ extension Cluster {
     /// streams of logs or metrics stay open until the process exits.
     func endRequests(of agent: Agent) {
         endStreaming(of: agent)
-        dropCachedQueries(of: agent)
+        requests.dropCachedQueries(at: agent)
 
         if agent.identity.isServer {
-            abandonQueries(on: agent)()
+            parked.abandonQueries(on: agent)
         }
 
         for request in requests.takePaused(at: agent) {
@@ -19,7 +19,7 @@ extension Cluster {
             failAtShutdown(request, request.lastError ?? .connectionPoolClosed)
         }
 
-        rpc.closeConnections(from: agent)
+        rpc.closeConnections(from: agent, in: self)
     }
 
     /// Fails a request that an agent can no longer forward, without a retry.
@@ -29,18 +29,6 @@ extension Cluster {
         finish(.failure(usesGRPC && isOwn ? .subscriberShuttingDown : error), for: request.replyTarget)
     }
 
-    /// Drops the queries of a server's own clients that go through its cache. The cache is closed first, and never
-    /// responds.
-    private func dropCachedQueries(of agent: Agent) {
-        for query in parked.received(by: agent.number) where query.dedupKey.server == agent.number {
-            guard case .read(let read, _, _) = query.source, read.usesCache else { continue }
-            for member in query.waiters where member.replyTarget.caller.isClient {
-                let id = member.replyTarget.caller.id
-                leaveParked(id)
-                drop(id)
-            }
-        }
-    }
 }
 
 extension ConsulError {

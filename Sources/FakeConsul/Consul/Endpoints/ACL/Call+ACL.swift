@@ -184,7 +184,7 @@ extension Prepared {
 
     static func forwarded(_ write: Write) -> Prepared {
         .perform { cluster, leader, done in
-            cluster.request(.write(write), from: leader, "forward") { done($0.map(\.reply)) }
+            cluster.request(.write(write), from: leader, "forward") { _, outcome in done(outcome.map(\.reply)) }
         }
     }
 }

@@ -74,7 +74,7 @@ extension Host {
     func leaveCluster() -> Bool {
         guard let replication, replication.usesReplicatedLog, !isJoiningWorld else {
             for agent in ownAgents {
-                world.cluster.persistLeave(of: agent)
+                world.cluster.membership.knownMembers.recordLeave(of: agent)
             }
             performEffects()
             return false

@@ -180,6 +180,6 @@ extension ReplicationTransport {
         if peer.datacenter == own {
             return .lan
         }
-        return host.world.cluster.gossip.areFederated(peer.datacenter, own) ? .wan : .peering
+        return host.world.cluster.membership.areFederated(peer.datacenter, own) ? .wan : .peering
     }
 }

@@ -8,7 +8,7 @@ final class TestAgent: RunningAgent {
     private(set) var now = Instant(nanoseconds: 1_764_000_000_000_000_000)
     let identity: AgentIdentity
     let configuration: AgentConfiguration
-    var random = RandomStreams(seed: 1)
+    let random = RandomStreams(seed: 1)
     let memberCount = 3
     var coordinate = Coordinate.origin
 

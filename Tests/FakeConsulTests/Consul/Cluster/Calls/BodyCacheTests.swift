@@ -54,45 +54,45 @@ struct BodyCacheTests {
 
     @Test func sameVersion_isWrittenOnce() {
         var cache = BodyCache()
-        var last = LastBody()
-        let texts = [1, 1, 2].map { text(cache.rendered(reply($0), for: caller(), after: &last)) }
+        let last = LastBody()
+        let texts = [1, 1, 2].map { text(cache.rendered(reply($0), for: caller(), after: last)) }
         expectEqual(texts, ["\"x\"", "\"x\"", "\"x\""])
         expectEqual(counter.writes, 2)
     }
 
     @Test func otherRequest_orOtherFormat_isRenderedAgain() {
         var cache = BodyCache()
-        var last = LastBody()
+        let last = LastBody()
         for caller in [caller(), caller("/v1/y"), caller(pretty: true)] {
-            _ = cache.rendered(reply(1), for: caller, after: &last)
+            _ = cache.rendered(reply(1), for: caller, after: last)
         }
         expectEqual(counter.writes, 3)
     }
 
     @Test func olderVersions_areDropped() {
         var cache = BodyCache()
-        var last = LastBody()
+        let last = LastBody()
         for version: UInt64 in [1, 2, 1] {
-            _ = cache.rendered(reply(version), for: caller("/\(version)"), after: &last)
+            _ = cache.rendered(reply(version), for: caller("/\(version)"), after: last)
         }
         expectEqual(counter.writes, 3)
     }
 
     @Test func replyWithoutVersion_isLeftAlone() {
         var cache = BodyCache()
-        var last = LastBody()
-        expectNil(text(cache.rendered(reply(nil), for: caller(), after: &last)))
+        let last = LastBody()
+        expectNil(text(cache.rendered(reply(nil), for: caller(), after: last)))
         expectEqual(counter.writes, 0)
     }
 
     @Test func memory_isLimited() {
         var cache = BodyCache()
-        var last = LastBody()
+        let last = LastBody()
         for number in 0..<20 {
-            _ = cache.rendered(reply(1, size: 1 << 20 - 100), for: caller("/\(number)"), after: &last)
+            _ = cache.rendered(reply(1, size: 1 << 20 - 100), for: caller("/\(number)"), after: last)
         }
 
-        _ = cache.rendered(reply(1, size: 1 << 20 - 100), for: caller("/0"), after: &last)
+        _ = cache.rendered(reply(1, size: 1 << 20 - 100), for: caller("/0"), after: last)
         expectEqual(counter.writes, 21)
     }
 

@@ -45,8 +45,8 @@ struct PeersFileTests {
         try expectEqual(world.json("GET", "/v1/kv/lock", at: "s1").elements.first?["Session"]?.text, kept)
         try expect(world.json("GET", "/v1/session/info/\(lost)", at: "s1").elements.isEmpty)
         try expectEqual(world.json("GET", "/v1/catalog/nodes", at: "s1").elements.count, 2)
-        expectEqual(world.cluster.memberStatus(of: world["s2"], seenBy: world["s1"]), Member.Status.none)
-        expectEqual(world.cluster.memberStatus(of: world["s2"], seenBy: world["c1"]), .failed)
+        expectEqual(world.cluster.membership.status(of: world["s2"], seenBy: world["s1"]), Member.Status.none)
+        expectEqual(world.cluster.membership.status(of: world["s2"], seenBy: world["c1"]), .failed)
     }
 
     @Test(arguments: Effort.seeds(3))

@@ -65,7 +65,7 @@ struct FaultScheduleTests {
         let state = world.cluster.state
         expect(state.faults.isEmpty)
         expect(state.links.isEmpty)
-        expect(world.cluster.agents.allSatisfy { $0.faults == AgentFaults() && $0.skewedClock == nil })
+        expect(world.cluster.agents.allSatisfy { $0.faults == AgentFaults() })
         expect(world.cluster.serverAgents.allSatisfy { $0.server?.raft.diskFailure == nil })
         expect(state.agents.allSatisfy { $0.process == .running })
     }

@@ -13,7 +13,7 @@ struct GracefulRestartTests {
     }
 
     private func status(of name: String, in world: TestWorld) -> Member.Status? {
-        world.cluster.memberStatus(of: world[name], seenBy: world["s1"])
+        world.cluster.membership.status(of: world[name], seenBy: world["s1"])
     }
 
     /// Returns the sessions of a holder at c1, which has the lock, and of a rival at c2.

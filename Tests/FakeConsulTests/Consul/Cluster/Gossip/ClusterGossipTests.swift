@@ -22,7 +22,7 @@ struct ClusterGossipTests {
     }
 
     private func status(_ subject: Agent, by observer: Agent, in harness: TestWorld) -> Member.Status {
-        harness.cluster.memberStatus(of: subject, seenBy: observer)
+        harness.cluster.membership.status(of: subject, seenBy: observer)
     }
 
     private func group(_ harness: TestWorld) -> RaftConfiguration {
@@ -32,15 +32,15 @@ struct ClusterGossipTests {
     @Test func allMembers_knowEachOther_andAreInTheCatalog() throws {
         let harness = try settled()
         for agent in harness.cluster.agents {
-            expectEqual(harness.cluster.members(seenBy: agent).count, 5)
+            expectEqual(harness.cluster.membership.members(seenBy: agent).count, 5)
         }
 
         for name in ["s1", "s2", "s3", "c1", "c2"] {
             expectEqual(serfHealth(name, in: harness), .passing)
         }
 
-        expectEqual(harness.cluster.wanMembers(seenBy: harness["s2"])?.count, 3)
-        expectNil(harness.cluster.wanMembers(seenBy: harness["c1"]))
+        expectEqual(harness.cluster.membership.wanMembers(seenBy: harness["s2"])?.count, 3)
+        expectNil(harness.cluster.membership.wanMembers(seenBy: harness["c1"]))
 
         let response = try require(harness.send("GET", "/v1/agent/members?wan=1", at: "c1"))
         expectEqual(response.text, "null")
@@ -283,7 +283,7 @@ struct ClusterGossipTests {
 
     @Test func healthyDay_costsNothingForGossipAndAutopilot() throws {
         let harness = try settled()
-        expectNil(harness.cluster.gossip.nextDeadline)
+        expectNil(harness.cluster.membership.nextDeadline)
         harness.advance(by: .seconds(130))
         let autopilot: AutopilotRoutine = try require(harness.leader?.server?.leadership?.routine())
         expectNil(autopilot.nextHealthCheck)
@@ -310,24 +310,24 @@ struct ClusterFederationTests {
         let first = cluster.agents[0]
         let client = cluster.agents[1]
         let second = cluster.agents[2]
-        expectEqual(cluster.wanMembers(seenBy: first)?.map(\.name), ["s1.dc1", "s1.dc2", "s1.dc3"])
-        expectEqual(cluster.members(seenBy: first).map(\.name), ["s1", "c1"])
-        expectNil(cluster.wanMembers(seenBy: client))
+        expectEqual(cluster.membership.wanMembers(seenBy: first)?.map(\.name), ["s1.dc1", "s1.dc2", "s1.dc3"])
+        expectEqual(cluster.membership.members(seenBy: first).map(\.name), ["s1", "c1"])
+        expectNil(cluster.membership.wanMembers(seenBy: client))
 
         cluster.crash(second)
         cluster.advance(to: cluster.now + .seconds(30))
-        expectEqual(cluster.memberStatus(of: second, seenBy: first), .alive)
+        expectEqual(cluster.membership.status(of: second, seenBy: first), .alive)
 
         cluster.advance(to: cluster.now + .seconds(26))
-        expectEqual(cluster.memberStatus(of: second, seenBy: first), .failed)
+        expectEqual(cluster.membership.status(of: second, seenBy: first), .failed)
 
         cluster.restart(second)
         cluster.advance(to: cluster.now + .seconds(1))
-        expectEqual(cluster.memberStatus(of: second, seenBy: first), .alive)
+        expectEqual(cluster.membership.status(of: second, seenBy: first), .alive)
 
         cluster.leave(second)
         cluster.advance(to: cluster.now + .seconds(2))
-        expectEqual(cluster.wanMembers(seenBy: first)?.map(\.status), [.alive, .left, .alive])
+        expectEqual(cluster.membership.wanMembers(seenBy: first)?.map(\.status), [.alive, .left, .alive])
     }
 
     @Test func failedMember_isRemoved_afterItsAdvertisedReconnectTimeout() throws {
@@ -348,7 +348,7 @@ struct ClusterFederationTests {
         harness.cluster.crash(harness["n1"])
         harness.cluster.crash(harness["n2"])
         harness.advance(by: .seconds(120))
-        expectEqual(harness.cluster.memberStatus(of: harness["n1"], seenBy: harness["n0"]), .none)
-        expectEqual(harness.cluster.memberStatus(of: harness["n2"], seenBy: harness["n0"]), .failed)
+        expectEqual(harness.cluster.membership.status(of: harness["n1"], seenBy: harness["n0"]), .none)
+        expectEqual(harness.cluster.membership.status(of: harness["n2"], seenBy: harness["n0"]), .failed)
     }
 }

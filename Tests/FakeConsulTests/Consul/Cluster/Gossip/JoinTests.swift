@@ -71,7 +71,7 @@ struct JoinTests {
         world.advance(by: .seconds(60))
         let cluster = world.cluster
         let message = "memberlist: Rejected node c1 (127.0.0.4): 127.0.0.4 is not allowed"
-        expectEqual(cluster.agents.map { cluster.members(seenBy: $0).count }, [3, 3, 3, 4])
+        expectEqual(cluster.agents.map { cluster.membership.members(seenBy: $0).count }, [3, 3, 3, 4])
         expect(cluster.agents[0].log.entries(from: 0).contains { $0.text.contains(message) })
     }
 }

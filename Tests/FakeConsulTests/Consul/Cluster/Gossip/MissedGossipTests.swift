@@ -47,7 +47,7 @@ struct MissedGossipTests {
         expectEqual(Self.eventNames(at: "c1", in: world), [])
 
         world.undo(partition)
-        expect(world.wait { world.cluster.memberStatus(of: world["s1"], seenBy: world["c1"]) == .alive })
+        expect(world.wait { world.cluster.membership.status(of: world["s1"], seenBy: world["c1"]) == .alive })
 
         world.advance(by: .seconds(30))
         expectEqual(Self.eventNames(at: "c1", in: world), ["deploy"])

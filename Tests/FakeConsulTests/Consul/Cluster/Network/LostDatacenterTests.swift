@@ -19,7 +19,7 @@ struct LostDatacenterTests {
     private func awaitGossip() {
         expect(
             world.wait(.seconds(70)) {
-                world.cluster.memberStatus(of: world["s1.dc2"], seenBy: world["s1"]) == .failed
+                world.cluster.membership.status(of: world["s1.dc2"], seenBy: world["s1"]) == .failed
             }
         )
     }

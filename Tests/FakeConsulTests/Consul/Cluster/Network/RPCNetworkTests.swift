@@ -5,20 +5,21 @@ import Testing
 
 @testable import FakeConsul
 
-/// Calls between two agents, without a cluster around them.
+/// Calls between two agents, in an otherwise empty cluster.
 struct RPCNetworkTests {
     private final class Outcomes {
         var texts: [String] = []
     }
 
-    private let machines = Machines(startingAt: Instant(nanoseconds: 0), random: SeededRandom(seed: 1))
-    private let network: RPCNetwork
+    private let cluster = Cluster(seed: 1, startingAt: Instant(nanoseconds: 0), mesh: .complete)
     private let source: Agent
     private let target: Agent
     private let outcomes = Outcomes()
 
+    private var machines: Machines<Cluster> { cluster.machines }
+    private var network: RPCNetwork { cluster.rpc }
+
     init() throws {
-        network = RPCNetwork(on: machines)
         let plan = try AgentPlan.development("")
         let agents = [0, 1].map { number in
             Agent(
@@ -39,9 +40,9 @@ struct RPCNetworkTests {
     private func call(timeout: Duration = .zero) {
         let id = RequestID(slot: RequestID.internalSlot, serial: 1)
         let caller = Caller.internalCaller(source, id: id, purpose: "test", at: machines.now)
-        network.call(target, from: source, for: caller, timeout: timeout) { response in
-            response(.success(.init(.empty, readInfo: nil)))
-        } complete: { [outcomes] outcome in
+        network.call(target, from: source, for: caller, timeout: timeout) { cluster, reply in
+            reply(cluster, .success(.init(.empty, readInfo: nil)))
+        } complete: { [outcomes] _, outcome in
             switch outcome {
             case .success: outcomes.texts.append("answer")
             case .failure(let error): outcomes.texts.append(error.message)
@@ -50,8 +51,7 @@ struct RPCNetworkTests {
     }
 
     private func advance(by duration: Duration) {
-        let end = machines.now + duration
-        while machines.runNext(upTo: end) {}
+        cluster.advance(to: cluster.now + duration)
     }
 
     private func cut(_ isCut: Bool) {

@@ -14,7 +14,7 @@ struct AbandonedRequestTests {
         let id = world.submit("GET", "/v1/\(target)index=999999&wait=12s", at: agent)
         world.advance(by: .milliseconds(200))
         expect(world.change { $0.clientHungUp(id) })
-        expectEqual(world.cluster.blockedClientCount, 0)
+        expectEqual(world.cluster.requests.blockedClientCount, 0)
         expectEqual(world.cluster.parked.count(on: world["s1"].number), 1)
 
         let time = try require(world.advance(upTo: .seconds(13)) { !world.isWaiting(id) })

@@ -33,7 +33,8 @@
     var startedAt: Instant
     private var memory: AgentMemory
 
-    /// False for a client agent in a large cluster whose log and metrics have never been read. See `Cluster.track`.
+    /// False for a client agent in a large cluster whose log and metrics have never been read.
+    /// See `ClusterMembership.track`.
     var isTracked: Bool
 
     /// The agent's files, which survive a restart.
@@ -41,8 +42,6 @@
 
     /// The combined effect of the active faults. It persists across restarts.
     var faults = AgentFaults()
-    /// Returns the time on the agent's clock; nil if the clock is not skewed.
-    var skewedClock: (() -> Instant)?
 
     var machine: MachineID { MachineID(number) }
 
@@ -108,21 +107,32 @@
 extension Machines {
     /// Schedules work for an agent's process. The work is dropped if that process has exited by then.
     @discardableResult
-    func runAfter(_ delay: Duration, at agent: Agent, _ work: @escaping () -> Void) -> EventID {
+    func runAfter(_ delay: Duration, at agent: Agent, _ work: @escaping Work) -> EventID {
         let incarnation = agent.incarnation
-        return schedule(at: now + delay, on: agent.machine) {
+        return schedule(at: now + delay, on: agent.machine) { context in
             if agent.incarnation == incarnation {
-                work()
+                work(context)
             }
         }
     }
 
     /// Like `runAfter`, but schedules a timer, which fires before a resumed process handles any requests.
-    func setTimer(after delay: Duration, at agent: Agent, _ work: @escaping () -> Void) -> EventID {
+    func setTimer(after delay: Duration, at agent: Agent, _ work: @escaping Work) -> EventID {
         let incarnation = agent.incarnation
-        return setTimer(at: now + delay, on: agent.machine) {
+        return setTimer(at: now + delay, on: agent.machine) { context in
             if agent.incarnation == incarnation {
-                work()
+                work(context)
+            }
+        }
+    }
+
+    /// Like `runAfter`, but for a short delay that is a normal part of a request in a healthy cluster. A paused clock
+    /// advances through this delay, as it does through network latency.
+    func resumeRequest(after delay: Duration, at agent: Agent, _ work: @escaping Work) {
+        let incarnation = agent.incarnation
+        send(to: agent.machine, after: delay) { context in
+            if agent.incarnation == incarnation {
+                work(context)
             }
         }
     }
@@ -148,11 +158,9 @@ final class AgentMemory {
     /// True between the shutdown and the exit of the process.
     var isTerminating = false
     /// Called once when the process has exited.
-    var onExit: (() -> Void)?
+    var onExit: ((Cluster) -> Void)?
     /// The servers that a client agent calls.
     var servers = ServerList()
-    /// Called when a client agent sees a new server, with true for the first one (Consul's `ServerUp`).
-    var serverCameUp: (Bool) -> Void = { _ in }
     /// The servers of other datacenters that a server calls, by datacenter.
     var remoteServers: [String: ServerList] = [:]
     var tokens: AgentTokens { didSet { local.tokens = tokens } }

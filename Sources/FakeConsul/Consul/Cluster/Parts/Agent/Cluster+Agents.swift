@@ -1,48 +1,5 @@
 // SPDX-License-Identifier: MIT
 
-/// Members of the gossip pools.
-extension Cluster {
-    /// Returns the members of an agent's LAN pool, as the agent sees them.
-    func members(seenBy agent: Agent) -> [Member] {
-        agents.compactMap { subject in
-            guard subject.identity.datacenter == agent.identity.datacenter else { return nil }
-            var member = subject.member
-            member.status = memberStatus(of: subject, seenBy: agent)
-            return member.status == .none ? nil : member
-        }
-    }
-
-    /// Returns the members of the WAN pool as a server sees them; nil for a client agent, which is not in that pool.
-    func wanMembers(seenBy agent: Agent) -> [Member]? {
-        guard agent.server != nil else { return nil }
-        return serverAgents.compactMap { subject in
-            var member = subject.wanMember
-            member.status = gossip.wan.status(of: subject.number, seenBy: agent.number)
-            return member.status == .none ? nil : member
-        }
-    }
-
-    /// Returns the number of members that an agent sees in one of its pools, itself included.
-    func memberCount(seenBy agent: Agent, wan: Bool = false) -> Int {
-        wan
-            ? gossip.wan.knownCount(by: agent.number)
-            : gossip.lan[agent.identity.datacenter]?.knownCount(by: agent.number) ?? 0
-    }
-
-    /// Returns how an agent sees another of its datacenter, or how a server sees one of another datacenter.
-    func memberStatus(of subject: Agent, seenBy observer: Agent) -> Member.Status {
-        let isLocal = subject.identity.datacenter == observer.identity.datacenter
-        return isLocal
-            ? gossip.lan[observer.identity.datacenter]?.status(of: subject.number, seenBy: observer.number) ?? .none
-            : gossip.wan.status(of: subject.number, seenBy: observer.number)
-    }
-
-    /// Returns the agents of the same datacenter that an agent's gossip reaches, itself included.
-    func gossipReach(of agent: Agent) -> [Agent] {
-        gossip.lan[agent.identity.datacenter]?.reached(from: agent.number).map { agents[$0] } ?? []
-    }
-}
-
 extension Agent {
     /// The agent as a member of its datacenter's LAN pool.
     var member: Member {
@@ -160,10 +117,9 @@ extension Cluster {
         return "write \(directory.isEmpty ? "/consul/data" : directory)/raft/raft.db: no space left on device"
     }
 
-    /// Applies the agent's faults to its Raft node and its clock. Also called when the agent gets a new process.
+    /// Applies the agent's faults to its Raft node. Also called when the agent gets a new process.
     func applyFaultSettings(_ agent: Agent) {
         agent.server?.raft.diskFailure = agent.faults.isDiskFull ? diskFailure(of: agent) : nil
-        agent.skewedClock = agent.faults.isClockSkewed ? { [unowned self, unowned agent] in clock(of: agent) } : nil
     }
 }
 

@@ -26,7 +26,7 @@ final class MaterializedView {
     /// The number of subscriptions that have failed since the last result.
     var failures = 0
     /// The queries that wait for this view. Some may have ended.
-    var queries: [ParkedQuery.ID] = []
+    var queries: [ParkedQueryID] = []
     var lastUsed: Instant
     /// The next check of `idleTimeout`; nil once the view is removed.
     var expiry: EventID?
@@ -42,7 +42,7 @@ final class MaterializedView {
     var index: UInt64 { latest.map { max(1, $0.reply.index) } ?? 0 }
 
     /// Returns the current result, which is an empty list before the first one. Its JSON is written only once.
-    func reply(for caller: Caller, after last: inout LastBody) -> Reply {
+    func reply(for caller: Caller, after last: LastBody) -> Reply {
         guard var reply = latest?.reply else { return read.streaming?.emptyReply ?? .empty }
         guard case .json(let write) = reply.body else { return reply }
 

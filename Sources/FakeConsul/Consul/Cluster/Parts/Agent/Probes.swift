@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 /// The probes that the shell is running for health checks.
-struct Probes {
+final class Probes {
     struct Purpose: Hashable {
         let agent: Int
         let run: CheckRun
@@ -9,16 +9,21 @@ struct Probes {
 
     private var purposes: [ProbeID: Purpose] = [:]
     private var ids: [Purpose: ProbeID] = [:]
-    var lastNumber: UInt64 = 0
+    private(set) var lastNumber: UInt64 = 0
 
     var count: Int { purposes.count }
+
+    /// Continues the numbering of a checkpoint.
+    func resume(after number: UInt64) {
+        lastNumber = number
+    }
 
     /// Returns the agent whose check a probe belongs to; nil if the probe has finished.
     func agent(of id: ProbeID) -> Int? {
         purposes[id]?.agent
     }
 
-    mutating func begin(for purpose: Purpose) -> ProbeID {
+    func begin(for purpose: Purpose) -> ProbeID {
         lastNumber += 1
         let id = ProbeID(lastNumber)
         purposes[id] = purpose
@@ -27,14 +32,14 @@ struct Probes {
     }
 
     /// Removes a finished probe. Returns nil if it was cancelled.
-    mutating func end(_ id: ProbeID) -> Purpose? {
+    func end(_ id: ProbeID) -> Purpose? {
         guard let purpose = purposes.removeValue(forKey: id) else { return nil }
         ids[purpose] = nil
         return purpose
     }
 
     /// Removes all probes of an agent and returns their IDs.
-    mutating func removeProbes(_ agent: Int) -> [ProbeID] {
+    func removeProbes(_ agent: Int) -> [ProbeID] {
         let ended = ids.filter { $0.key.agent == agent }
         for (purpose, id) in ended {
             ids[purpose] = nil
@@ -43,7 +48,7 @@ struct Probes {
         return ended.values.sorted { $0.number < $1.number }
     }
 
-    mutating func cancel(for purpose: Purpose) -> ProbeID? {
+    func cancel(for purpose: Purpose) -> ProbeID? {
         guard let id = ids.removeValue(forKey: purpose) else { return nil }
         purposes[id] = nil
         return id

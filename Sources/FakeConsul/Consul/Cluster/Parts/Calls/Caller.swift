@@ -88,7 +88,7 @@ struct ReplyTarget {
     /// True if error responses also have the index headers (`Read.addsMetadataToErrors`).
     var addsMetadataToErrors = false
     /// Receives the outcome; nil if the response goes straight to the client.
-    var completion: ((RequestOutcome) -> Void)?
+    var completion: ClusterCompletion<SharedReply>?
     /// Rewrites errors before the client gets them (`Read.mapError`).
     var mapError: ((ConsulError) -> ConsulError)?
     /// The read to try if there is no leader (`Read.fallsBackToStale`).

@@ -40,6 +40,11 @@ final class ForwardedRequest {
     }
 }
 
+extension Agent {
+    /// A sixteenth of the hold timeout, but at least a millisecond, so that time passes between retries.
+    var firstRetryDelay: Duration { max(configuration.performance.rpcHoldTimeout / 16, .milliseconds(1)) }
+}
+
 extension Operation {
     var datacenter: String? {
         switch self {

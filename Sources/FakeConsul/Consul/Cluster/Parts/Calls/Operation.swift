@@ -147,7 +147,8 @@ struct Read {
 
 /// The context of a read: one server's state at one moment.
 struct ReadView {
-    let cluster: Cluster
+    /// Unowned, because the cluster stores the callbacks of slow reads, which capture their view.
+    unowned let cluster: Cluster
     let agent: Agent
     let server: Server
     let token: String
@@ -169,6 +170,14 @@ struct ReadView {
     /// Returns true if the parameters introduced by a change have reached the server, and the server supports them.
     func supports(_ change: Change) -> Bool {
         store.release.has(change) && oldestHopRelease?.has(change) ?? true
+    }
+
+    /// Wakes the query when the permissions of its token may have changed. In Consul, the streaming backend then ends
+    /// the subscription, and the agent subscribes again (`consul agent/consul/state acl_events.go`).
+    mutating func watchTokens() {
+        for table in [WatchKey.Table.aclTokens, .aclPolicies, .aclRoles] {
+            watch.insert(.table(table))
+        }
     }
 }
 

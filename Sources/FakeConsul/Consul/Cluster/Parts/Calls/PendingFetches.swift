@@ -5,7 +5,7 @@ struct PendingFetches {
     struct Fetch {
         let agent: Int
         let request: FetchRequest
-        fileprivate var waiters: [(id: RequestID, proceed: (FetchResult) -> Void)] = []
+        fileprivate var waiters: [(id: RequestID, proceed: (Cluster, FetchResult) -> Void)] = []
     }
 
     /// The fetches, in the order in which they started.
@@ -32,7 +32,7 @@ struct PendingFetches {
         _ request: FetchRequest,
         at agent: Int,
         for id: RequestID,
-        then completion: @escaping (FetchResult) -> Void
+        then completion: @escaping (Cluster, FetchResult) -> Void
     ) -> Admission {
         if let index = all.firstIndex(where: { $0.agent == agent && $0.request == request }) {
             all[index].waiters.append((id, completion))
@@ -46,7 +46,7 @@ struct PendingFetches {
     }
 
     /// Removes a fetch, and returns the callbacks of the requests that waited for it.
-    mutating func end(_ request: FetchRequest, at agent: Int) -> [(FetchResult) -> Void] {
+    mutating func end(_ request: FetchRequest, at agent: Int) -> [(Cluster, FetchResult) -> Void] {
         guard let index = all.firstIndex(where: { $0.agent == agent && $0.request == request }) else {
             return []
         }

@@ -3,7 +3,13 @@
 /// The requests that have no response yet, and what each is waiting for.
 ///
 /// Blocking queries are in `ParkedQueries`, and calls between agents in `RPCNetwork`.
-struct PendingRequests {
+final class PendingRequests {
+    private let machines: Machines<Cluster>
+    private let effects: EffectQueue
+    private let journal: Journal
+    private let parked: ParkedQueries
+    private let rpc: RPCNetwork
+
     /// Client requests that have no response yet.
     private(set) var open: Set<RequestID> = []
     /// Requests that wait for another agent's response. The value is the agent that received the request first.
@@ -13,94 +19,147 @@ struct PendingRequests {
     /// Callers that wait for a server outside the simulation.
     private var relayed: [RequestID: ReplyTarget] = [:]
     /// Writes that wait for a document from outside the simulation.
-    var fetches = PendingFetches()
+    private(set) var fetches = PendingFetches()
     /// Requests that wait until an agent has written its services and checks to the catalog.
-    var localWaits = LocalWaits()
+    private var localWaits = LocalWaits()
     private var paused: [ObjectIdentifier: ForwardedRequest] = [:]
-    /// True if agents of other processes may join. In that case, the shell tries to connect to unknown addresses.
-    var isMultiProcess = false
     /// Callers that wait for the shell to perform an effect, such as connecting to another process.
-    private var reports: [UInt64: (agent: Int, proceed: (String?) -> Void)] = [:]
+    private var reports: [UInt64: (agent: Int, proceed: (Cluster, String?) -> Void)] = [:]
     private var lastReport: UInt64 = 0
     private(set) var internalCount: UInt64 = 0
-    /// The agents that have streamed a response.
-    var streamingAgents: Set<Int> = []
-    var lastBody = LastBody()
+    /// The agents that have streamed a response, by number.
+    private var streamingAgents: [Int: Agent] = [:]
     /// Open requests that continue if their clients hang up, and those whose clients have done so.
     private var ignoringHangUps: Set<RequestID> = []
     private(set) var abandoned: Set<RequestID> = []
     /// The arrival time of the last message of a subscription for which a paused clock advances.
-    private(set) var lastStreamArrival: Instant?
+    private var lastStreamArrival: Instant?
 
-    mutating func expectStreamMessage(at time: Instant) {
-        lastStreamArrival = max(time, lastStreamArrival ?? time)
+    init(on machines: Machines<Cluster>, effects: EffectQueue, journal: Journal, parked: ParkedQueries, rpc: RPCNetwork)
+    {
+        self.machines = machines
+        self.effects = effects
+        self.journal = journal
+        self.parked = parked
+        self.rpc = rpc
     }
 
-    mutating func ignoreHangUp(of id: RequestID) {
-        ignoringHangUps.insert(id)
-    }
+    private var now: Instant { machines.now }
 
-    func ignoresHangUp(of id: RequestID) -> Bool {
-        ignoringHangUps.contains(id)
-    }
+    // MARK: Opening and closing
 
-    /// Records that a request continues without its client.
-    mutating func abandon(_ id: RequestID) {
-        abandoned.insert(id)
-    }
-
-    /// Returns a new ID for an agent's internal request.
-    mutating func takeInternalID() -> RequestID {
-        internalCount += 1
-        return RequestID(slot: RequestID.internalSlot, serial: internalCount)
-    }
-
-    /// Records that an agent is waiting for the shell to report the result of an effect. The closure is called with the
-    /// error, or with nil.
-    ///
-    /// - Returns: the number that identifies the effect.
-    mutating func awaitReport(at agent: Int, then completion: @escaping (String?) -> Void) -> UInt64 {
-        lastReport += 1
-        reports[lastReport] = (agent, completion)
-        return lastReport
-    }
-
-    var awaitsReports: Bool { !reports.isEmpty || !fetches.isEmpty }
-
-    mutating func reported(_ number: UInt64) -> ((String?) -> Void)? {
-        reports.removeValue(forKey: number)?.proceed
-    }
-
-    mutating func accept(_ id: RequestID) {
+    func accept(_ id: RequestID) {
         open.insert(id)
+    }
+
+    /// Returns the caller for an agent's internal request, with a new ID.
+    func internalCaller(_ agent: Agent, purpose: String) -> Caller {
+        internalCount += 1
+        let id = RequestID(slot: RequestID.internalSlot, serial: internalCount)
+        return .internalCaller(agent, id: id, purpose: purpose, at: now)
     }
 
     /// Removes a request that has been responded to. Returns false if it was not open.
     @discardableResult
-    mutating func close(_ id: RequestID) -> Bool {
+    func close(_ id: RequestID) -> Bool {
         ignoringHangUps.remove(id)
         abandoned.remove(id)
         return open.remove(id) != nil
     }
 
-    /// Removes a request whose client has disconnected. Returns true if it was waiting for another agent.
-    mutating func forget(_ id: RequestID) -> Bool {
+    /// Closes a client's connection normally, but without a response, or without the rest of it.
+    func hangUp(_ id: RequestID) {
+        close(id)
+        effects.append(.hangUp(id, .emptyReply, Response()))
+    }
+
+    /// Notifies the shell that a client's request gets no response, because the agent's process has exited.
+    func drop(_ id: RequestID) {
+        stalled.remove(id)
+        if close(id) {
+            effects.append(.drop(id))
+        }
+    }
+
+    /// Ends all waits at an agent or a service instance whose process has exited, and drops their requests in order.
+    func dropWaiting(at number: Int) {
+        localWaits.removeAll(at: number)
+        fetches.removeAll(at: number)
+        reports = reports.filter { $0.value.agent != number }
+
+        for id in awaiting.filter({ $0.value == number }).keys.sorted(by: { $0.serial < $1.serial }) {
+            awaiting[id] = nil
+            drop(id)
+        }
+    }
+
+    /// Drops all requests of an agent whose process has exited, including its blocking queries and streams.
+    func processEnded(_ agent: Agent) {
+        dropWaiting(at: agent.number)
+        parked.cancelAll(at: agent).forEach(drop)
+        agent.streams = []
+    }
+
+    /// Drops the queries of a server's own clients that go through its cache. At shutdown, the cache is closed first,
+    /// and never responds.
+    func dropCachedQueries(at agent: Agent) {
+        for id in parked.cachedRequests(at: agent) {
+            parked.cancel(id)
+            drop(id)
+        }
+    }
+
+    // MARK: Clients that hang up
+
+    /// The number of blocking queries whose clients are still waiting.
+    var blockedClientCount: Int { parked.waiterCount - abandoned.count(where: parked.contains) }
+
+    func ignoreHangUp(of id: RequestID) {
+        ignoringHangUps.insert(id)
+    }
+
+    /// Returns true if a waiting request keeps running after its client has disconnected, until it has a response.
+    func outlivesClient(_ id: RequestID) -> Bool {
+        ignoringHangUps.contains(id) && (isAwaiting(id) || parked.contains(id))
+    }
+
+    /// Records that a request continues without its client.
+    func abandon(_ id: RequestID) {
+        abandoned.insert(id)
+    }
+
+    /// Cancels the request of a client that has closed or half-closed its connection.
+    ///
+    /// - Returns: true if the request still gets a response, because its write is already in the log or its agent is
+    ///   frozen. It then stays open. The client may have closed only its own half of the connection.
+    func clientHungUp(_ id: RequestID) -> Bool {
+        if open.contains(id), !isAwaiting(id), !parked.contains(id) {
+            return true
+        }
+
         close(id)
         stalled.remove(id)
-        if let agent = awaiting[id] {
-            localWaits.remove(id, at: agent)
+        let awaitedAt = awaiting.removeValue(forKey: id)
+        if let awaitedAt {
+            localWaits.remove(id, at: awaitedAt)
         }
-        return awaiting.removeValue(forKey: id) != nil
+
+        if parked.cancel(id) {
+            return false
+        }
+
+        for agent in streamingAgents.values where agent.streams.contains(where: { $0.id == id }) {
+            agent.streams.removeAll { $0.id == id }
+            return false
+        }
+
+        return awaitedAt == nil
     }
 
-    /// The number of client requests that cannot make progress by themselves.
-    var stuckCount: Int {
-        let fetching = fetches.waitingRequests.count { open.contains($0) }
-        return stalled.count + fetching + relayed.keys.count { open.contains($0) }
-    }
+    // MARK: Waiting for other agents
 
     /// Records that a request is waiting for another agent.
-    mutating func await(_ id: RequestID, at agent: Int) {
+    func await(_ id: RequestID, at agent: Int) {
         awaiting[id] = agent
     }
 
@@ -109,49 +168,30 @@ struct PendingRequests {
     }
 
     /// Ends a request's wait. Returns false if it was no longer waiting.
-    mutating func arrived(_ id: RequestID) -> Bool {
+    func arrived(_ id: RequestID) -> Bool {
         awaiting.removeValue(forKey: id) != nil
     }
 
-    /// Ends all waits of an agent. Returns the IDs of the requests that it received, in order.
-    mutating func endWaits(at agent: Int) -> [RequestID] {
-        let ended = awaiting.filter { $0.value == agent }.keys.sorted { $0.serial < $1.serial }
-        for id in ended {
-            awaiting[id] = nil
-        }
-
-        localWaits.removeAll(at: agent)
-        fetches.removeAll(at: agent)
-        reports = reports.filter { $0.value.agent != agent }
-        return ended
-    }
-
-    mutating func stall(_ id: RequestID) {
+    func stall(_ id: RequestID) {
         stalled.insert(id)
     }
 
-    mutating func resume(_ id: RequestID) {
+    func resume(_ id: RequestID) {
         stalled.remove(id)
     }
 
-    mutating func relay(_ target: ReplyTarget) {
-        relayed[target.caller.id] = target
-    }
+    // MARK: Waiting for a retry
 
-    mutating func relayed(_ id: RequestID) -> ReplyTarget? {
-        relayed.removeValue(forKey: id)
-    }
-
-    mutating func pause(_ request: ForwardedRequest) {
+    func pause(_ request: ForwardedRequest) {
         paused[ObjectIdentifier(request)] = request
     }
 
-    mutating func retry(_ request: ForwardedRequest) {
+    func retry(_ request: ForwardedRequest) {
         paused[ObjectIdentifier(request)] = nil
     }
 
     /// Removes and returns the requests that wait for a retry at an agent, oldest first.
-    mutating func takePaused(at agent: Agent) -> [ForwardedRequest] {
+    func takePaused(at agent: Agent) -> [ForwardedRequest] {
         let taken = paused.values.filter { $0.agent === agent && $0.isCurrent }
         for request in taken {
             retry(request)
@@ -181,121 +221,157 @@ struct PendingRequests {
     func hasPaused(of agent: Agent) -> Bool {
         paused.values.contains { $0.agent === agent && !$0.replyTarget.caller.isClient }
     }
-}
 
-/// The requests that wait for agents' anti-entropy syncs. They resume in one global order, but only agents that have
-/// changed are searched.
-struct LocalWaits {
-    enum Condition {
-        /// The completion of the sync that the request started.
-        case sync(ticket: UInt64)
-        /// The agent's read lock. As with Go's `RWMutex`, waiting readers acquire it before the next sync does, so they
-        /// only wait for the sync that was running when they arrived.
-        case readLock(endedSyncs: UInt64)
-        /// The agent's write lock.
-        case writeLock
-    }
+    // MARK: Waiting for an agent's sync
 
-    final class Wait {
-        let caller: Caller
-        let condition: Condition
-        let completion: () throws(ConsulError) -> Void
-        /// The position among all waits: first those for a sync, newest first, then readers and writers, oldest first.
-        fileprivate var rank = 0
-
-        init(
-            _ caller: Caller,
-            for condition: Condition,
-            then completion: @escaping () throws(ConsulError) -> Void
-        ) {
-            self.caller = caller
-            self.condition = condition
-            self.completion = completion
-        }
-
-        var isSatisfied: Bool {
-            switch condition {
-            case .sync(let ticket):
-                caller.agent.local.syncs.isDone(ticket)
-            case .readLock(let ended):
-                !caller.agent.local.isLocked || caller.agent.local.syncs.endedCount != ended
-            case .writeLock:
-                !caller.agent.local.isLocked
-            }
-        }
-
-        fileprivate var isWriter: Bool {
-            if case .writeLock = condition {
-                true
-            } else {
-                false
-            }
-        }
-    }
-
-    /// Sorted by rank.
-    private(set) var byAgent: [Int: [Wait]] = [:]
-    private var changedAgents: Set<Int> = []
-    private var count = 0
-
-    mutating func add(_ wait: Wait) {
-        count += 1
-        let agent = wait.caller.agent.number
-        var position = byAgent[agent]?.count ?? 0
-        switch wait.condition {
-        case .sync:
-            wait.rank = -count
-            position = 0
-        case .readLock:
-            wait.rank = count
-            position = byAgent[agent]?.firstIndex(where: \.isWriter) ?? position
-        case .writeLock:
-            wait.rank = Int.max / 2 + count
-        }
-
-        byAgent[agent, default: []].insert(wait, at: position)
+    /// Makes a request wait until the condition of `wait` is met.
+    func add(_ wait: LocalWaits.Wait) {
+        let caller = wait.caller
+        awaiting[caller.id] = caller.agent.number
+        localWaits.add(wait)
+        journal.recordParked(caller.id, now: caller.startedAt)
     }
 
     /// Records that an agent's syncs may have advanced.
-    mutating func changed(_ agent: Int) {
-        if byAgent[agent] != nil {
-            changedAgents.insert(agent)
-        }
+    func localStateChanged(at agent: Agent) {
+        localWaits.changed(agent.number)
     }
 
     /// Removes and returns the first wait whose condition is met.
-    mutating func takeNext() -> Wait? {
-        var next: Wait?
-        for agent in changedAgents {
-            // If the first writer cannot continue, none can.
-            guard let wait = byAgent[agent]?.first(where: { $0.isWriter || $0.isSatisfied }),
-                wait.isSatisfied
-            else {
-                changedAgents.remove(agent)
-                continue
-            }
-
-            if wait.rank < next?.rank ?? .max {
-                next = wait
-            }
-        }
-
-        if let next {
-            remove(next.caller.id, at: next.caller.agent.number)
-        }
-
-        return next
+    func takeSatisfiedWait() -> LocalWaits.Wait? {
+        guard let wait = localWaits.takeNext() else { return nil }
+        awaiting[wait.caller.id] = nil
+        journal.recordWake(wait.caller.id, .key, now: now)
+        return wait
     }
 
-    mutating func remove(_ id: RequestID, at agent: Int) {
-        guard let position = byAgent[agent]?.firstIndex(where: { $0.caller.id == id }) else { return }
-        byAgent[agent]?.remove(at: position)
-        if byAgent[agent]?.isEmpty == true {
-            removeAll(at: agent)
+    // MARK: Waiting for the shell
+
+    /// Records that an agent is waiting for the shell to report the result of an effect. The closure is called with the
+    /// error, or with nil.
+    ///
+    /// - Returns: the number that identifies the effect.
+    func awaitReport(at agent: Int, then completion: @escaping (Cluster, String?) -> Void) -> UInt64 {
+        lastReport += 1
+        reports[lastReport] = (agent, completion)
+        return lastReport
+    }
+
+    var awaitsReports: Bool { !reports.isEmpty || !fetches.isEmpty }
+
+    func reported(_ number: UInt64) -> ((Cluster, String?) -> Void)? {
+        reports.removeValue(forKey: number)?.proceed
+    }
+
+    /// Relays a request to a server outside the simulation.
+    func relay(_ request: RelayRequest, for target: ReplyTarget) {
+        relayed[target.caller.id] = target
+        effects.append(.relay(target.caller.id, request))
+    }
+
+    /// Ends a relayed request's wait. Returns nil if it was not waiting.
+    func endRelay(of id: RequestID) -> ReplyTarget? {
+        relayed.removeValue(forKey: id)
+    }
+
+    /// Fetches a document through the shell, unless the agent is already fetching it.
+    ///
+    /// - Returns: false if the agent has too many fetches. In that case `completion` is never called.
+    func fetch(
+        _ request: FetchRequest,
+        at agent: Int,
+        for id: RequestID,
+        then completion: @escaping (Cluster, FetchResult) -> Void
+    ) -> Bool {
+        let admission = fetches.add(request, at: agent, for: id, then: completion)
+        if admission == .new {
+            effects.append(.fetch(agent: agent, request))
+        }
+        return admission != .rejected
+    }
+
+    /// Ends a fetch, and returns the completions of the requests that waited for it.
+    func endFetch(of request: FetchRequest, at agent: Int) -> [(Cluster, FetchResult) -> Void] {
+        fetches.end(request, at: agent)
+    }
+
+    // MARK: Streamed responses
+
+    /// Sends the head of a response whose body follows until the client hangs up or the write timeout expires.
+    func openStream(_ source: StreamSource, head: Response, for caller: Caller) {
+        let agent = caller.agent
+        agent.streams.append(ResponseStream(source: source, id: caller.id))
+        streamingAgents[agent.number] = agent
+        close(caller.id)
+        effects.append(.begin(caller.id, head))
+
+        if case .metrics(let read) = source {
+            scheduleMetrics(of: agent, for: caller.id, read)
+        }
+
+        guard let limit = agent.requests.writeTimeout else { return }
+
+        machines.runAfter(limit, at: agent) { cluster in
+            guard let index = agent.streams.firstIndex(where: { $0.id == caller.id }) else { return }
+            agent.streams.remove(at: index)
+            cluster.requests.hangUp(caller.id)
         }
     }
 
-    mutating func removeAll(at agent: Int) {
-        byAgent[agent] = nil
+    /// Schedules the metrics of the next interval for a client that streams them.
+    private func scheduleMetrics(of agent: Agent, for id: RequestID, _ read: @escaping () -> [UInt8]?) {
+        let length = Metrics.interval.nanoseconds
+        let next = Instant(nanoseconds: (now.nanoseconds / length + 1) * length)
+        machines.schedule(at: next) { [effects] cluster in
+            guard agent.streams.contains(where: { $0.id == id }) else { return }
+            guard let chunk = read() else {
+                agent.streams.removeAll { $0.id == id }
+                return effects.append(.end(id))
+            }
+
+            effects.append(.send(id, chunk))
+            cluster.requests.scheduleMetrics(of: agent, for: id, read)
+        }
+    }
+
+    // MARK: Progress
+
+    func expectStreamMessage(at time: Instant) {
+        lastStreamArrival = max(time, lastStreamArrival ?? time)
+    }
+
+    /// Returns true if any client request can make progress. A request cannot make progress while it waits for a
+    /// blocking query, a cut link or a server outside the simulation.
+    ///
+    /// - Parameter includingDelays: true to count requests that wait for a retry or a network timeout, too.
+    func canProgress(includingDelays: Bool) -> Bool {
+        if let arrival = lastStreamArrival, now < arrival {
+            return true
+        }
+        if includingDelays, parked.hasPendingViewRead {
+            return true
+        }
+
+        var moving = open.count - parked.waiterCount
+        if !includingDelays {
+            moving -= pausedClients + rpc.stuckClientCalls
+            for waits in localWaits.byAgent.values where isSyncStuck(of: waits[0].caller.agent) {
+                moving -= waits.count
+            }
+        }
+
+        moving -= stuckCount + machines.heldCount
+        return moving > 0
+    }
+
+    /// The number of client requests that cannot make progress by themselves.
+    var stuckCount: Int {
+        let fetching = fetches.waitingRequests.count { open.contains($0) }
+        return stalled.count + fetching + relayed.keys.count { open.contains($0) }
+    }
+
+    /// Returns true if an agent's write to the catalog waits for a timer or for a cut link.
+    private func isSyncStuck(of agent: Agent) -> Bool {
+        hasPaused(of: agent) || rpc.hasStuckCall(of: agent)
     }
 }

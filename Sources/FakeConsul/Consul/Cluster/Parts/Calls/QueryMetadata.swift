@@ -4,15 +4,18 @@
 /// `wrap`).
 enum QueryMetadata {
     /// Returns the response to a call, with the headers that all API responses have.
+    ///
+    /// - Parameter date: the time for the `Date` header; nil to leave the header to the HTTP server.
     static func response(
         _ reply: Reply,
         readInfo: ReadInfo?,
         format: ResponseFormat,
-        agent: Agent
+        agent: Agent,
+        date: Instant?
     ) -> Response {
         var response = Response(status: reply.status)
         let isTooLate = reply.isLate(in: format)
-        addCommonHeaders(&response.headers, agent: agent, hasAPIHeaders: reply.hasAPIHeaders)
+        addCommonHeaders(&response.headers, agent: agent, date: date, hasAPIHeaders: reply.hasAPIHeaders)
 
         if let contact = reply.contact {
             addHeaders(&response.headers, lastContact: contact.lastContact, knownLeader: contact.knownLeader)
@@ -80,31 +83,20 @@ enum QueryMetadata {
         }
     }
 
-    /// Returns the response for an error, with index headers if `readInfo` is given.
-    static func errorResponse(
-        _ error: ConsulError,
-        readInfo: ReadInfo?,
-        format: ResponseFormat,
-        agent: Agent
-    ) -> Response {
-        response(Reply(error.status, body: .text(error.message)), readInfo: readInfo, format: format, agent: agent)
-    }
-
-    static func streamHead(agent: Agent) -> Response {
-        var response = Response()
-        addCommonHeaders(&response.headers, agent: agent, hasAPIHeaders: true)
-        return response
-    }
-
-    private static func addCommonHeaders(_ headers: inout HTTPHeaders, agent: Agent, hasAPIHeaders: Bool) {
+    private static func addCommonHeaders(
+        _ headers: inout HTTPHeaders,
+        agent: Agent,
+        date: Instant?,
+        hasAPIHeaders: Bool
+    ) {
         if hasAPIHeaders {
             for (name, value) in agent.requests.responseHeaders {
                 headers[name] = value
             }
         }
 
-        if let clock = agent.skewedClock {
-            headers.add(.date, Timestamp.httpDate(nanoseconds: clock().nanoseconds))
+        if let date {
+            headers.add(.date, Timestamp.httpDate(nanoseconds: date.nanoseconds))
         }
 
         headers.add(.vary, "Accept-Encoding")

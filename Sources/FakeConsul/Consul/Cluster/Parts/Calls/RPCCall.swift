@@ -2,6 +2,9 @@
 
 /// A call from an agent to a server over a pooled connection.
 final class RPCCall {
+    /// Handles a call on the server. It must report the outcome exactly once.
+    typealias Handler = (Cluster, _ reply: @escaping ClusterCompletion<SharedReply>) -> Void
+
     enum Stage {
         /// Waiting for the connection, or on the way to the server.
         case request
@@ -18,9 +21,8 @@ final class RPCCall {
 
     let isForClient: Bool
     let transport: Transport
-    /// Handles the call on the server. It must report the outcome exactly once.
-    let perform: (@escaping (RequestOutcome) -> Void) -> Void
-    let complete: (RequestOutcome) -> Void
+    let perform: Handler
+    let complete: ClusterCompletion<SharedReply>
     /// The time limit for the response, counted from when the call is sent.
     let timeout: Duration
     var stage = Stage.request
@@ -40,8 +42,8 @@ final class RPCCall {
         isForClient: Bool,
         transport: Transport,
         timeout: Duration,
-        perform: @escaping (@escaping (RequestOutcome) -> Void) -> Void,
-        complete: @escaping (RequestOutcome) -> Void
+        perform: @escaping Handler,
+        complete: @escaping ClusterCompletion<SharedReply>
     ) {
         self.isForClient = isForClient
         self.transport = transport

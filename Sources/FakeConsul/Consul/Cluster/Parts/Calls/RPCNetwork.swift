@@ -10,12 +10,12 @@ final class RPCNetwork {
     /// The maximum delay before TCP retransmits.
     static let maxRetransmissionDelay = Duration.seconds(4)
 
-    private let machines: Machines
+    private let machines: Machines<Cluster>
     private var connections: [LinkEnds: RPCConnection] = [:]
     /// The connections from and to each machine.
     private var endsByMachine: [MachineID: Set<LinkEnds>] = [:]
 
-    init(on machines: Machines) {
+    init(on machines: Machines<Cluster>) {
         self.machines = machines
     }
 
@@ -30,8 +30,8 @@ final class RPCNetwork {
         for caller: Caller,
         over transport: Transport = .rpc,
         timeout: Duration,
-        perform: @escaping (@escaping (RequestOutcome) -> Void) -> Void,
-        complete: @escaping (RequestOutcome) -> Void
+        perform: @escaping RPCCall.Handler,
+        complete: @escaping ClusterCompletion<SharedReply>
     ) {
         let call = RPCCall(
             isForClient: caller.isClient,
@@ -70,11 +70,11 @@ final class RPCNetwork {
     /// Returns a closure that only runs `work` if the connection is still open by then.
     @inline(__always) private func ifOpen(
         _ connection: RPCConnection,
-        _ work: @escaping () -> Void
-    ) -> () -> Void {
-        {
+        _ work: @escaping (Cluster) -> Void
+    ) -> (Cluster) -> Void {
+        { cluster in
             if connection.isOpen {
-                work()
+                work(cluster)
             }
         }
     }
@@ -94,7 +94,7 @@ final class RPCNetwork {
         let source = connection.ends.source
         let target = connection.ends.target
         guard links.passesBothWays(between: source, and: target) else {
-            let timedOut = ifOpen(connection) { [unowned self] in fail(connection, "i/o timeout") }
+            let timedOut = ifOpen(connection) { $0.rpc.fail(connection, "i/o timeout", in: $0) }
             machines.schedule(at: now + Self.dialTimeout, on: source, timedOut)
             return
         }
@@ -104,14 +104,14 @@ final class RPCNetwork {
         machines.send(
             to: source,
             after: there + back,
-            ifOpen(connection) { [unowned self] in dialed(connection) }
+            ifOpen(connection) { $0.rpc.dialed(connection, in: $0) }
         )
     }
 
     /// Opens the connection if the target's machine accepts it. The kernel does so even while the process is frozen.
-    private func dialed(_ connection: RPCConnection) {
+    private func dialed(_ connection: RPCConnection, in cluster: Cluster) {
         if hasLostTarget(connection) {
-            return fail(connection, "connect: connection refused")
+            return fail(connection, "connect: connection refused", in: cluster)
         }
 
         connection.openedAt = now
@@ -125,7 +125,7 @@ final class RPCNetwork {
     }
 
     /// Fails all calls that waited for a connection. As in Consul, only the call that dialled gets the reason.
-    private func fail(_ connection: RPCConnection, _ reason: String) {
+    private func fail(_ connection: RPCConnection, _ reason: String, in cluster: Cluster) {
         remove(connection)
         let source = connection.source.identity
         let target = connection.target.identity
@@ -134,7 +134,7 @@ final class RPCNetwork {
         for (number, call) in connection.calls.enumerated() {
             let getsReason = number == 0 || call.transport == .ownConnection
             let failure = getsReason ? message : "rpc error: lead thread didn't get connection"
-            call.complete(.failure(.internal("rpc error getting client: failed to get conn: " + failure)))
+            call.complete(cluster, .failure(.internal("rpc error getting client: failed to get conn: " + failure)))
         }
     }
 
@@ -143,21 +143,21 @@ final class RPCNetwork {
     private func begin(_ call: RPCCall, on connection: RPCConnection) {
         if call.transport == .rpc, !connection.takeStream(at: now) {
             end(call, on: connection)
-            machines.runAfter(.zero, at: connection.source) {
-                call.complete(.failure(.internal("rpc error making call: EOF")))
+            machines.runAfter(.zero, at: connection.source) { cluster in
+                call.complete(cluster, .failure(.internal("rpc error making call: EOF")))
             }
             return
         }
 
         if call.timeout > .zero {
-            let expired = ifOpen(connection) { [unowned self] in
+            let expired = ifOpen(connection) { cluster in
                 // A caller that was frozen may get the response and the timeout at the same moment.
                 if case .ended = call.stage {
                     return
                 }
                 call.deadline = nil
-                end(call, on: connection)
-                call.complete(.failure(.internal("rpc error making call: i/o deadline reached")))
+                cluster.rpc.end(call, on: connection)
+                call.complete(cluster, .failure(.internal("rpc error making call: i/o deadline reached")))
             }
 
             call.deadline = machines.schedule(at: now + call.timeout, on: connection.ends.source, expired)
@@ -178,11 +178,11 @@ final class RPCNetwork {
         machines.send(
             to: target,
             after: machines.travelTime(from: source, to: target),
-            ifOpen(connection) { [unowned self] in arrived(call, on: connection) }
+            ifOpen(connection) { $0.rpc.arrived(call, on: connection, in: $0) }
         )
     }
 
-    private func arrived(_ call: RPCCall, on connection: RPCConnection) {
+    private func arrived(_ call: RPCCall, on connection: RPCConnection, in cluster: Cluster) {
         guard case .request = call.stage,
             connection.targetIncarnation == connection.target.incarnation
         else {
@@ -190,26 +190,31 @@ final class RPCNetwork {
         }
 
         call.stage = .working
-        perform(call, at: connection.target) { [unowned self] outcome in
+        perform(call, at: connection.target, in: cluster) { cluster, outcome in
             // By now the connection may be gone, or the caller may have given up.
             guard connection.isOpen, case .working = call.stage else { return }
-            sendOutcome(outcome, to: call, on: connection)
+            cluster.rpc.sendOutcome(outcome, to: call, on: connection)
         }
     }
 
     /// Handles a call on the server, unless the server has a gray failure.
-    private func perform(_ call: RPCCall, at server: Agent, finish: @escaping (RequestOutcome) -> Void) {
+    private func perform(
+        _ call: RPCCall,
+        at server: Agent,
+        in cluster: Cluster,
+        finish: @escaping ClusterCompletion<SharedReply>
+    ) {
         switch server.faults.gray {
         case nil:
-            call.perform(finish)
+            call.perform(cluster, finish)
         case .error(let text)?:
-            finish(.failure(.internal(text)))
+            finish(cluster, .failure(.internal(text)))
         case .stall(let time)?:
             call.isStalled = true
             guard let time else { return }
-            machines.runAfter(time, at: server) {
+            machines.runAfter(time, at: server) { cluster in
                 call.isStalled = false
-                call.perform(finish)
+                call.perform(cluster, finish)
             }
         }
     }
@@ -223,13 +228,13 @@ final class RPCNetwork {
         }
 
         call.stage = .outcome
-        let returned = ifOpen(connection) { [unowned self] in
+        let returned = ifOpen(connection) { cluster in
             guard case .outcome = call.stage else { return }
-            end(call, on: connection)
+            cluster.rpc.end(call, on: connection)
             if call.transport == .rpc, case .success = outcome {
-                connection.returnStream(at: now)
+                connection.returnStream(at: cluster.now)
             }
-            call.complete(outcome.mapError(\.withHopPrefix))
+            call.complete(cluster, outcome.mapError(\.withHopPrefix))
         }
 
         machines.send(to: source, after: machines.travelTime(from: target, to: source), returned)
@@ -245,7 +250,7 @@ final class RPCNetwork {
     }
 
     /// Closes a connection. Its calls fail with Go's `EOF`.
-    private func close(_ connection: RPCConnection) {
+    private func close(_ connection: RPCConnection, in cluster: Cluster) {
         remove(connection)
         if let event = connection.keepAlive {
             machines.cancel(event)
@@ -259,7 +264,7 @@ final class RPCNetwork {
         guard connection.source.incarnation == connection.sourceIncarnation else { return }
 
         for call in calls {
-            call.complete(.failure(.internal("rpc error making call: EOF")))
+            call.complete(cluster, .failure(.internal("rpc error making call: EOF")))
         }
     }
 
@@ -273,9 +278,9 @@ final class RPCNetwork {
     }
 
     /// Closes the connections that an agent has opened. Their calls fail.
-    func closeConnections(from agent: Agent) {
+    func closeConnections(from agent: Agent, in cluster: Cluster) {
         for connection in connections(of: agent) where connection.source === agent {
-            close(connection)
+            close(connection, in: cluster)
         }
     }
 
@@ -306,7 +311,7 @@ final class RPCNetwork {
         machines.schedule(
             at: arrival,
             on: source,
-            ifOpen(connection) { [unowned self] in close(connection) }
+            ifOpen(connection) { $0.rpc.close(connection, in: $0) }
         )
     }
 
@@ -335,7 +340,7 @@ final class RPCNetwork {
             connection.keepAlive = machines.schedule(
                 at: check + Self.keepAliveTimeout,
                 on: connection.ends.source,
-                ifOpen(connection) { [unowned self] in close(connection) }
+                ifOpen(connection) { $0.rpc.close(connection, in: $0) }
             )
         } else if let event = connection.keepAlive {
             machines.cancel(event)
@@ -347,17 +352,17 @@ final class RPCNetwork {
             let pause = machines.random.duration(upTo: min(silence, Self.maxRetransmissionDelay))
             machines.schedule(
                 at: now + pause,
-                ifOpen(connection) { [unowned self] in resume(connection) }
+                ifOpen(connection) { $0.rpc.resume(connection, in: $0) }
             )
         }
     }
 
     /// Continues the calls that were stuck, because TCP retransmits.
-    private func resume(_ connection: RPCConnection) {
+    private func resume(_ connection: RPCConnection, in cluster: Cluster) {
         guard !isSilent(connection) else { return }
 
         if hasLostTarget(connection) {
-            return close(connection)
+            return close(connection, in: cluster)
         }
 
         for call in connection.calls {

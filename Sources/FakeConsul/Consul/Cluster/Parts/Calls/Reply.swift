@@ -144,6 +144,9 @@ struct ReadInfo {
 /// The result of a client's or an agent's request.
 typealias RequestOutcome = Result<SharedReply, ConsulError>
 
+/// A completion that the cluster stores. It receives the cluster as a parameter, so that it need not capture it.
+typealias ClusterCompletion<Value> = (Cluster, Result<Value, ConsulError>) -> Void
+
 /// A reply on its way to the callers, with the values for its index headers. Callers with identical requests share it,
 /// so it is rendered only once per response format.
 final class SharedReply {
@@ -210,11 +213,11 @@ struct ServiceLookup {
 
 /// The last large body that any agent has sent. Thousands of agents often send identical bodies, which can then share
 /// their storage.
-struct LastBody {
+final class LastBody {
     private var bytes: [UInt8] = []
 
     /// Returns an equal array, which shares its storage with the last body if possible.
-    mutating func share(_ body: [UInt8]) -> [UInt8] {
+    func share(_ body: [UInt8]) -> [UInt8] {
         guard (1 << 10..<16 << 20).contains(body.count) else { return body }
         let isSame = body.withUnsafeBytes { new in bytes.withUnsafeBytes { Self.areEqual(new, $0) } }
         if !isSame {
@@ -252,7 +255,7 @@ struct BodyCache {
     private var size = 0
 
     /// Returns the reply with its body rendered, from the cache if possible. Replies without a version are not cached.
-    mutating func rendered(_ reply: Reply, for caller: Caller, after last: inout LastBody) -> Reply {
+    mutating func rendered(_ reply: Reply, for caller: Caller, after last: LastBody) -> Reply {
         guard let version = reply.version,
             case .json(let write) = reply.body,
             !reply.isLate(in: caller.format)

@@ -18,21 +18,20 @@ final class Subscription {
     let read: Read
     /// The datacenter whose servers the agent calls. A server forwards subscriptions for other datacenters.
     let datacenter: String
-    /// Called with each result. An error is always the last event.
-    let receive: (Event) -> Void
     /// The view that the results are for, possibly at another agent.
     weak var view: MaterializedView?
+    /// The stream that gets the results, if a server has forwarded it to another datacenter.
+    weak var downstream: SubscriptionStream?
     /// The agent's `StreamConnections` owns the open stream.
     weak var stream: SubscriptionStream?
     var attempts = 0
     var hasReceived = false
     var isCancelled = false
 
-    init(at agent: Agent, to read: Read, in datacenter: String, receive: @escaping (Event) -> Void) {
+    init(at agent: Agent, to read: Read, in datacenter: String) {
         self.agent = agent
         self.read = read
         self.datacenter = datacenter
-        self.receive = receive
     }
 
     /// Returns the delay before the next attempt: 1, 2, 4 and 5 seconds, each with 20% jitter.
@@ -49,7 +48,7 @@ final class SubscriptionStream {
     /// Nil once the stream is closed.
     var subscription: Subscription?
     /// The server's query that produces the results.
-    var query: ParkedQuery.ID?
+    var query: ParkedQueryID?
     /// The server's own subscription, if the read is for another datacenter.
     var forwarded: Subscription?
     /// True if the request has not been sent, because the server cannot be reached.

@@ -23,7 +23,7 @@ final class CoordinateUpdates {
     }
 
     private func sendLater(after delay: Duration) {
-        timer = agent.runAfter(delay) { [unowned self] in
+        timer = agent.runAfter(delay) { [self] in
             timer = nil
             send()
         }
@@ -64,7 +64,7 @@ final class CoordinateUpdates {
         let coordinate = agent.coordinate
         guard sent != coordinate else { return }
 
-        agent.send(coordinate) { [unowned self] outcome in
+        agent.send(coordinate) { [self] outcome in
             switch outcome {
             case .success: sent = coordinate
             case .failure: sendLater()

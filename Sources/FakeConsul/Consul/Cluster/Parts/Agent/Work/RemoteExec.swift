@@ -49,7 +49,7 @@ final class RemoteExec {
             job.key,
             consistency,
             "remote exec \(job.location.session)"
-        ) { [unowned self] outcome in
+        ) { [self] outcome in
             switch outcome {
             case .failure(let error):
                 logError("failed to get remote exec job", error.message)
@@ -76,7 +76,7 @@ final class RemoteExec {
             return logError("failed to decode remote exec spec", error.message)
         }
 
-        write("ack", [], of: job) { [unowned self, job] failure in
+        write("ack", [], of: job) { [self, job] failure in
             if let failure {
                 return logError("failed to ack remote exec job", failure)
             }
@@ -121,7 +121,7 @@ final class RemoteExec {
     private func startHeartbeat(of id: CommandID) {
         stopHeartbeat(of: id)
         guard let job = jobs[id] else { return }
-        jobs[id]?.timer = agent.runAfter(job.heartbeat) { [unowned self] in writeOutput([], of: id) }
+        jobs[id]?.timer = agent.runAfter(job.heartbeat) { [self] in writeOutput([], of: id) }
     }
 
     private func stopHeartbeat(of id: CommandID) {
@@ -138,7 +138,7 @@ final class RemoteExec {
         jobs[id]?.outputCount += 1
         let number = String(job.outputCount, radix: 16)
         let name = "out/" + String(repeating: "0", count: max(0, 5 - number.count)) + number
-        write(name, chunk, of: job) { [unowned self] failure in
+        write(name, chunk, of: job) { [self] failure in
             guard jobs[id] != nil else { return }
 
             if let failure {
@@ -163,7 +163,7 @@ final class RemoteExec {
     }
 
     private func writeExit(_ status: Int32, of job: RemoteJob) {
-        write("exit", Array(String(status).utf8), of: job) { [unowned self] failure in
+        write("exit", Array(String(status).utf8), of: job) { [self] failure in
             if let failure {
                 logError("failed to write exit code for remote exec job", failure)
             }

@@ -3,12 +3,13 @@
 /// The interface through which background tasks access their agent's process. When the process exits, all callbacks are
 /// dropped.
 ///
-/// Each task, such as `RemoteExec`, keeps its own state and has no other access to the cluster.
+/// Each task, such as `RemoteExec`, keeps its own state and has no other access to the cluster. Its callbacks may
+/// capture it, because a task does not retain the cluster that stores them.
 protocol RunningAgent: AnyObject {
     var now: Instant { get }
     var identity: AgentIdentity { get }
     var configuration: AgentConfiguration { get }
-    var random: RandomStreams { get set }
+    var random: RandomStreams { get }
 
     @discardableResult
     func runAfter(_ delay: Duration, _ work: @escaping () -> Void) -> EventID

@@ -9,11 +9,11 @@ final class GossipEvent {
     private static let maxHolders = 16
 
     /// Handles the event at an agent.
-    let deliver: (Agent) -> Void
+    let deliver: (Cluster, Agent) -> Void
     /// The processes that have received the event and can pass it on, by agent number and incarnation.
     private(set) var holders: [(agent: Int, incarnation: Int)] = []
 
-    init(deliver: @escaping (Agent) -> Void) {
+    init(deliver: @escaping (Cluster, Agent) -> Void) {
         self.deliver = deliver
     }
 

@@ -1,16 +1,61 @@
 // SPDX-License-Identifier: MIT
 
+/// The interface through which `StreamNetwork` accesses the rest of the cluster.
+protocol StreamNetworkDelegate: AnyObject {
+    var agents: [Agent] { get }
+    var serverAgents: [Agent] { get }
+
+    func canHandleLocally(_ operation: Operation, at agent: Agent, _ server: Server) -> Bool
+    func rateLimitError(of operation: Operation, at agent: Agent, for replyTarget: ReplyTarget) -> ConsulError?
+    /// Handles a result of a view's subscription, or the error that ends it.
+    func received(_ event: Subscription.Event, for view: MaterializedView, at agent: Agent)
+}
+
 /// The gRPC streams over which servers send changes to agents' materialized views
 /// (`consul agent/grpc-internal/services/subscribe`). A stream stays with its server until it fails.
-extension Cluster {
+final class StreamNetwork {
     /// The time without a message after which an agent pings a server, and the timeout of the ping.
     private static let keepAliveInterval = Duration.seconds(30)
     private static let keepAliveTimeout = Duration.seconds(10)
 
+    unowned var delegate: (any StreamNetworkDelegate)!
+
+    private let machines: Machines<Cluster>
+    private let membership: ClusterMembership
+    private let requests: PendingRequests
+    private let parked: ParkedQueries
+    private let random: RandomStreams
+
+    init(
+        on machines: Machines<Cluster>,
+        membership: ClusterMembership,
+        requests: PendingRequests,
+        parked: ParkedQueries,
+        random: RandomStreams
+    ) {
+        self.machines = machines
+        self.membership = membership
+        self.requests = requests
+        self.parked = parked
+        self.random = random
+    }
+
+    private var now: Instant { machines.now }
+    private var links: Links { machines.links }
+    private var agents: [Agent] { delegate.agents }
+
     // MARK: At the subscriber
 
+    /// Subscribes to the results of a view's read. The delegate receives them.
+    func subscribe(_ view: MaterializedView, at agent: Agent) {
+        let subscription = Subscription(at: agent, to: view.read, in: agent.identity.datacenter)
+        subscription.view = view
+        view.subscription = subscription
+        attempt(subscription)
+    }
+
     /// Opens a stream to the agent's current server.
-    func attempt(_ subscription: Subscription) {
+    private func attempt(_ subscription: Subscription) {
         guard !subscription.isCancelled else { return }
 
         let agent = subscription.agent
@@ -60,7 +105,7 @@ extension Cluster {
         if servers.rebalanceAt ?? firstRebalance <= now {
             servers.shuffle(using: &random.streams)
             let delay = servers.rebalanceDelay(
-                members: memberCount(seenBy: agent),
+                members: membership.memberCount(seenBy: agent),
                 using: &random.streams
             )
             servers.rebalanceAt = now + delay
@@ -76,8 +121,8 @@ extension Cluster {
         }
         guard agent.server != nil else { return agent.servers.order }
 
-        let peers = serverAgents.filter { peer in
-            peer !== agent && peer.identity.datacenter == datacenter && canLookUp(peer, from: agent)
+        let peers = delegate.serverAgents.filter { peer in
+            peer !== agent && peer.identity.datacenter == datacenter && membership.canLookUp(peer, from: agent)
         }
         return [agent.number] + peers.map(\.number)
     }
@@ -90,7 +135,7 @@ extension Cluster {
         }
 
         let delay = machines.travelTime(from: agent.machine, to: server.machine)
-        sendMessage(of: stream, to: server, after: delay) { [unowned self] in accept(stream) }
+        sendMessage(of: stream, to: server, after: delay) { $0.streams.accept(stream) }
     }
 
     private func received(_ event: Subscription.Event, on stream: SubscriptionStream) {
@@ -101,7 +146,7 @@ extension Cluster {
         case .success:
             agent.streamConnections.lastReceived[stream.server.number] = now
             subscription.hasReceived = true
-            subscription.receive(event)
+            deliver(event, to: subscription)
         case .failure(let error):
             close(stream)
             agent.streamConnections.servers[subscription.datacenter]?.failed(stream.server.number)
@@ -109,13 +154,22 @@ extension Cluster {
         }
     }
 
+    /// Passes an event to the subscriber. An error is always the last one.
+    private func deliver(_ event: Subscription.Event, to subscription: Subscription) {
+        if let downstream = subscription.downstream {
+            send(event, on: downstream)
+        } else if let view = subscription.view, view.subscription === subscription {
+            delegate.received(event, for: view, at: subscription.agent)
+        }
+    }
+
     /// Retries a subscription that has had no result yet. Otherwise, the subscriber gets the error.
     private func retry(_ subscription: Subscription, after error: ConsulError) {
         guard !subscription.hasReceived, subscription.attempts < Subscription.maxAttempts else {
-            return subscription.receive(.failure(error))
+            return deliver(.failure(error), to: subscription)
         }
         let delay = subscription.retryDelay(using: &random.streams)
-        runAfter(delay, at: subscription.agent) { [unowned self] in attempt(subscription) }
+        machines.runAfter(delay, at: subscription.agent) { $0.streams.attempt(subscription) }
     }
 
     private func close(_ stream: SubscriptionStream) {
@@ -146,7 +200,7 @@ extension Cluster {
         switch stream.server.faults.gray {
         case nil: start(stream)
         case .error(let text)?: send(.failure(.internal(text)), on: stream)
-        case .stall(let time?)?: runAfter(time, at: stream.server) { [unowned self] in start(stream) }
+        case .stall(let time?)?: machines.runAfter(time, at: stream.server) { $0.streams.start(stream) }
         case .stall(nil)?: stream.isStalled = true
         }
     }
@@ -156,7 +210,7 @@ extension Cluster {
         for agent in agents {
             for stream in agent.streamConnections.streams where stream.server === server && stream.isStalled {
                 stream.isStalled = false
-                runAfter(.zero, at: server) { [unowned self] in accept(stream) }
+                machines.runAfter(.zero, at: server) { $0.streams.accept(stream) }
             }
         }
     }
@@ -176,14 +230,9 @@ extension Cluster {
             read.oldestHopRelease = min(release, read.oldestHopRelease ?? release)
         }
 
-        let caller = Caller.internalCaller(
-            subscription.agent,
-            id: requests.takeInternalID(),
-            purpose: "subscribe",
-            at: now
-        )
+        let caller = requests.internalCaller(subscription.agent, purpose: "subscribe")
 
-        if let error = rateLimitError(of: .read(read), at: server, for: ReplyTarget(caller: caller)) {
+        if let error = delegate.rateLimitError(of: .read(read), at: server, for: ReplyTarget(caller: caller)) {
             return send(.failure(error), on: stream)
         }
 
@@ -195,13 +244,8 @@ extension Cluster {
             )
         }
 
-        let forwarded = Subscription(at: server, to: read, in: read.options.datacenter) {
-            [unowned self, weak stream] event in
-            if let stream {
-                send(event, on: stream)
-            }
-        }
-
+        let forwarded = Subscription(at: server, to: read, in: read.options.datacenter)
+        forwarded.downstream = stream
         forwarded.view = subscription.view
         stream.forwarded = forwarded
         attempt(forwarded)
@@ -216,51 +260,19 @@ extension Cluster {
         else {
             return
         }
-        guard canHandleLocally(.read(read), at: agent, server) else {
+        guard delegate.canHandleLocally(.read(read), at: agent, server) else {
             guard now < limit else { return send(.failure(.noClusterLeader), on: stream) }
-            let pause = firstRetryDelay(of: agent)
-            return runAfter(pause, at: agent) { [unowned self] in
-                startPublishing(read, to: stream, until: limit)
+            machines.runAfter(agent.firstRetryDelay, at: agent) {
+                $0.streams.startPublishing(read, to: stream, until: limit)
             }
+            return
         }
 
-        let query = parked.add(
-            subscriber: subscriber.number,
-            at: agent.number,
-            .subscription(stream, read)
-        )
-
-        stream.query = query.id
-        publish(read, to: stream, query)
-    }
-
-    /// Runs a subscription's read, and sends the result.
-    func publish(_ read: Read, to stream: SubscriptionStream, _ query: ParkedQuery) {
-        guard let server = stream.server.server else { return }
-
-        var view = view(for: read, at: stream.server, on: server, earlierRuns: 0)
-        view.watch = WatchSet()
-
-        if stream.server.requests.acl.isEnabled {
-            view.watchTokens()
-        }
-
-        do {
-            let reply = try read.run(&view)
-            parked.rewatch(query, keys: view.watch.keys)
-            query.runs += 1
-            send(.success(Subscription.Update(reply: reply, origin: stream)), on: stream)
-        } catch {
-            // Older servers don't check the token when it changes. They only make the agent resubscribe.
-            let resets = query.runs > 1 && error.status == .forbidden && !server.store.release.has(.streamTokenErrors)
-            send(.failure(resets ? .streamReset : error), on: stream)
-        }
+        parked.startPublishing(read, to: stream, of: subscriber)
     }
 
     private func stopPublishing(to stream: SubscriptionStream) {
-        if let id = stream.query.take(), let query = parked[id] {
-            parked.remove(query)
-        }
+        parked.stopPublishing(to: stream)
         if let forwarded = stream.forwarded.take() {
             cancel(forwarded)
         }
@@ -276,7 +288,7 @@ extension Cluster {
     }
 
     /// Sends an event to the subscriber. An error ends the stream.
-    private func send(_ event: Subscription.Event, on stream: SubscriptionStream) {
+    func send(_ event: Subscription.Event, on stream: SubscriptionStream) {
         guard let agent = stream.subscription?.agent, !stream.hasFailed else { return }
 
         var event = event
@@ -316,8 +328,8 @@ extension Cluster {
         )
 
         stream.lastArrival = arrival
-        sendMessage(of: stream, to: agent, after: arrival - now) { [unowned self] in
-            received(event, on: stream)
+        sendMessage(of: stream, to: agent, after: arrival - now) { cluster in
+            cluster.streams.received(event, on: stream)
         }
     }
 
@@ -327,10 +339,10 @@ extension Cluster {
         of stream: SubscriptionStream,
         to agent: Agent,
         after delay: Duration,
-        _ arrived: @escaping () -> Void
+        _ arrived: @escaping (Cluster) -> Void
     ) {
-        let isAwaited = stream.subscription?.view.map { $0.latest == nil || hasQueries($0) } ?? false
-        if isAwaited || delay <= Self.maxClockLead {
+        let isAwaited = stream.subscription?.view.map { $0.latest == nil || parked.hasQueries(for: $0) } ?? false
+        if isAwaited || delay <= Cluster.maxClockLead {
             requests.expectStreamMessage(at: now + delay)
         }
         machines.send(to: agent.machine, after: delay, arrived)
@@ -339,7 +351,7 @@ extension Cluster {
     // MARK: Changes of links and processes
 
     /// Checks all streams after a change of links, or those of an agent whose process has changed.
-    func checkStreams(at changed: Agent?) {
+    func linksChanged(at changed: Agent?) {
         if let changed, !changed.identity.isServer {
             for stream in changed.streamConnections.streams {
                 review(stream, of: changed)
@@ -384,12 +396,12 @@ extension Cluster {
             )
         )
 
-        machines.schedule(at: now + pause) { [unowned self] in
-            guard stream.subscription != nil, !isSilent(server, for: agent) else { return }
+        machines.schedule(at: now + pause) { cluster in
+            guard stream.subscription != nil, !cluster.streams.isSilent(server, for: agent) else { return }
             if stream.isRequestPending {
-                sendRequest(of: stream, from: agent)
+                cluster.streams.sendRequest(of: stream, from: agent)
             }
-            sendPendingEvent(of: stream, to: agent)
+            cluster.streams.sendPendingEvent(of: stream, to: agent)
         }
     }
 
@@ -401,8 +413,8 @@ extension Cluster {
     private func startKeepAlive(of stream: SubscriptionStream, at agent: Agent) {
         stream.deliveredIndex = stream.appliedIndex
         let deadline = keepAliveDeadline(of: stream, at: agent)
-        let event = machines.schedule(at: deadline, on: agent.machine) { [unowned self] in
-            received(.failure(.keepAliveFailed), on: stream)
+        let event = machines.schedule(at: deadline, on: agent.machine) { cluster in
+            cluster.streams.received(.failure(.keepAliveFailed), on: stream)
         }
         stream.keepAlive = (event, deadline, now)
     }

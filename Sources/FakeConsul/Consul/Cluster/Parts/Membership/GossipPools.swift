@@ -3,13 +3,6 @@
 /// The gossip pools of a cluster: a LAN pool for each datacenter, and a WAN pool for all servers. Members are
 /// identified by their agent numbers.
 struct GossipPools {
-    /// The state of an agent's process, as far as the pools know it.
-    struct Process: Equatable {
-        var incarnation: Int
-        var condition: MachineCondition
-        var address: String
-        var tags: StringMap
-    }
 
     /// The LAN pools, by datacenter.
     private(set) var lan: [String: GossipPool] = [:]
@@ -17,16 +10,6 @@ struct GossipPools {
     /// The federation of each datacenter, named after one of its datacenters. Empty if all datacenters are federated,
     /// as in a single-process simulation.
     var federations: [String: String] = [:]
-    /// By agent number.
-    var processes: [Int: Process] = [:]
-    /// The Lamport time of the next user event, by datacenter. It starts at 1.
-    var eventClocks: [String: UInt64] = [:]
-    /// The time by which all user events so far have reached all agents.
-    var eventsArriveBy = Instant(nanoseconds: .min)
-    var coordinates = CoordinateCache()
-    /// The scheduled event that next advances the pools.
-    var event: EventID?
-    var eventAt: Instant?
     private let random: SeededRandom
 
     init(random: SeededRandom) {
@@ -97,11 +80,6 @@ struct GossipPools {
         body(&wan)
     }
 
-    /// Returns true if the agent's last join to a pool failed, and clears that flag.
-    mutating func takeFailedJoin(of agent: Agent, wan: Bool) -> Bool {
-        wan ? self.wan.takeFailedJoin(of: agent.number) : inLAN(of: agent) { $0.takeFailedJoin(of: agent.number) }
-    }
-
     /// Runs the closure on every pool that the agent is in.
     mutating func inPools(of agent: Agent, _ body: (inout GossipPool) -> Void) {
         inLAN(of: agent, body)
@@ -141,19 +119,4 @@ extension GossipTimings {
             insteadOf: settings.gossipInterval
         )
     }
-}
-
-/// The last computed coordinates of each gossip pool.
-struct CoordinateCache {
-    /// The coordinates of the members of each zone, with the links' revision for which they are valid.
-    struct Pool {
-        let revision: UInt64
-        /// By agent number.
-        let zones: [Int]
-        let coordinates: [Int: Coordinate]
-    }
-
-    var pools: [String: Pool] = [:]
-    /// The revision of the links for which agents last updated their coordinates.
-    var reviewedLinks: UInt64 = 0
 }
