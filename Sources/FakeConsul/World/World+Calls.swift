@@ -44,12 +44,12 @@ extension World {
 
         switch links[machine] {
         case .dead:
-            return cluster.drop(id)
+            return cluster.requests.drop(id)
         case .frozen:
             return cluster.hold(on: machine, owner: self) { world in
                 world.proceed(with: request, id: id, to: instance)
             } dropped: { world in
-                world.cluster.drop(id)
+                world.cluster.requests.drop(id)
             }
         case .running:
             break

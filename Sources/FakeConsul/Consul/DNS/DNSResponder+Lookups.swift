@@ -151,7 +151,7 @@ extension DNSResponder {
     ) {
         let agent = pending.agent
         let settings = pending.settings
-        let replyTarget = ReplyTarget(caller: caller(for: pending)) { [weak self] outcome in
+        let replyTarget = ReplyTarget(caller: caller(for: pending)) { [weak self] _, outcome in
             guard let self else { return }
 
             switch outcome {

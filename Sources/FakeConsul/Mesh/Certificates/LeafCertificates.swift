@@ -331,7 +331,7 @@ final class LeafCertificates {
         ) { (view) throws(ConsulError) in
             try request.checkServer?(view.agent.configuration)
             return try view.signLeaf(signed.pem) { issued = $0 }
-        } completed: { [weak self] outcome in
+        } completed: { [weak self] _, outcome in
             guard let self else { return }
 
             if case .failure(let error) = outcome {
@@ -419,7 +419,7 @@ extension Cluster {
             consistency: .default,
             countsAsQuery: false,
             { (view) throws(ConsulError) in try view.trustedRoots() },
-            completed: completed
+            completed: { completed($1) }
         )
     }
 }

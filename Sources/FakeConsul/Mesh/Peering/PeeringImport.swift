@@ -47,7 +47,7 @@ final class PeeringImport {
 
             var isDone = false
             var isWaiting = false
-            peerings.leader.cluster.propose(command, on: leader) { [self] outcome in
+            peerings.leader.cluster.propose(command, on: leader) { [self] _, outcome in
                 if case .failure(let error) = outcome {
                     return completed(error)
                 }

@@ -16,7 +16,7 @@ extension Cluster {
         owner: Owner,
         _ work: @escaping (Owner) -> Void
     ) -> EventID {
-        machines.runAfter(delay, at: agent) { [weak owner] in owner.map(work) }
+        machines.runAfter(delay, at: agent) { [weak owner] _ in owner.map(work) }
     }
 
     /// Schedules an event. If `machine` is nil, the event is not tied to a process.
@@ -27,7 +27,7 @@ extension Cluster {
         owner: Owner,
         _ work: @escaping (Owner) -> Void
     ) -> EventID {
-        machines.schedule(at: now + delay, on: machine) { [weak owner] in owner.map(work) }
+        machines.schedule(at: now + delay, on: machine) { [weak owner] _ in owner.map(work) }
     }
 
     /// Holds work for a frozen process until the process resumes. Calls `dropped` instead if the process exits first.
@@ -39,8 +39,8 @@ extension Cluster {
     ) {
         machines.hold(
             on: machine,
-            { [weak owner] in owner.map(work) },
-            dropped: dropped.map { dropped in { [weak owner] in owner.map(dropped) } }
+            { [weak owner] _ in owner.map(work) },
+            dropped: dropped.map { dropped in { [weak owner] _ in owner.map(dropped) } }
         )
     }
 }
