@@ -48,25 +48,15 @@ extension AgentProcess {
             }
         }
 
-        host.onFailure = { [unowned self] reason in
-            printError(reason)
+        host.onFailure = { [weak self] reason in
+            self?.printError(reason)
             child?.forward(SIGTERM)
-            stop(with: 1)
+            self?.stop(with: 1)
         }
 
-        whenReady { [unowned self] in
-            writeReadyFile()
-            onReady(makeTestbed()) { [unowned self] in
-                do throws(IOError) {
-                    child = try ChildProcess(
-                        inForeground: command,
-                        environment: host.environmentForPrograms
-                    )
-                } catch {
-                    printError(error.message)
-                    stop(with: 127)
-                }
-            }
+        whenReady { process in
+            process.writeReadyFile()
+            onReady(process.makeTestbed()) { [weak process] in child = process?.launch(command) }
         }
 
         let status = run(until: signals)
@@ -82,9 +72,20 @@ extension AgentProcess {
         return status
     }
 
+    /// Starts the command. If that fails, ends the run and returns nil.
+    private func launch(_ command: [String]) -> ChildProcess? {
+        do throws(IOError) {
+            return try ChildProcess(inForeground: command, environment: host.environmentForPrograms)
+        } catch {
+            printError(error.message)
+            stop(with: 127)
+            return nil
+        }
+    }
+
     private func makeTestbed() -> Testbed {
         let testbed = Testbed(host)
-        testbed.run = { [unowned self] command, done in
+        testbed.run = { [host] command, done in
             let shell: ChildProcess
             do throws(IOError) {
                 shell = try ChildProcess(
@@ -95,7 +96,7 @@ extension AgentProcess {
                 return done(error.message)
             }
 
-            shell.collect(on: loop) { [host] status in
+            shell.collect(on: host.loop) { status in
                 host.after(.zero) { done(status == 0 ? nil : "the command ended with status \(status)") }
             }
         }
@@ -148,7 +149,7 @@ extension Replay {
         }
 
         let signals = SignalSource([SIGINT, SIGTERM], on: loop) { _ in loop.stop() }
-        ready(agents, host.simAddress)
+        ready(agents, host.listeners.controlAddress)
         loop.run()
         signals.close()
     }

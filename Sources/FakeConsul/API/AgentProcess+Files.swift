@@ -32,23 +32,23 @@ extension AgentProcess {
 
     /// Reloads the configuration once its files have stopped changing. Like Consul, waits a second for further changes.
     private func watchFiles(after seen: [String], hasChanged: Bool = false) {
-        loop.schedule(after: .seconds(1)) { [weak self] in
-            guard let self else { return }
-            let fingerprints = fileFingerprints
+        loop.schedule(after: .seconds(1), owner: self) { process in
+            let fingerprints = process.fileFingerprints
             if hasChanged && fingerprints == seen {
-                _ = reloadConfiguration()
+                _ = process.reloadConfiguration()
             }
-            watchFiles(after: fingerprints, hasChanged: fingerprints != seen)
+            process.watchFiles(after: fingerprints, hasChanged: fingerprints != seen)
         }
     }
 
     /// Records each server's last-seen time once an hour (`server_rejoin_age_max`).
     private func writeServerMetadata() {
-        for (agent, directory) in host.directories where host.plan.agents[agent].identity.isServer {
+        for (agent, plan) in host.plan.agents.enumerated() where plan.identity.isServer {
+            guard let directory = host.directory(of: agent) else { continue }
             let text = "{\"last_seen_unix\":\(loop.clock.now.seconds)}\n"
             try? Files.replace(directory.metadataPath, with: Array(text.utf8), syncs: false)
         }
-        loop.schedule(after: .seconds(3600)) { [weak self] in self?.writeServerMetadata() }
+        loop.schedule(after: .seconds(3600), owner: self) { $0.writeServerMetadata() }
     }
 
     // MARK: Requests, timers and handlers for the `watches` of the configuration
@@ -102,7 +102,7 @@ extension AgentProcess {
     }
 
     /// True if the simulation has stopped the agent.
-    package var isAgentDown: Bool { host.refusesConnections(to: 0) }
+    package var isAgentDown: Bool { host.listeners.refusesConnections(to: 0) }
 
     package var now: Instant { loop.clock.now }
 
@@ -155,14 +155,18 @@ extension AgentProcess {
         }
 
         lastHandlerID += 1
-        handlers.start(request, as: ProbeID(lastHandlerID)) { [unowned self] result in
+        handlers.start(request, as: ProbeID(lastHandlerID)) { [weak self] result in
             if let file {
                 try? Files.remove(file)
             }
 
             let succeeded = result.status == .passing
             let message = succeeded ? "watch handler output" : "Failed to run watch handler"
-            writeLog(succeeded ? .debug : .error, message, ["watch_handler": handler.name, "output": result.output])
+            self?.writeLog(
+                succeeded ? .debug : .error,
+                message,
+                ["watch_handler": handler.name, "output": result.output]
+            )
             done()
         }
     }

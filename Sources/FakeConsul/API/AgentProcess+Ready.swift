@@ -7,19 +7,19 @@ extension AgentProcess {
 
     /// Calls the closure when every datacenter that can elect a leader has one. Does not wait if the simulation starts
     /// paused or cold.
-    func whenReady(_ body: @escaping () -> Void) {
+    func whenReady(_ body: @escaping (AgentProcess) -> Void) {
         let settings = configuration.simulation
         if settings.startsPaused || settings.startsCold || host.hasLeaders {
-            return body()
+            return body(self)
         }
-        loop.schedule(after: Self.pollInterval) { [weak self] in self?.whenReady(body) }
+        loop.schedule(after: Self.pollInterval, owner: self) { $0.whenReady(body) }
     }
 
     /// Notifies systemd that the agents are ready, and writes the ready file.
     func announceReady() {
         isReady = true
         // The startup log may have pushed the banner off the screen.
-        writeLog(.info, "Watch and break this simulation", ["page": "http://\(host.simAddress)"])
+        writeLog(.info, "Watch and break this simulation", ["page": "http://\(host.listeners.controlAddress)"])
         notifier?.notify(.ready)
         writeReadyFile()
     }
@@ -56,15 +56,6 @@ extension AgentProcess {
 }
 
 extension Host {
-    /// Returns the running leader of a datacenter. If several servers claim leadership, returns the leader with the
-    /// highest term.
-    func leader(of datacenter: String) -> Agent? {
-        let cluster = world.cluster
-        return cluster.agents
-            .filter { $0.isLeader && $0.identity.datacenter == datacenter && cluster.links[$0.machine] == .running }
-            .max { $0.server?.raft.term ?? 0 < $1.server?.raft.term ?? 0 }
-    }
-
     var hasLeaders: Bool {
         Set(plan.electableServers.map(\.identity.datacenter)).allSatisfy { leader(of: $0) != nil }
     }
@@ -77,9 +68,9 @@ extension Host {
             (name: $0, address: leader(of: $0)?.identity.serverAddress ?? "")
         }
         let file: JSONMembers = [
-            "agents": plan.agents.indices.filter { !agentsWithoutListeners.contains($0) }.map(describe),
+            "agents": plan.agents.indices.filter { listeners.deferredAddresses(of: $0) == nil }.map(describe),
             "instances": world.cluster.instanceStates.map(describe),
-            "sim_addr": simAddress,
+            "sim_addr": listeners.controlAddress,
             "leader": leaders.first?.address ?? "",
             "leaders": JSONValue.object(leaders.map { ($0.name, .string($0.address)) }),
         ]
@@ -102,9 +93,9 @@ extension Host {
         let groups = world.cluster.overview.groups
         for (agent, plan) in plan.agents.enumerated() where groups.isEmpty || plan.identity.isServer {
             let identity = plan.identity
-            let http = addresses(of: agent).joined(separator: " ")
-            let https = secureAddresses(of: agent).joined(separator: " ")
-            let dns = dnsAddresses(of: agent).map { ", DNS: " + $0 }.joined()
+            let http = listeners.addresses(of: agent).joined(separator: " ")
+            let https = listeners.addresses(of: agent, for: .https).joined(separator: " ")
+            let dns = listeners.addresses(of: agent, for: .dns).map { ", DNS: " + $0 }.joined()
             let location =
                 "\(identity.isServer ? "server" : "client") in '\(identity.datacenter)' at \(identity.address)"
             let ports = "HTTP: \(http.isEmpty ? "none" : http)\(https.isEmpty ? "" : ", HTTPS: " + https)\(dns)"
@@ -151,18 +142,18 @@ extension Host {
     /// The end of the banner: the timing, the instances, the web UI's address, a line to paste into a shell, and
     /// Consul's last line before the log.
     var bannerFooter: String {
-        let port = RunningSimulation.ports.lowerBound
+        let port = AgentConfiguration.controlPorts.lowerBound
         let shell =
-            isSimPortTaken
+            listeners.isControlPortTaken
             ? "Port \(port) is taken, perhaps by another simulation. "
                 + "So in another shell, tell `fake-consul sim` to use this one:"
             : "Or use `fake-consul sim` in another shell:"
 
         return timingLine + instanceLines + """
             ==>\u{20}
-            ==> Watch and break this simulation at http://\(simAddress)
+            ==> Watch and break this simulation at http://\(listeners.controlAddress)
             ==> \(shell)
-            export CONSUL_SIM_ADDR=\(simAddress)
+            export CONSUL_SIM_ADDR=\(listeners.controlAddress)
             ==> Log data will now stream in as it occurs:
 
             """

@@ -49,7 +49,7 @@ package final class AgentProcess {
         cluster = ClusterPlan(configuration, seed: seed)
 
         do throws(IOError) {
-            host = try Self.makeHost(configuration, cluster, seed: seed, on: loop)
+            host = try Self.makeHost(configuration, cluster, seed: seed, scenarios: scenarios, on: loop)
             log = try ProcessLog(of: host, configuration)
             try host.openTLS(configuration)
         } catch {
@@ -64,15 +64,14 @@ package final class AgentProcess {
         }
 
         host.startAuditAndMetrics(configuration)
-        host.scenarios = scenarios
-        host.onFailure = { [unowned self] reason in
-            writeLog(.error, reason)
-            stop(with: 1)
+        host.onFailure = { [weak self] reason in
+            self?.writeLog(.error, reason)
+            self?.stop(with: 1)
         }
 
-        host.onReload = { [unowned self] in reloadConfiguration(of: $0) }
+        host.onReload = { [weak self] in self?.reloadConfiguration(of: $0) }
         // If a client made the agent leave, send the response before the process exits.
-        host.onStop = { [unowned self] status in loop.later { [unowned self] in stop(with: status) } }
+        host.onStop = { [weak self] status in self?.loop.later { self?.stop(with: status) } }
 
         for warning in warnings {
             writeLog(.warn, warning)
@@ -85,6 +84,7 @@ package final class AgentProcess {
         _ configuration: AgentConfiguration,
         _ cluster: ClusterPlan,
         seed: UInt64,
+        scenarios: ScenarioLibrary?,
         on loop: EventLoop
     ) throws(IOError) -> Host {
         var nodeIDs: [String] = []
@@ -122,13 +122,13 @@ package final class AgentProcess {
         plan.recording = try RecordingFile.open(configuration.simulation)
 
         // With `-dev`, Consul looks for operator-provided files in the working directory.
-        return Host(loop: loop, plan: plan, directories: directories, operatorDirectory: ".")
+        return Host(loop: loop, plan: plan, storage: directories, operatorDirectory: ".", scenarios: scenarios)
     }
 
     /// Warns about files from a real Consul, because a user who replaces a real agent may expect its data to be loaded.
     private func warnAboutRealConsulFiles() {
         for agent in host.plan.agents.indices {
-            let files = host.directories[agent]?.realConsulFiles ?? []
+            let files = host.directory(of: agent)?.realConsulFiles ?? []
             if files.isEmpty {
                 continue
             }
@@ -145,27 +145,22 @@ package final class AgentProcess {
             mode: sockets.mode
         )
 
-        try host.listen { [unowned host] (agent) throws(IOError) in
-            let configuration = host.plan.agents[agent].configuration
-            func usable(_ list: [ConfiguredAddress]) -> [ListenAddress] {
-                list.compactMap { ListenAddress($0, sockets: permissions) }
-            }
-
-            try host.listen(
-                to: usable(configuration.addresses.http),
-                secure: usable(configuration.addresses.https),
-                of: agent
-            )
-
-            try host.listenForDNS(at: usable(configuration.addresses.dns), of: agent)
+        func usable(_ list: [ConfiguredAddress]) -> [ListenAddress] {
+            list.compactMap { ListenAddress($0, sockets: permissions) }
         }
 
-        try host.listenForInstances()
-        try host.listenForControl(configuration.simulation, httpPort: configuration.ports.http)
+        try host.listen(configuration.simulation, httpPort: configuration.ports.http) { _, configuration in
+            AgentListeners.Addresses(
+                http: usable(configuration.addresses.http),
+                https: usable(configuration.addresses.https),
+                dns: usable(configuration.addresses.dns)
+            )
+        }
+
         configuration.identity.nodeID = host.plan.agents[0].identity.nodeID
-        Self.resolvePort(&configuration.ports.http, by: host.addresses(of: 0))
-        Self.resolvePort(&configuration.ports.https, by: host.secureAddresses(of: 0))
-        Self.resolvePort(&configuration.ports.dns, by: host.dnsAddresses(of: 0))
+        Self.resolvePort(&configuration.ports.http, by: host.listeners.addresses(of: 0))
+        Self.resolvePort(&configuration.ports.https, by: host.listeners.addresses(of: 0, for: .https))
+        Self.resolvePort(&configuration.ports.dns, by: host.listeners.addresses(of: 0, for: .dns))
     }
 
     /// Replaces port 0 with the port that the system chose.
@@ -195,8 +190,8 @@ package final class AgentProcess {
 
         loop.add(log)
         let handled = [SIGINT, SIGTERM, SIGHUP, SIGUSR1, SIGUSR2]
-        let signals = SignalSource(handled, on: loop) { [unowned self] in received($0) }
-        whenReady { [unowned self] in announceReady() }
+        let signals = SignalSource(handled, on: loop) { [weak self] in self?.received($0) }
+        whenReady { $0.announceReady() }
         return run(until: signals)
     }
 
@@ -267,9 +262,9 @@ package final class AgentProcess {
 
         if isGraceful, host.leaveCluster() {
             isLeaving = true
-            loop.schedule(after: Cluster.gracefulTimeout) { [weak self] in
-                self?.writeLog(.info, "Timeout on graceful leave. Exiting")
-                self?.shutDown(status: 1)
+            loop.schedule(after: Cluster.gracefulTimeout, owner: self) { process in
+                process.writeLog(.info, "Timeout on graceful leave. Exiting")
+                process.shutDown(status: 1)
             }
             return
         }
@@ -285,7 +280,7 @@ package final class AgentProcess {
     /// Responds to pending requests, and exits.
     private func shutDown(status: Int32) {
         if host.terminateInCluster() {
-            loop.schedule(after: .milliseconds(500)) { [weak self] in self?.stop(with: status) }
+            loop.schedule(after: .milliseconds(500), owner: self) { $0.stop(with: status) }
             return
         }
         host.shutDownOwnAgents()
@@ -335,7 +330,7 @@ package final class AgentProcess {
         }
 
         let members = cluster.members.filter {
-            agent.map { [number = $0.number] in $0 == number } ?? !host.refusesConnections(to: $0.number)
+            agent.map { [number = $0.number] in $0 == number } ?? !host.listeners.refusesConnections(to: $0.number)
         }
         for member in members {
             writeLog(.info, "Reloading configuration...", at: member.number)
@@ -344,7 +339,7 @@ package final class AgentProcess {
         do {
             let new = try reload()
             do throws(IOError) {
-                try host.tls?.reload(new.tls.https)
+                try host.listeners.tls?.reload(new.tls.https)
             } catch {
                 throw FormatError("Failed reloading tls configuration: \(error.message)")
             }

@@ -47,9 +47,9 @@ extension FakeConsul {
             node = agent.identity.nodeName
             datacenter = agent.identity.datacenter
             isServer = agent.identity.isServer
-            address = host.addresses(of: number).first ?? ""
-            httpsAddress = host.secureAddresses(of: number).first
-            dnsAddress = host.dnsAddresses(of: number).first
+            address = host.listeners.addresses(of: number).first ?? ""
+            httpsAddress = host.listeners.addresses(of: number, for: .https).first
+            dnsAddress = host.listeners.addresses(of: number, for: .dns).first
             clusterAddress = agent.identity.address
         }
 

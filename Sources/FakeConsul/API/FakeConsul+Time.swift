@@ -50,7 +50,7 @@ extension FakeConsul {
     ) async -> Result<Void, FaultError> {
         guard let host, duration > .zero else { return .success(()) }
         return await withCheckedContinuation { continuation in
-            host.advanceClock(.by(duration), heartbeats, limit: .max) { continuation.resume(returning: $0) }
+            host.clock.advance(.by(duration), heartbeats, limit: .max) { continuation.resume(returning: $0) }
         }
     }
 
@@ -65,7 +65,7 @@ extension FakeConsul {
         guard let next = host.nextEvent else { throw .noNextEvent }
 
         let outcome = await withCheckedContinuation { continuation in
-            host.advanceClock(.nextEvent(limit: next), heartbeats) { continuation.resume(returning: $0) }
+            host.clock.advance(.nextEvent(limit: next), heartbeats) { continuation.resume(returning: $0) }
         }
         try outcome.get()
         return now
@@ -118,7 +118,7 @@ extension FakeConsul {
                 loop.perform { sleep.cancel(on: loop.core as? Host) }
             }
 
-            loop.perform { (loop.core as? Host)?.sleeperDidResume() }
+            loop.perform { (loop.core as? Host)?.clock.sleeperDidResume() }
         }
     }
 
@@ -135,13 +135,13 @@ extension FakeConsul {
         ) {
             self.continuation = continuation
             guard let host, !isCancelled else { return end(throwing: CancellationError()) }
-            id = host.sleep(until: deadline) { self.end(throwing: $0 ? nil : CancellationError()) }
+            id = host.clock.sleep(until: deadline) { self.end(throwing: $0 ? nil : CancellationError()) }
         }
 
         func cancel(on host: Host?) {
             isCancelled = true
             if let id {
-                host?.sleepers.remove(id)
+                host?.clock.cancel(id)
             }
             end(throwing: CancellationError())
         }

@@ -94,12 +94,12 @@ extension FakeConsul {
         guard canWaitForTime || canWaitForClients else { return false }
 
         let areClientsIdle = realNow - max(host.lastTraffic, wait.realStart) >= Self.idleThreshold
-        let shouldAdvance = canWaitForTime && host.clock.isPaused && (wait.cause == .time || areClientsIdle)
+        let shouldAdvance = canWaitForTime && host.clock.virtual.isPaused && (wait.cause == .time || areClientsIdle)
         await withCheckedContinuation { continuation in
             if shouldAdvance {
-                host.advanceClock(.nextEvent(limit: wait.start + wait.limit)) { _ in continuation.resume() }
+                host.clock.advance(.nextEvent(limit: wait.start + wait.limit)) { _ in continuation.resume() }
             } else {
-                host.onChange { continuation.resume() }
+                host.observers.add(for: host.world, on: loop) { continuation.resume() }
             }
         }
 
@@ -147,7 +147,7 @@ extension FakeConsul {
                     of: "sleeping client",
                     "sleeping clients",
                     count,
-                    found: consul.host?.sleepers.count ?? 0
+                    found: consul.host?.clock.sleeperCount ?? 0
                 )
             }
         }

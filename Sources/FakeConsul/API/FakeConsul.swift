@@ -50,9 +50,9 @@ public actor FakeConsul {
         knownAgents = Locked(agents)
         address = agents[0].address
         self.seed = seed
-        simAddress = host.simAddress
+        simAddress = host.listeners.controlAddress
         recording = host.plan.agents[0].configuration.simulation.recording
-        time = host.sharedClock
+        time = host.clock.shared
         self.host = host
     }
 
@@ -192,19 +192,19 @@ public actor FakeConsul {
         _ settings: AgentConfiguration.Simulation,
         port: Int
     ) throws(IOError) -> [AgentInfo] {
-        try host.listen { [unowned host] (number) throws(IOError) in
-            let ports = host.plan.agents[number].configuration.ports
-            let port = UInt16(clamping: ClusterPlan.port(port, of: number))
-            let securePort = UInt16(clamping: ports.https)
-            let secure: [ListenAddress] = host.tls == nil ? [] : [.tcp(ip: "127.0.0.1", port: securePort)]
-            try host.listen(to: [.tcp(ip: "127.0.0.1", port: port)], secure: secure, of: number)
+        try host.listen(settings, httpPort: port) { number, configuration in
+            func loopback(_ port: Int) -> [ListenAddress] {
+                [.tcp(ip: "127.0.0.1", port: UInt16(clamping: port))]
+            }
 
-            // DNS gets any free port, because several simulations may have the same configuration.
-            try host.listenForDNS(at: ports.dns >= 0 ? [.tcp(ip: "127.0.0.1", port: 0)] : [], of: number)
+            return AgentListeners.Addresses(
+                http: loopback(ClusterPlan.port(port, of: number)),
+                https: host.listeners.tls == nil ? [] : loopback(configuration.ports.https),
+                // DNS gets any free port, because several simulations may have the same configuration.
+                dns: configuration.ports.dns >= 0 ? loopback(0) : []
+            )
         }
 
-        try host.listenForInstances()
-        try host.listenForControl(settings, httpPort: port)
         return host.plan.agents.indices.map { AgentInfo($0, of: host) }
     }
 

@@ -340,7 +340,9 @@ extension Testbed {
         plan.recording = recording
         let embedded = EmbeddedWorld(plan, now: Self.start)
         self.init(embedded)
-        embedded.onEffect = { [unowned embedded] effect in
+        embedded.onEffect = { [weak embedded] effect in
+            guard let embedded else { return }
+
             // There is nothing outside the simulation: probes succeed, and external servers do not respond.
             switch effect {
             case .stop(let agent, _):

@@ -106,7 +106,7 @@ struct FakeConsulHeartbeatsTests {
     // MARK: Over HTTP
 
     private func sleepers(of consul: isolated FakeConsul) -> Int {
-        consul.host?.sleepers.count ?? 0
+        consul.host?.clock.sleeperCount ?? 0
     }
 
     /// Sleeps for ten seconds of virtual time.

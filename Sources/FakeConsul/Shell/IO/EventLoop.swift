@@ -131,6 +131,16 @@ package final class EventLoop: @unchecked Sendable {
         schedule(at: clock.now + delay, action)
     }
 
+    /// Calls `action` with `owner` after the delay. The owner is held weakly: if it is gone by then, nothing happens.
+    @discardableResult
+    func schedule<Owner: AnyObject>(
+        after delay: Duration,
+        owner: Owner,
+        _ action: @escaping (Owner) -> Void
+    ) -> EventID {
+        schedule(after: delay) { [weak owner] in owner.map(action) }
+    }
+
     package func cancel(_ timer: EventID) {
         timers.cancel(timer)
     }
@@ -139,6 +149,11 @@ package final class EventLoop: @unchecked Sendable {
     /// work.
     package func later(_ action: @escaping () -> Void) {
         deferredActions.append(action)
+    }
+
+    /// Calls `action` with `owner` in the next iteration, unless the owner is gone by then.
+    func later<Owner: AnyObject>(owner: Owner, _ action: @escaping (Owner) -> Void) {
+        later { [weak owner] in owner.map(action) }
     }
 
     /// Calls `action` on the loop; may be called from any thread.

@@ -3,7 +3,7 @@
 /// Writes HTTP API requests and their response statuses to the configured sinks (Consul Enterprise's `audit`). If
 /// writing to a sink fails, the agent logs the error once and stops using the sink.
 final class AuditLog: EventLoop.Participant {
-    private unowned let host: Host
+    private weak var host: Host?
     private var sinks: [(name: String, file: RotatingFile)] = []
     private var random: SeededRandom
     private var openEvents: [RequestID: AuditEvent] = [:]
@@ -13,11 +13,11 @@ final class AuditLog: EventLoop.Participant {
         self.host = host
         random = host.world.cluster.random.fork("audit")
         for sink in settings.sinks {
-            add(sink)
+            add(sink, clock: host.loop.clock)
         }
     }
 
-    private func add(_ sink: AgentConfiguration.Audit.Sink) {
+    private func add(_ sink: AgentConfiguration.Audit.Sink, clock: WallClock) {
         let rotates = sink.rotateBytes > 0 || sink.rotateDuration > .zero
         let limits = RotatingFile.Limits(
             bytes: sink.rotateBytes,
@@ -28,7 +28,6 @@ final class AuditLog: EventLoop.Participant {
         )
 
         do throws(IOError) {
-            let clock = host.loop.clock
             let file = try RotatingFile(sink.path, defaultName: "audit.json", limits) { clock.now }
             sinks.append((sink.name, file))
         } catch {
@@ -37,6 +36,8 @@ final class AuditLog: EventLoop.Participant {
     }
 
     private func fail(_ sink: String, _ error: IOError) {
+        guard let host else { return }
+
         let line = AgentLog.Line(
             "agent.audit",
             "sink cannot be written",
@@ -45,12 +46,12 @@ final class AuditLog: EventLoop.Participant {
         host.world.cluster.log(.error, line, of: host.ownAgent(0))
     }
 
-    func recordRequest(_ request: Request, id: RequestID, at agent: Int) {
+    func recordRequest(_ request: Request, id: RequestID, at agent: Agent, time: Instant) {
         guard !sinks.isEmpty, request.path.starts(with: "/v1/".utf8) else { return }
 
         let event = AuditEvent(
             id: random.uuid(),
-            time: host.now,
+            time: time,
             identity: identity(of: request, at: agent),
             method: request.method.name,
             endpoint: Redaction.url(path: request.rawPath, query: request.rawQuery),
@@ -60,13 +61,13 @@ final class AuditLog: EventLoop.Participant {
         )
 
         openEvents[id] = event
-        pendingLines.append(event.line(.start, at: host.now))
+        pendingLines.append(event.line(.start, at: time))
     }
 
     /// Records a response, or the start of a streamed response.
-    func recordResponse(_ id: RequestID, _ status: Int) {
+    func recordResponse(_ id: RequestID, _ status: Int, time: Instant) {
         guard let event = openEvents.removeValue(forKey: id) else { return }
-        pendingLines.append(event.line(.complete, at: host.now, status: status))
+        pendingLines.append(event.line(.complete, at: time, status: status))
     }
 
     func discardRequest(_ id: RequestID) {
@@ -75,8 +76,7 @@ final class AuditLog: EventLoop.Participant {
 
     /// Returns the identity of a request's token, if the agent is a server and knows it. A client agent does not query
     /// the servers, because logging must not change the simulation.
-    private func identity(of request: Request, at number: Int) -> AuditEvent.Identity {
-        let agent = host.ownAgent(number)
+    private func identity(of request: Request, at agent: Agent) -> AuditEvent.Identity {
         let sent = request.sentToken.isEmpty ? agent.tokens.user : request.sentToken
         if let token = agent.server?.store.acl.token(secret: sent.isEmpty ? ACLToken.anonymousSecret : sent) {
             return AuditEvent.Identity(

@@ -1,96 +1,61 @@
 // SPDX-License-Identifier: MIT
 
-/// An agent's listeners, and the reasons why they are closed.
-struct AgentListeners {
-    var options = HTTPServer.ListenOptions()
-    var listeners: [AgentListener] = []
-    var closedBy: Set<ListenerCloseReason> = []
-    /// True if a retry to open the listeners is scheduled.
-    fileprivate var isRetrying = false
-
-    fileprivate func addresses(for service: AgentListener.Service) -> [String] {
-        listeners.filter { $0.service == service }.map(\.address.text)
-    }
-}
-
-struct AgentListener {
-    enum Service {
-        case http, https, dns
-    }
-
-    let service: Service
-    /// The address with the actual port, so that the listener reopens on the same one.
-    let address: ListenAddress
-
-    fileprivate func isClosed(by reasons: Set<ListenerCloseReason>) -> Bool {
-        reasons.contains(.process) || reasons.contains(service == .dns ? .joiningWorld : .wire)
-    }
-}
-
-enum ListenerCloseReason {
-    /// The simulation has stopped the agent's process.
-    case process
-    /// A fault between the agent and its HTTP clients.
-    case wire
-    /// The process is joining another world. Its HTTP clients wait, but DNS clients have to retry.
-    case joiningWorld
-}
-
-extension ListenerID {
-    init(agent: Int, number: Int) {
-        self.init(agent << 16 | number)
-    }
-
-    var agent: Int { number >> 16 }
-}
-
+/// Decides which listeners to open, and keeps the world informed about their addresses.
 extension Host {
-    /// The delay before retrying a port that is in use.
-    private static let retryDelay = Duration.milliseconds(200)
-
     /// The number of client agents per datacenter that listen at startup in a large cluster. The rest would need
     /// thousands of sockets, and are rarely used.
     private static let maxListeningClients = 50
 
-    /// Opens the listeners of the servers and of the first client agents.
+    /// Opens the listeners of the servers, of the first client agents, of the instances and of the control API. The
+    /// remaining agents get theirs on demand.
     ///
-    /// - Parameter open: opens the listeners of one agent. It is called for the remaining agents on demand.
-    func listen(_ open: @escaping (Int) throws(IOError) -> Void) throws(IOError) {
-        openAgent = open
+    /// - Parameters:
+    ///   - httpPort: the first agent's port. If it is 0, the control API uses any free port, like the agents.
+    ///   - addresses: returns the addresses of an agent.
+    func listen(
+        _ settings: AgentConfiguration.Simulation,
+        httpPort: Int,
+        addresses: (_ agent: Int, AgentConfiguration) -> AgentListeners.Addresses
+    ) throws(IOError) {
         var clients: [String: Int] = [:]
         for (agent, plan) in plan.agents.enumerated() {
             if !plan.identity.isServer {
                 clients[plan.identity.datacenter, default: 0] += 1
             }
 
+            let addresses = addresses(agent, plan.configuration)
             let isFirst = clients[plan.identity.datacenter, default: 0] <= Self.maxListeningClients
             if isFirst || self.plan.agents.count <= Cluster.maxListedAgents {
-                try open(agent)
+                try listen(to: addresses, of: agent)
             } else {
-                agentsWithoutListeners.insert(agent)
-                setAddress("", of: agent)
+                listeners.deferOpening(addresses, of: agent)
+                updateIdentity(of: agent) { $0.httpAddress = "" }
             }
+        }
+
+        try listenForInstances()
+        try listeners.openControl(settings, httpPort: httpPort)
+    }
+
+    /// Opens an agent's listeners.
+    func listen(to addresses: AgentListeners.Addresses, of agent: Int) throws(IOError) {
+        try listeners.open(addresses, of: agent, plan.agents[agent].configuration)
+        let bound = ListenerAddresses(
+            http: listeners.addresses(of: agent),
+            https: listeners.addresses(of: agent, for: .https),
+            dns: listeners.addresses(of: agent, for: .dns)
+        )
+
+        updateIdentity(of: agent) { identity in
+            identity.listeners = bound
+            identity.httpAddress = bound.http.first ?? ""
         }
     }
 
     /// Opens an agent's listeners on demand, unless it already has some.
     func listen(onDemand agent: Int) throws(IOError) {
-        guard agentsWithoutListeners.contains(agent) else { return }
-
-        let reasons = agentListeners[agent]?.closedBy ?? []
-        do throws(IOError) {
-            try openAgent?(agent)
-        } catch {
-            closeListeners(of: agent) { _ in true }
-            agentListeners[agent] = AgentListeners(closedBy: reasons)
-            setAddress("", of: agent)
-            throw error
-        }
-
-        agentsWithoutListeners.remove(agent)
-        // The new ports must refuse connections while the agent is dead.
-        for reason in reasons {
-            refuseConnections(to: agent, because: reason)
+        if let addresses = listeners.deferredAddresses(of: agent) {
+            try listen(to: addresses, of: agent)
         }
     }
 
@@ -122,227 +87,120 @@ extension Host {
             "datacenter": plan.identity.datacenter,
             "server": plan.identity.isServer,
             "address": plan.identity.address,
-            "http": addresses(of: agent),
-            "https": secureAddresses(of: agent),
-            "dns": dnsAddresses(of: agent),
+            "http": listeners.addresses(of: agent),
+            "https": listeners.addresses(of: agent, for: .https),
+            "dns": listeners.addresses(of: agent, for: .dns),
         ]
     }
 
-    private func setAddress(_ http: String, of agent: Int) {
-        plan.agents[agent].identity.httpAddress = http
-        ownAgent(agent).identity.httpAddress = http
-    }
-
-    /// Opens an agent's listeners.
-    ///
-    /// - Parameters:
-    ///   - addresses: the addresses for HTTP.
-    ///   - secure: the addresses for HTTPS. If there are any, `openTLS` must have been called.
-    /// - Returns: the HTTP addresses, as `host:port` or the path of a socket.
-    @discardableResult
-    func listen(
-        to addresses: [ListenAddress],
-        secure: [ListenAddress] = [],
-        of agent: Int
-    ) throws(IOError) -> [String] {
-        let configuration = plan.agents[agent].configuration
-        var entry = AgentListeners()
-        entry.options.limiter = ConnectionLimiter(maxPerClient: configuration.limits.httpMaxConnectionsPerClient)
-        entry.options.maxHeadBytes = configuration.http.maxHeaderBytes
-        agentListeners[agent] = entry
-        try open(addresses, for: .http, of: agent)
-        try open(secure, for: .https, of: agent)
-        let httpAddresses = self.addresses(of: agent)
-        setAddress(httpAddresses.first ?? "", of: agent)
-        return httpAddresses
-    }
-
-    /// Opens an agent's DNS listeners. Returns their addresses as `host:port`, each for UDP and TCP.
-    @discardableResult
-    func listenForDNS(at addresses: [ListenAddress], of agent: Int) throws(IOError) -> [String] {
-        try open(
-            addresses.filter {
-                if case .tcp = $0 {
-                    true
-                } else {
-                    false
-                }
-            },
-            for: .dns,
-            of: agent
-        )
-
-        return dnsAddresses(of: agent)
-    }
-
-    private func open(
-        _ addresses: [ListenAddress],
-        for service: AgentListener.Service,
-        of agent: Int
-    ) throws(IOError) {
-        for address in addresses {
-            let number = agentListeners[agent]?.listeners.count ?? 0
-            let port = try open(
-                AgentListener(service: service, address: address),
-                ListenerID(agent: agent, number: number)
-            )
-
-            agentListeners[agent, default: AgentListeners()].listeners.append(
-                AgentListener(service: service, address: address.at(port: port))
-            )
-        }
-
-        let listeners = ListenerAddresses(
-            http: self.addresses(of: agent),
-            https: secureAddresses(of: agent),
-            dns: dnsAddresses(of: agent)
-        )
-
-        plan.agents[agent].identity.listeners = listeners
-        ownAgent(agent).identity.listeners = listeners
-    }
-
-    func open(_ listener: AgentListener, _ id: ListenerID) throws(IOError) -> UInt16 {
-        if listener.service == .dns, case .tcp(let ip, let port) = listener.address {
-            return try openDNS().listen(ip: ip, port: port, as: id)
-        }
-        var options = agentListeners[id.agent]?.options ?? HTTPServer.ListenOptions()
-        options.tls = listener.service == .https ? tls : nil
-        return try openServer().listen(to: listener.address, as: id, options)
-    }
-
-    /// Opens the control API's listener: at the configured address, or else on the first free default port, or else on
-    /// any free port.
-    ///
-    /// - Parameter httpPort: the first agent's port. If it is 0, the control API uses any free port, like the agents.
-    func listenForControl(_ settings: AgentConfiguration.Simulation, httpPort: Int) throws(IOError) {
-        var ip = IPAddress.loopbackV4
-        var ports = httpPort == 0 ? [0] : RunningSimulation.ports + [0]
-        if case .ip(let configured, let port)? = settings.address {
-            ip = configured
-            ports = [port]
-        }
-
-        simAccess = SimAccess(token: settings.token, isBeyondLoopback: !ip.isLoopback)
-        let http = openServer()
-        while true {
-            let port = ports.removeFirst()
-            do throws(IOError) {
-                let address = ListenAddress.tcp(ip: ip.description, port: UInt16(clamping: port))
-                simAddress = ip.description(port: Int(try http.listen(to: address, as: .control)))
-                return
-            } catch {
-                if ports.isEmpty {
-                    throw error
-                }
-                isSimPortTaken = true
-            }
-        }
-    }
-
-    /// Returns an agent's HTTP addresses, even while a fault keeps them closed.
-    func addresses(of agent: Int) -> [String] {
-        agentListeners[agent]?.addresses(for: .http) ?? []
-    }
-
-    func secureAddresses(of agent: Int) -> [String] {
-        agentListeners[agent]?.addresses(for: .https) ?? []
-    }
-
-    func dnsAddresses(of agent: Int) -> [String] {
-        agentListeners[agent]?.addresses(for: .dns) ?? []
-    }
-
-    func refusesConnections(to agent: Int) -> Bool {
-        agentListeners[agent].map { !$0.closedBy.isDisjoint(with: [.process, .wire]) } ?? false
-    }
-
     /// Closes an agent's listeners and resets their connections. If its process has died, in-process requests fail too.
-    func refuseConnections(to agent: Int, because reason: ListenerCloseReason) {
-        agentListeners[agent, default: AgentListeners()].closedBy.insert(reason)
+    func refuseConnections(to agent: Int, because reason: AgentListeners.CloseReason) {
         if reason != .joiningWorld {
             // Send the responses that the agent produced earlier, possibly in this iteration of the loop.
-            flushDirectories()
-            http?.flush()
+            flushResponses()
         }
 
-        closeListeners(of: agent) { $0.isClosed(by: [reason]) }
+        listeners.close(agent, because: reason)
         if reason == .process {
             requests.dropAll(to: firstAgent + agent)
         }
 
-        resetTunnels(to: agent)
+        tunnels.reset(to: agent)
     }
 
-    private func closeListeners(of agent: Int, where predicate: (AgentListener) -> Bool) {
-        for (number, listener) in (agentListeners[agent]?.listeners ?? []).enumerated() where predicate(listener) {
-            let id = ListenerID(agent: agent, number: number)
-            if listener.service == .dns {
-                dns?.close(id)
-            } else {
-                http?.close(id, resettingConnections: true)
-            }
+    /// Creates the HTTP and DNS servers, which pass their requests to this host.
+    func makeListeners() -> AgentListeners {
+        let http = HTTPServer(loop: loop, service: self)
+        let dns = DNSServer(loop: loop) { [weak self] packet, id, listener, isTCP, client in
+            guard let self else { return }
+            world.report(.dns(packet, id, agent: ownAgent(listener.agent).number, isTCP: isTCP, client: client))
+        }
+
+        return AgentListeners(http: http, dns: dns) { [weak self] number, message in
+            guard let self else { return }
+            let agent = world.cluster.instances[number]?.agent ?? number
+            writeLog(.error, "cannot listen again", ["error": message], at: agent)
         }
     }
 
-    /// Reopens an agent's listeners, unless another reason keeps them closed.
-    func acceptConnections(to agent: Int, clearing reason: ListenerCloseReason) {
-        if agentListeners[agent]?.closedBy.remove(reason) != nil {
-            reopen(agent)
-        }
-    }
+    // MARK: Service instances
 
-    /// Reopens the listeners of all agents, regardless of why they were closed.
-    func acceptAllConnections() {
-        for agent in agentListeners.keys.sorted() where agentListeners[agent]?.closedBy.isEmpty == false {
-            agentListeners[agent]?.closedBy = []
-            reopen(agent)
-        }
-    }
-
-    /// Reopens an agent's closed listeners. If another process has taken a port, logs the error and retries later.
-    func reopen(_ agent: Int) {
-        // Both are nil after shutdown.
-        guard http != nil || dns != nil, let entry = agentListeners[agent] else { return }
-
-        var failure: String?
-        for (number, listener) in entry.listeners.enumerated() where !listener.isClosed(by: entry.closedBy) {
-            let id = ListenerID(agent: agent, number: number)
-            if http?.isListening(id) == true || dns?.isListening(id) == true {
-                continue
-            }
-
+    private func listenForInstances() throws(IOError) {
+        for instance in world.cluster.instances.all where world.cluster.links[instance.machine] != .dead {
             do throws(IOError) {
-                _ = try open(listener, id)
+                try listeners.open(instance, onAccept: acceptHandler(of: instance))
             } catch {
-                failure = error.message
+                throw IOError(Self.errorMessage(error, instance))
             }
         }
+    }
 
-        guard let failure else { return }
+    /// Opens the listener of an instance that has started, possibly at a new address.
+    func listen(toInstance number: Int) {
+        guard listeners.isOpen, let instance = world.cluster.instances[number] else { return }
+        listeners.reopen(instance, onAccept: acceptHandler(of: instance))
+        tunnels.adjustConnections(to: number)
+    }
 
-        let line = AgentLog.Line("agent", "cannot listen again", ["error": failure])
-        world.cluster.log(.error, line, of: ownAgent(world.cluster.instances[agent]?.agent ?? agent))
-
-        if entry.isRetrying {
-            return
+    /// Returns the handler that passes an instance's connections to its program, or nil if it has no program.
+    private func acceptHandler(of instance: Instance) -> AgentListeners.AcceptHandler? {
+        if instance.settings.forward.isEmpty {
+            return nil
         }
 
-        agentListeners[agent]?.isRetrying = true
-        loop.schedule(after: Self.retryDelay) { [weak self] in
-            self?.agentListeners[agent]?.isRetrying = false
-            self?.reopen(agent)
+        return { [weak tunnels] descriptor, client in
+            guard let tunnels else { return closeDescriptor(descriptor) }
+            tunnels.open(descriptor, from: client, through: instance)
         }
+    }
+
+    /// Returns the error message for a listener that cannot be opened, with a suggested fix.
+    private static func errorMessage(_ error: IOError, _ instance: Instance) -> String {
+        let stanza = "simulation { instances \"\(instance.settings.service)\" { ... } }"
+        let prefix = "the instance \(instance.name) cannot listen: \(error.message). "
+        if error.message.contains("too many open files") {
+            return String(prefix.dropLast(2))
+        }
+        if error.message.contains("assign requested address") {
+            return prefix + "Set address to one of this machine's in \(stanza), or leave it out"
+        }
+
+        return prefix + "If another program uses the port, end it, or set another port in \(stanza)"
     }
 }
 
-extension ListenAddress {
-    /// Returns the same address with the port that the system chose.
-    fileprivate func at(port: UInt16) -> ListenAddress {
-        if case .tcp(let ip, 0) = self {
-            .tcp(ip: ip, port: port)
-        } else {
-            self
+extension InstanceAddressRange {
+    /// Reserves addresses that no other simulation on this machine uses. If other machines or containers can reach the
+    /// agents, they can reach the instances, too.
+    ///
+    /// - Returns: the addresses, and the socket that reserves them (-1 if all are in use).
+    static func reserve(for plan: WorldPlan) -> (InstanceAddressRange, lock: Int32) {
+        var addresses = InstanceAddressRange()
+        let clients = plan.agents.first?.configuration.addresses.clients ?? []
+        let outward = clients.contains { !$0.isLoopback } ? Machine.outwardAddress : nil
+        for number in 0..<512 where outward == nil {
+            addresses.block = UInt64(0x7f40_0000 + number * size)
+            let last = IPAddress(v4: UInt32(0x7f40_0000 + (number + 1) * size - 1))
+            do throws(IOError) {
+                return (addresses, try ListenAddress.tcp(ip: last.description, port: 8400).open())
+            } catch {
+                // macOS has only one loopback address.
+                if error.message.contains("assign requested address") {
+                    break
+                }
+            }
         }
+
+        let shared = outward ?? .loopbackV4
+        addresses.block = UInt64(shared.v4 ?? 0)
+
+        for port in stride(from: 16_000, to: 48_000, by: 4_000) {
+            addresses.port = port + 1
+            if let lock = try? ListenAddress.tcp(ip: shared.description, port: UInt16(port)).open() {
+                return (addresses, lock)
+            }
+        }
+
+        return (addresses, -1)
     }
 }

@@ -31,25 +31,27 @@ extension Host: HTTPService {
         }
 
         lastTraffic = loop.now
-        audit?.recordRequest(request, id: id, at: listener.agent)
+        audit?.recordRequest(request, id: id, at: ownAgent(listener.agent), time: now)
         world.received(request, id: id, at: ownAgent(listener.agent).number)
+    }
+
+    /// Passes the requests that waited in their connections to the world, which this process has now joined.
+    func resubmitPendingRequests() {
+        for waiting in listeners.http.pendingRequests {
+            received(waiting.request, id: waiting.id, at: waiting.listener)
+        }
     }
 
     private func receivedControl(_ request: Request, id: RequestID) {
         guard isJoiningWorld, request.method != .get else {
-            return world.receivedControl(request, id: id, access: simAccess)
+            return world.receivedControl(request, id: id, access: listeners.controlAccess)
         }
         // A control command must apply to the world that this process is about to join, so retry later.
-        loop.schedule(after: .milliseconds(50)) { [weak self] in self?.receivedControl(request, id: id) }
+        loop.schedule(after: .milliseconds(50), owner: self) { $0.receivedControl(request, id: id) }
     }
 
     func clientHungUp(_ id: RequestID) -> Bool {
-        if let sleep = sleepingClients.removeValue(forKey: id) {
-            sleepers.remove(sleep)
-            return false
-        }
-
-        if cancelLiveRequest(id) {
+        if control.cancel(id, on: self) {
             return false
         }
 
@@ -62,7 +64,7 @@ extension Host: HTTPService {
     }
 
     func date(wallClock: Instant) -> Instant {
-        clock.time(at: wallClock)
+        clock.virtual.time(at: wallClock)
     }
 
     func handshakeFailed(with client: String, _ reason: String, at listener: ListenerID) {
@@ -71,60 +73,8 @@ extension Host: HTTPService {
     }
 }
 
-/// Handles control API requests that need the shell, such as advancing the clock.
+/// Changes the world on behalf of in-process callers.
 extension Host {
-    /// Executes a control command and responds to it. For an advance or a sleep, the response is sent once the clock
-    /// has reached its target.
-    func perform(_ pending: PendingControlCommand) {
-        let complete = { [unowned self] (outcome: Result<Void, FaultError>) in
-            respond(pending.id, pending.completion(outcome.map { clockState }))
-        }
-        if performShared(pending.command, complete) {
-            return
-        }
-
-        switch pending.command {
-        case .readClock:
-            complete(.success(()))
-        case .pause:
-            clock.pause(at: loop.clock.now)
-            complete(.success(()))
-        case .resume(let rate):
-            clock.resume(at: loop.clock.now, rate: rate)
-            complete(.success(()))
-        case .reset:
-            reset()
-            complete(.success(()))
-        case .export(let target):
-            ExporterScrape.run(target, on: self) { [unowned self] in respond(pending.id, $0) }
-        case .watch:
-            if let error = watch(pending.id) {
-                complete(.failure(error))
-            }
-        case .play(let playback):
-            play(playback, for: pending.id)
-        case .listen(let agents):
-            respond(pending.id, listen(onDemand: agents))
-        case .forward(let request, let agent):
-            forward(request, to: agent, for: pending.id)
-        case .advance(let duration, let heartbeats):
-            advanceClock(.by(duration), heartbeats, completion: complete)
-        case .advanceToNextEvent(let heartbeats):
-            guard let next = nextEvent else { return complete(.failure(.noNextEvent)) }
-            advanceClock(.nextEvent(limit: next), heartbeats, completion: complete)
-        case .sleep(let duration):
-            sleepingClients[pending.id] = sleep(until: now + duration) { [unowned self] reachedDeadline in
-                sleepingClients[pending.id] = nil
-                sleepers.markRunning()
-                if reachedDeadline {
-                    complete(.success(()))
-                }
-            }
-        }
-    }
-
-    var clockState: ClockState { ClockState(clock, at: loop.clock.now, nextEvent: nextEvent) }
-
     func inject(_ injection: Injection) throws(FaultError) -> FaultState {
         try change(as: .control("POST", "/sim/v1/faults", injection.write(to:))) { (world) throws(FaultError) in
             try world.cluster.inject(injection)
@@ -159,15 +109,11 @@ extension Host: WorldDriver {
     func after(_ delay: Duration, _ work: @escaping () -> Void) -> EventID {
         // A client that wakes up late counts from its own deadline. A shared cluster's time only moves with its events.
         let start = replication?.usesReplicatedLog == true ? now : min(now, world.cluster.now)
-        return sleepers.add(until: start + delay, isSynchronous: true) { reachedDeadline in
-            if reachedDeadline {
-                work()
-            }
-        }
+        return clock.schedule(at: start + delay, work)
     }
 
     func cancel(_ timer: EventID) {
-        sleepers.remove(timer)
+        clock.cancel(timer)
     }
 
     /// Does nothing, because the current iteration of the event loop performs all effects.

@@ -2,14 +2,14 @@
 
 import FakeConsulLibC
 
-/// Applies the settings that concern the shell: certificates, connection limits, audit log and metrics.
+/// Applies the settings that concern the shell: certificates and connection limits.
 extension Host {
     /// Loads the certificates for HTTPS, if the configuration has HTTPS listeners.
     func openTLS(_ configuration: AgentConfiguration) throws(IOError) {
         guard configuration.ports.https >= 0, !configuration.addresses.https.isEmpty else { return }
         // Only a client agent that runs in its own process can have these settings, because servers reject them.
-        let autoTLS = { [unowned self] in ownAgents.first?.autoTLSCertificate }
-        tls = try TLSAcceptor(
+        let autoTLS = { [weak self] in self?.ownAgents.first?.autoTLSCertificate }
+        listeners.tls = try TLSAcceptor(
             configuration.tls.https,
             timeout: configuration.limits.httpsHandshakeTimeout,
             autoTLS: configuration.usesAutoTLS ? autoTLS : nil
@@ -32,7 +32,7 @@ extension Host {
         probeTLS.removeAll()
 
         do throws(IOError) {
-            try tls?.reload(agent.configuration.tls.https)
+            try listeners.tls?.reload(agent.configuration.tls.https)
             return nil
         } catch {
             let message = "Failed reloading tls configuration: \(error.message)"
@@ -52,74 +52,9 @@ extension Host {
         if isJoiningWorld {
             throw IOError("the agent is entering another cluster. Try again")
         }
-        world.reload(ownAgent(agent).number, with: new, try directories[agent]?.registrations())
+        world.reload(ownAgent(agent).number, with: new, try storage[agent]?.registrations())
         probeTLS.removeAll()
-        agentListeners[agent]?.options.limiter.maxPerClient = new.limits.httpMaxConnectionsPerClient
-    }
-
-    /// Opens the audit log and starts sending metrics, if they are configured.
-    func startAuditAndMetrics(_ configuration: AgentConfiguration) {
-        if configuration.audit.isEnabled && !configuration.audit.sinks.isEmpty {
-            let log = AuditLog(of: self, configuration.audit)
-            audit = log
-            addParticipant(log)
-        }
-
-        guard configuration.telemetry.sendsMetrics else { return }
-
-        for agent in plan.agents.indices {
-            addParticipant(MetricsSender(of: self, agent: agent))
-        }
-    }
-
-    // MARK: Data directories
-
-    /// Lets the core read files that an operator creates for it, such as `acl-bootstrap-reset`.
-    func readDataFiles() {
-        world.cluster.readDataFile = { [directories, operatorDirectory, unowned world] agent, name in
-            guard let folder = directories[agent]?.path ?? operatorDirectory else { return nil }
-            let file = (try? Files.read(folder + "/" + name)) ?? nil
-            world.recorder?.record(.file(file))
-            return file
-        }
-    }
-
-    /// Writes or removes an agent's file. Without a data directory, this only removes operator-provided files.
-    func perform(_ file: LocalFile, of agent: Int) throws(IOError) {
-        if let directory = directories[agent] {
-            return try directory.perform(file)
-        }
-        guard case .remove(.data, let name) = file, let operatorDirectory else { return }
-        try Files.remove(operatorDirectory + "/" + name)
-    }
-
-    /// Empties an agent's data directory. The agent restarts as a new node.
-    func wipe(_ agent: Int) {
-        guard let directory = directories[agent] else { return }
-
-        do throws(IOError) {
-            try directory.wipe()
-            try directory.store(nodeID: ownAgent(agent).identity.nodeID)
-        } catch {
-            fail(error)
-        }
-    }
-
-    /// Writes all buffered changes. Must be called before any response that depends on them is sent. If writing fails,
-    /// the world stops as if its process had died.
-    func flushDirectories() {
-        world.recorder?.flush()
-        forEachDirectory { (directory) throws(IOError) in try directory.flush() }
-    }
-
-    func forEachDirectory(_ body: (DataDirectory) throws(IOError) -> Void) {
-        for (_, directory) in directories.sorted(by: { $0.key < $1.key }) {
-            do throws(IOError) {
-                try body(directory)
-            } catch {
-                return fail(error)
-            }
-        }
+        listeners.setMaxConnectionsPerClient(new.limits.httpMaxConnectionsPerClient, of: agent)
     }
 
     // MARK: Programs that use the simulation
@@ -134,13 +69,13 @@ extension Host {
         let settings: [(name: String, value: String?)] = [
             (
                 "CONSUL_HTTP_ADDR",
-                addresses(of: agent).first.map {
+                listeners.addresses(of: agent).first.map {
                     $0.contains("/") ? "unix://" + $0 : $0
                 }
             ),
-            ("CONSUL_DNS_ADDR", dnsAddresses(of: agent).first),
+            ("CONSUL_DNS_ADDR", listeners.addresses(of: agent, for: .dns).first),
             ("CONSUL_HTTP_TOKEN", token),
-            ("CONSUL_SIM_ADDR", simAddress),
+            ("CONSUL_SIM_ADDR", listeners.controlAddress),
             ("CONSUL_SIM_TOKEN", configuration.simulation.token),
             (ConsulRelease.environmentVariable, release == .defaultRelease ? nil : release.description),
             ("PATH", Self.searchPath),
@@ -178,11 +113,4 @@ extension Host {
         "CONSUL_CACERT", "CONSUL_CAPATH", "CONSUL_CLIENT_CERT", "CONSUL_CLIENT_KEY", "CONSUL_TLS_SERVER_NAME",
         "CONSUL_GRPC_ADDR", "CONSUL_GRPC_CACERT", "CONSUL_GRPC_CAPATH", "CONSUL_NAMESPACE", "CONSUL_PARTITION",
     ]
-}
-
-/// The event loop flushes the data directories before the HTTP and DNS servers send their responses.
-extension Host: EventLoop.Participant {
-    func flush() {
-        flushDirectories()
-    }
 }

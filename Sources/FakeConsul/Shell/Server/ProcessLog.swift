@@ -8,7 +8,7 @@ import FakeConsulLibC
 ///
 /// If the log file cannot be written, it is closed, and the process continues.
 final class ProcessLog: EventLoop.Participant {
-    private unowned let host: Host
+    private let host: Host
     /// False if standard output belongs to a command that the process runs.
     var writesToOutput = true
     /// True if the last write to standard output would have blocked.
@@ -116,7 +116,7 @@ final class ProcessLog: EventLoop.Participant {
         }
 
         var entries = agent.log.entries(from: isSame ? last.count : 0)[...]
-        if last.agent !== agent, !isSame, host.replication?.core.joinID != nil {
+        if last.agent !== agent, !isSame, host.transport?.core.joinID != nil {
             // The agent has restarted in the world that it joined. The real process has not, so skip the startup lines.
             let start = entries.firstIndex { $0.line.message == "Consul agent running!" }
             entries = entries.dropFirst(start.map { $0 + 1 } ?? 0)

@@ -2,6 +2,11 @@
 
 /// Applying the events of a world that several processes share.
 extension World {
+    /// Creates a world without agents, for processes to join.
+    convenience init(sharedWithSeed seed: UInt64, recording: RecordingTarget?, now: Instant) {
+        self.init(WorldPlan(agents: [], seed: seed, isMultiProcess: true, recording: recording), now: now)
+    }
+
     func apply(_ event: ReplicatedEvent, at time: Instant) throws(FormatError) {
         let share = replicate.take()
         defer { self.replicate = share }
@@ -241,6 +246,49 @@ extension World {
         {
             cluster.advance(to: next)
         }
+    }
+}
+
+/// What an agent process needs from its copy of the world. These keep the cluster's parts out of the command.
+extension World {
+    /// The time of the cluster's next event.
+    var nextDeadline: Instant? { cluster.machines.nextDeadline }
+
+    var hasInstances: Bool { cluster.instances.all.contains(where: \.exists) }
+
+    /// The effects that start the fetches without a result again.
+    var pendingFetches: [Effect] { cluster.requests.fetches.all.map { .fetch(agent: $0.agent, $0.request) } }
+
+    func areFederated(_ datacenter: String, _ other: String) -> Bool {
+        cluster.gossip.areFederated(datacenter, other)
+    }
+
+    /// Returns the agent that is waiting for the result of a probe, a fetch or a command, or nil if none is.
+    func agent(running effect: Effect) -> Int? {
+        switch effect {
+        case .probe(let id, _): cluster.probes.agent(of: id)
+        case .fetch(let agent, _): agent
+        case .command(let id, _): cluster.agent(of: id)
+        default: nil
+        }
+    }
+
+    /// Records in the agents' data that they have left, when there is no other process to notify.
+    func persistLeave(of agents: ArraySlice<Agent>) {
+        for agent in agents {
+            cluster.persistLeave(of: agent)
+        }
+    }
+
+    /// Makes the agents of a standalone process respond to their pending requests before it exits.
+    func shutDown(_ agents: ArraySlice<Agent>) {
+        // A replay should end with running agents.
+        recorder?.end()
+        for agent in agents where cluster.links[agent.machine] == .running {
+            cluster.shutDown(agent)
+        }
+
+        cluster.settle()
     }
 }
 

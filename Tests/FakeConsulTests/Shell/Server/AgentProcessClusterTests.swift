@@ -44,7 +44,7 @@ struct AgentProcessClusterTests {
 
         // Time for the calls between agents.
         if text == nil {
-            host.advanceClock(.by(.seconds(1))) { _ in }
+            host.clock.advance(.by(.seconds(1))) { _ in }
         }
 
         return text
@@ -80,7 +80,7 @@ struct AgentProcessClusterTests {
         expect(!second.host.hasLeaders)
 
         second.host.pause()
-        second.host.advanceClock(.by(.seconds(20))) { _ in }
+        second.host.clock.advance(.by(.seconds(20))) { _ in }
         expect(second.host.hasLeaders)
         expectEqual(send("GET", "/v1/kv/k?raw", to: 2, second.host), "v")
 

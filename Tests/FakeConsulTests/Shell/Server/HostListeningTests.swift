@@ -16,11 +16,10 @@ struct HostListeningTests {
         init(_ flags: [String], port: Int = 0) throws {
             let configuration = try load(["-dev"] + flags).configuration
             host = Host(loop: EventLoop(), plan: WorldPlan(configuration, seed: 1))
-            try host.listen { [unowned host] (agent) throws(IOError) in
-                try host.listen(to: [.tcp(ip: "127.0.0.1", port: UInt16(port))], of: agent)
+            try host.listen(configuration.simulation, httpPort: configuration.ports.http) { _, _ in
+                AgentListeners.Addresses(http: [.tcp(ip: "127.0.0.1", port: UInt16(port))])
             }
-            ports = try host.plan.agents.indices.flatMap(host.addresses).map(TestClient.port)
-            try host.listenForControl(configuration.simulation, httpPort: configuration.ports.http)
+            ports = try host.plan.agents.indices.flatMap { host.listeners.addresses(of: $0) }.map(TestClient.port)
             host.loop.startThread()
         }
 
@@ -166,7 +165,7 @@ struct HostListeningTests {
 
     @Test func control_outlivesFaultsAndResets() throws {
         let served = try RunningHost(["-http-port=0"])
-        let address = try require(served.onLoop { $0.simAddress })
+        let address = try require(served.onLoop { $0.listeners.controlAddress })
         let client = try TestClient(port: UInt16(address.split(separator: ":")[1]) ?? 0)
         for (method, path) in [
             ("DELETE", "/sim/v1/faults"),
@@ -184,7 +183,7 @@ struct HostListeningTests {
 
     @Test func control_usesTheConfiguredAddress_orReportsAnError() throws {
         let first = try RunningHost(["-http-port=0", "-sim-addr=[::1]:0"])
-        let address = try require(first.onLoop { $0.simAddress })
+        let address = try require(first.onLoop { $0.listeners.controlAddress })
         expect(address, hasPrefix: "[::1]:")
         expectNotEqual(address, "[::1]:0")
         #expect { try RunningHost(["-http-port=0", "-sim-addr=\(address)"]) } throws: {
@@ -196,7 +195,7 @@ struct HostListeningTests {
 
     @Test func control_takesAFreePort_ifTheStandardOneIsTaken() throws {
         let served = try (0..<2).map { _ in try RunningHost([]) }
-        let addresses = served.compactMap { $0.onLoop { $0.simAddress } }
+        let addresses = served.compactMap { $0.onLoop { $0.listeners.controlAddress } }
         expectEqual(Set(addresses).count, 2)
         expect(!addresses.contains(""))
 
@@ -214,7 +213,7 @@ struct HostListeningTests {
     @Test func runningSimulations_areDistinguishedFromOtherPrograms() throws {
         let open = try RunningHost(["-http-port=0", "-sim-servers=2"])
         let guarded = try RunningHost(["-http-port=0", "-sim-addr=0.0.0.0:0", "-sim-token=secret"])
-        let simulations = [open, guarded].compactMap { $0.onLoop { $0.simAddress } }
+        let simulations = [open, guarded].compactMap { $0.onLoop { $0.listeners.controlAddress } }
         let stranger = try TestHTTPServer()
 
         // A busy simulation accepts connections, but does not respond yet.
@@ -242,7 +241,7 @@ struct HostListeningTests {
         let served = try RunningHost(["-http-port=0", "-sim-clients=60"])
         expectEqual(served.ports.count, 51)
 
-        let control = try TestClient.port(of: try require(served.onLoop { $0.simAddress }))
+        let control = try TestClient.port(of: try require(served.onLoop { $0.listeners.controlAddress }))
         let ready = { served.onLoop { JSONValue.reading($0.readyFile)?.list("agents").count } }
         expectEqual(ready(), 51)
 
@@ -279,7 +278,7 @@ struct HostListeningTests {
         let text = served.onLoop { String(decoding: $0.readyFile, as: UTF8.self) }
         let banner = try require(served.onLoop { $0.banner(seed: 7) })
         let ports = served.ports
-        let control = try require(served.onLoop { $0.simAddress })
+        let control = try require(served.onLoop { $0.listeners.controlAddress })
         expectEqual(
             text,
             #"{"agents":[{"name":"s1","node":"s1","datacenter":"dc1","server":true,"address":"127.0.0.1","#

@@ -44,7 +44,7 @@ struct HostTimeTests {
         }
 
         testbed.after(.seconds(1), write)
-        host.clock.advance(by: .milliseconds(10_500), at: host.loop.clock.now)
+        host.clock.skip(by: .milliseconds(10_500))
         host.run()
         let gaps = zip(answers.dropFirst(), answers).map { ($0 - $1).milliseconds / 100 }
         expectEqual(gaps, Array(repeating: 10, count: 10))

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: MIT
 
 extension AgentConfiguration {
+    /// The default ports of the control API. A simulation uses the first free one.
+    package static let controlPorts = 8400...8409
+
     /// The `simulation` stanza, which real Consul does not have, and the `-sim-` flags.
     struct Simulation: Sendable, Equatable, ConfigurationPart {
         /// The file to write once the agents are ready; empty for none.

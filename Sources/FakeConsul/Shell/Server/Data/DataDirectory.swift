@@ -11,7 +11,7 @@ import FakeConsulLibC
 /// | `serf/` | the keys for gossip encryption and the known members, in Consul's format |
 /// | `raft/` | a server's log and snapshot, in our own format; see `RaftFiles` |
 /// | `raft/peers.json`, `raft/peers.info` | for a recovery, as in Consul; see `PeersFile` |
-final class DataDirectory {
+final class DataDirectory: AgentStorage {
     let path: String
     private var raft: RaftFiles?
 
@@ -196,5 +196,12 @@ final class DataDirectory {
 
     private func path(of folder: LocalFile.Folder) -> String {
         path + "/" + folder.rawValue
+    }
+}
+
+extension Host {
+    /// Returns the data directory of one of this process's agents, or nil if it has none.
+    func directory(of agent: Int) -> DataDirectory? {
+        storage[agent] as? DataDirectory
     }
 }

@@ -24,7 +24,7 @@ extension ReplicationTransport {
     }
 
     /// True if this process has service instances. It must then stay standalone, because instances are not replicated.
-    private var hasInstances: Bool { host.world.cluster.instances.all.contains(where: \.exists) }
+    private var hasInstances: Bool { host.world.hasInstances }
 
     /// Joins the process that listens at an address. Calls `completion` with an error message, or with nil once both
     /// processes are in the same world.
@@ -97,8 +97,8 @@ extension ReplicationTransport {
                 }
 
                 // A process closes its connections when it moves to another world, so retry.
-                host.loop.schedule(after: .milliseconds(50)) { [weak self] in
-                    self?.dial(
+                host.loop.schedule(after: .milliseconds(50), owner: self) { transport in
+                    transport.dial(
                         attempt.target,
                         for: attempt.purpose,
                         until: attempt.deadline,
@@ -180,6 +180,6 @@ extension ReplicationTransport {
         if peer.datacenter == own {
             return .lan
         }
-        return host.world.cluster.gossip.areFederated(peer.datacenter, own) ? .wan : .peering
+        return host.world.areFederated(peer.datacenter, own) ? .wan : .peering
     }
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 /// Drives `ProcessReplication`: performs its effects on the host's world, sockets and timers.
-final class ReplicationTransport {
+final class ReplicationTransport: HostReplication {
     /// The relationship between the host's world and the replicated log.
     enum Mode {
         case following
@@ -11,6 +11,7 @@ final class ReplicationTransport {
         case standalone
     }
 
+    /// The host owns its transport, and releases it when it closes.
     unowned let host: Host
     private(set) var core: ProcessReplication
     private(set) var mode = Mode.following
@@ -68,6 +69,8 @@ final class ReplicationTransport {
     /// True if this process's events only take effect once they are committed to the replicated log.
     var usesReplicatedLog: Bool { core.isShared && mode != .standalone }
 
+    var isJoining: Bool { core.isJoining }
+
     // MARK: Inputs
 
     func handle(_ input: ReplicationInput) {
@@ -87,7 +90,7 @@ final class ReplicationTransport {
         isBusy = false
 
         if core.mustReportStorage {
-            host.flushDirectories()
+            host.flushStorage()
             return handle(.storedData)
         }
 
@@ -115,7 +118,7 @@ final class ReplicationTransport {
     /// Starts checking the state of all processes periodically.
     func startMonitoring() {
         isMonitoring = true
-        host.loop.schedule(after: ProcessReplication.tickInterval) { [weak self] in self?.startMonitoring() }
+        host.loop.schedule(after: ProcessReplication.tickInterval, owner: self) { $0.startMonitoring() }
         checkProcesses()
     }
 
@@ -133,7 +136,7 @@ final class ReplicationTransport {
     func advance(to now: Instant) -> Instant? {
         guard core.isLeader,
             !core.replicatedLog.isTimeEventPending,
-            let next = host.world.cluster.machines.nextDeadline
+            let next = host.world.nextDeadline
         else {
             return nil
         }
@@ -148,7 +151,7 @@ final class ReplicationTransport {
 
     /// Sends a response. The response to a write is held until enough processes have stored the write.
     func respond(_ id: RequestID, _ response: Response) {
-        guard usesReplicatedLog, response.status == .ok, let request = host.http?.pendingWrite(id) else {
+        guard usesReplicatedLog, response.status == .ok, let request = host.listeners.http.pendingWrite(id) else {
             return host.respond(id, response)
         }
         heldResponses[id] = response
@@ -188,16 +191,16 @@ final class ReplicationTransport {
             handleRejectedJoin(peer, reason, over: link)
         case .leaveWorld:
             mode = .following
-            host.enterWorld(seed: 0, at: host.now)
+            enterWorld(seed: 0, at: host.now)
         case .proposeJoin:
             let own = host.ownAgents.isEmpty ? previousAgents[...] : host.ownAgents
             let agents = rejoinState?.agents ?? own.map { AgentRecord($0) }
             handle(.proposed(.input(.processJoined(process: core.localPeer, agents))))
         case .begin(let seed, let time):
-            host.enterWorld(seed: seed, at: time)
+            enterWorld(seed: seed, at: time)
         case .reset(let processes, let seed, let time):
             heldResponses = [:]
-            host.resetShared(processes, seed: seed, at: time)
+            resetShared(processes, seed: seed, at: time)
             host.performEffects()
             for completion in resetCompletions.takeAll() {
                 completion(.success(()))
@@ -227,7 +230,7 @@ final class ReplicationTransport {
             if mode != .replaying {
                 rejoinState = nil
             }
-            host.serve(host.world.processes[core.localPeer.name] ?? [], through: self)
+            serveOwnAgents()
             for join in deferredJoins.takeAll() {
                 host.perform(join)
             }
@@ -237,17 +240,16 @@ final class ReplicationTransport {
             checkProcesses()
         case .detach:
             mode = .standalone
-            host.runStandalone()
+            runStandalone()
         case .beginResync:
-            rejoinState = (host.ownAgents.map { AgentRecord($0) }, host.storedEntries)
+            rejoinState = (host.ownAgents.map { AgentRecord($0) }, storedEntries)
             mode = .replaying
         case .endResync:
             mode = .following
-            host.resumeExternalWork(deferredProbes)
-            deferredProbes = [:]
+            resumeExternalWork()
             // If this server stored more entries while it was cut off, it contributes them, as it would after a
             // restart.
-            if rejoinState?.entries ?? 0 > host.storedEntries {
+            if rejoinState?.entries ?? 0 > storedEntries {
                 handle(.hasNewerData)
             } else {
                 rejoinState = nil
@@ -266,7 +268,7 @@ final class ReplicationTransport {
             let text = String(repeating: "rpc error making call: ", count: calls) + "EOF"
             host.respond(id, .text(text, .internalServerError))
         case .failWaiting:
-            for waiting in host.http?.pendingRequests ?? [] {
+            for waiting in host.listeners.http.pendingRequests {
                 host.respond(waiting.id, Self.noLeader)
             }
         }
@@ -279,7 +281,7 @@ final class ReplicationTransport {
         guard let checkpoint = try host.world.takeCheckpoint() else { return }
 
         var snapshot = snapshot
-        snapshot.world = host.clock.binaryEncoding + checkpoint.binaryEncoding
+        snapshot.world = host.clock.virtual.binaryEncoding + checkpoint.binaryEncoding
         handle(.saved(snapshot))
     }
 
@@ -288,8 +290,8 @@ final class ReplicationTransport {
         let (clock, checkpoint): (VirtualClock, Checkpoint) = (try reader.value(), try reader.value())
         lastEvent = snapshot.index
         deferredJoins = []
-        host.enterWorld(seed: snapshot.seed, at: checkpoint.time)
-        host.clock = clock
+        enterWorld(seed: snapshot.seed, at: checkpoint.time)
+        host.clock.replace(with: clock)
         try host.world.apply(.checkpoint(checkpoint))
         host.performEffects()
     }

@@ -24,7 +24,7 @@ struct HostPersistenceTests {
         return Host(
             loop: EventLoop(),
             plan: WorldPlan(agents: [plan], seed: 1),
-            directories: [0: directory]
+            storage: [0: directory]
         )
     }
 
@@ -80,7 +80,8 @@ struct HostPersistenceTests {
 
     @Test func responseOverASocket_isSentAfterTheWrite() throws {
         nonisolated(unsafe) let host = try start()
-        let address = try host.listen(to: [.tcp(ip: "127.0.0.1", port: 0)], of: 0)[0]
+        try host.listen(to: AgentListeners.Addresses(http: [.tcp(ip: "127.0.0.1", port: 0)]), of: 0)
+        let address = host.listeners.addresses(of: 0)[0]
         let port = try TestClient.port(of: address)
         host.loop.startThread()
         let client = try TestClient(port: port)

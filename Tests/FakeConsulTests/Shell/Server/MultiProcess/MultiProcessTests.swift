@@ -46,7 +46,7 @@ struct MultiProcessTests {
 
         /// Sends a request to the agent, or to the control API.
         func sendRequest(_ line: String, _ body: String = "", isControl: Bool = false) throws -> String {
-            let address = isControl ? process.host.simAddress : process.host.addresses(of: 0)[0]
+            let address = isControl ? process.host.listeners.controlAddress : process.host.listeners.addresses(of: 0)[0]
             let client = try TestClient(port: try require(address.split(separator: ":").last.flatMap { UInt16($0) }))
             try client.send(
                 "\(line) HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Length: \(body.utf8.count)\r\n\r\n"
@@ -288,7 +288,7 @@ struct MultiProcessTests {
         let name = Box<String>()
         member.process.loop.perform { [member] in
             let host = member.process.host
-            host.enterWorld(seed: 1, at: host.now)
+            host.transport?.enterWorld(seed: 1, at: host.now)
             // The metrics are sent at the end of this loop iteration.
             host.loop.later { name.put(host.ownAgent(0).identity.nodeName) }
         }

@@ -1,41 +1,53 @@
 // SPDX-License-Identifier: MIT
 
 /// The connections that service instances forward to real programs, and the monitor for calls that reach no instance.
-struct InstanceTunnels {
-    fileprivate struct Entry {
+final class InstanceTunnels {
+    private struct Entry {
         let tunnel: Tunnel
         let instance: Instance
         /// True once the instance has accepted the call.
         var isOpen = false
     }
 
-    fileprivate var open: [RequestID: Entry] = [:]
-    fileprivate var lastSerial: UInt64 = 0
-    fileprivate var failedCalls: FailedCalls?
+    private var world: World
+    private let listeners: AgentListeners
+    private let loop: EventLoop
+    private var entries: [RequestID: Entry] = [:]
+    private var lastSerial: UInt64 = 0
+    private var failedCalls: FailedCalls?
     /// True if a check is scheduled to determine whether `failedCalls` is still needed.
-    fileprivate var isCheckScheduled = false
+    private var isCheckScheduled = false
     /// The instances whose program is unreachable, so that the error is logged only once.
-    fileprivate var unreachable: Set<Int> = []
-}
+    private var unreachable: Set<Int> = []
 
-extension Host {
+    init(in world: World, listeners: AgentListeners, on loop: EventLoop) {
+        self.world = world
+        self.listeners = listeners
+        self.loop = loop
+    }
+
+    /// Switches to another world. All connections must have been reset.
+    func attach(to world: World) {
+        self.world = world
+    }
+
     /// Connects a client to an instance's program. The world treats the connection as a request.
-    func openTunnel(_ descriptor: Int32, from client: SocketAddress, through instance: Instance) {
+    func open(_ descriptor: Int32, from client: SocketAddress, through instance: Instance) {
         guard var request = Request(method: "TCP", target: "/", headers: [], body: []) else {
             return closeDescriptor(descriptor)
         }
 
         request.remoteAddress = client.text
-        tunnels.lastSerial += 1
-        let id = RequestID(slot: RequestID.tunnelSlot, serial: tunnels.lastSerial)
-        let tunnel = Tunnel(descriptor, to: instance.settings.forward, on: loop) { [unowned self] in ended(id, $0) }
+        lastSerial += 1
+        let id = RequestID(slot: RequestID.tunnelSlot, serial: lastSerial)
+        let tunnel = Tunnel(descriptor, to: instance.settings.forward, on: loop) { [weak self] in self?.ended(id, $0) }
         tunnel.isPaused = true
-        tunnels.open[id] = InstanceTunnels.Entry(tunnel: tunnel, instance: instance)
+        entries[id] = Entry(tunnel: tunnel, instance: instance)
         world.received(request, id: id, at: instance.number)
     }
 
     private func ended(_ id: RequestID, _ end: Tunnel.End) {
-        guard let entry = tunnels.open.removeValue(forKey: id) else { return }
+        guard let entry = entries.removeValue(forKey: id) else { return }
 
         var failure = "the program reset the connection"
         switch end {
@@ -43,33 +55,33 @@ extension Host {
             _ = world.clientHungUp(id)
             return
         case .closed:
-            tunnels.unreachable.remove(entry.instance.number)
+            unreachable.remove(entry.instance.number)
             return world.report(.relay(id, Response()))
         case .reset:
             break
         case .unreachable(let reason):
             let target = entry.instance.settings.forward
             failure = "no program answers at \(target): start it, or change forward (\(reason))"
-            guard tunnels.unreachable.insert(entry.instance.number).inserted else { break }
+            guard unreachable.insert(entry.instance.number).inserted else { break }
             let line = AgentLog.Line(
                 "agent",
                 "cannot pass on a call",
                 ["instance": entry.instance.name, "error": failure]
             )
-            world.cluster.log(.error, line, of: ownAgent(entry.instance.agent))
+            world.cluster.log(.error, line, of: world.cluster.agents[entry.instance.agent])
         }
 
         world.report(.relay(id, Response(status: .badGateway, body: Array(failure.utf8))))
     }
 
     /// Performs an effect if it applies to a tunnel. Otherwise returns false.
-    func performTunnelEffect(_ effect: Effect) -> Bool {
+    func perform(_ effect: Effect) -> Bool {
         switch effect {
-        case .begin(let id, _) where tunnels.open[id] != nil:
-            tunnels.open[id]?.isOpen = true
-            tunnels.open[id].map(adjust)
+        case .begin(let id, _) where entries[id] != nil:
+            entries[id]?.isOpen = true
+            entries[id].map(adjust)
         case .respond(let id, _), .hangUp(let id, _, _), .drop(let id):
-            guard let entry = tunnels.open.removeValue(forKey: id) else { return false }
+            guard let entry = entries.removeValue(forKey: id) else { return false }
             entry.tunnel.reset()
         default:
             return false
@@ -79,13 +91,13 @@ extension Host {
     }
 
     /// Resets the connections through one instance, or through all.
-    func resetTunnels(to number: Int? = nil) {
+    func reset(to number: Int? = nil) {
         if number == nil {
-            tunnels.failedCalls.take()?.close()
+            failedCalls.take()?.close()
         }
 
-        for (id, entry) in tunnels.open where number == nil || entry.instance.number == number {
-            tunnels.open[id] = nil
+        for (id, entry) in entries where number == nil || entry.instance.number == number {
+            entries[id] = nil
             entry.tunnel.reset()
             _ = world.clientHungUp(id)
         }
@@ -96,10 +108,10 @@ extension Host {
         let instances = world.cluster.instances
         let changed = number.map { [instances[$0]] } ?? instances.all
         for case let instance? in changed {
-            http?.setReachable(isReachable(instance), ListenerID(agent: instance.number, number: 0))
+            listeners.setReachable(isReachable(instance), instance: instance.number)
         }
 
-        for entry in tunnels.open.values where number == nil || entry.instance.number == number {
+        for entry in entries.values where number == nil || entry.instance.number == number {
             adjust(entry)
         }
 
@@ -107,12 +119,12 @@ extension Host {
         if changed.contains(where: { $0.map(isUnavailable) ?? false }) {
             return watchForFailedCalls()
         }
-        if tunnels.isCheckScheduled {
+        if isCheckScheduled {
             return
         }
 
-        tunnels.isCheckScheduled = true
-        loop.later { [weak self] in self?.updateFailedCallMonitor() }
+        isCheckScheduled = true
+        loop.later(owner: self) { $0.updateFailedCallMonitor() }
     }
 
     private func isUnavailable(_ instance: Instance) -> Bool {
@@ -124,7 +136,7 @@ extension Host {
         world.cluster.links.passesBothWays(between: .outside, and: instance.machine)
     }
 
-    private func adjust(_ entry: InstanceTunnels.Entry) {
+    private func adjust(_ entry: Entry) {
         let instance = entry.instance
         let links = world.cluster.links
         var delay = instance.settings.delay
@@ -149,27 +161,27 @@ extension Host {
 
     /// Watches for failed calls as long as any instance is dead, is unreachable or has changed its address.
     private func updateFailedCallMonitor() {
-        tunnels.isCheckScheduled = false
+        isCheckScheduled = false
         let instances = world.cluster.instances
         if instances.haveMoved || instances.all.contains(where: isUnavailable) {
             return watchForFailedCalls()
         }
-        tunnels.failedCalls.take()?.close()
+        failedCalls.take()?.close()
     }
 
     private func watchForFailedCalls() {
-        guard tunnels.failedCalls == nil, http != nil else { return }
+        guard failedCalls == nil, listeners.isOpen else { return }
 
-        tunnels.failedCalls = FailedCalls(on: loop) { [unowned self] call in
-            // The port of a blocking `connect` is unknown, but an instance with its own IP address has only one port.
-            let instances = world.cluster.instances
-            let ports = call.port > 0 ? [Int(call.port)] : instances.ports
-            let locations = ports.lazy.map { call.ip.description(port: $0) }
-            guard let location = locations.first(where: { instances.instance(at: $0) != nil }) else {
-                return
-            }
+        failedCalls = FailedCalls(on: loop) { [weak self] in self?.recordMissedCall($0) }
+    }
 
-            world.recordMissedCall(location, by: "127.0.0.1:\(call.clientPort)")
-        }
+    private func recordMissedCall(_ call: FailedCalls.Call) {
+        // The port of a blocking `connect` is unknown, but an instance with its own IP address has only one port.
+        let instances = world.cluster.instances
+        let ports = call.port > 0 ? [Int(call.port)] : instances.ports
+        let locations = ports.lazy.map { call.ip.description(port: $0) }
+        guard let location = locations.first(where: { instances.instance(at: $0) != nil }) else { return }
+
+        world.recordMissedCall(location, by: "127.0.0.1:\(call.clientPort)")
     }
 }

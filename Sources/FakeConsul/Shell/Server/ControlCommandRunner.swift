@@ -1,0 +1,184 @@
+// SPDX-License-Identifier: MIT
+
+/// Executes the control API commands that need the shell, such as advancing the clock, and tracks the clients that are
+/// waiting for one.
+final class ControlCommandRunner {
+    let streams = UpdateStreams()
+    /// The scenarios that clients can run; nil for none.
+    private let scenarios: ScenarioLibrary?
+    private var queue: [PendingControlCommand] = []
+    /// Pending requests to sleep, with their timers.
+    private var sleeps: [RequestID: EventID] = [:]
+    /// The requests that were forwarded to agents, keyed by the original control API request.
+    private var forwarded: [RequestID: RequestID] = [:]
+    /// True while a scenario or a recording is being played.
+    private var isPlaying = false
+
+    init(scenarios: ScenarioLibrary?) {
+        self.scenarios = scenarios
+    }
+
+    var hasQueuedCommands: Bool { !queue.isEmpty }
+
+    func enqueue(_ command: PendingControlCommand) {
+        queue.append(command)
+    }
+
+    func performQueuedCommands(on host: Host) {
+        while !queue.isEmpty {
+            perform(queue.removeFirst(), on: host)
+            host.performEffects()
+        }
+    }
+
+    /// Cancels a client's sleep, forwarded request or stream. Returns false if the ID belongs to none of them.
+    func cancel(_ id: RequestID, on host: Host) -> Bool {
+        if let sleep = sleeps.removeValue(forKey: id) {
+            host.clock.cancel(sleep)
+            return true
+        }
+        if let request = forwarded.removeValue(forKey: id) {
+            host.hangUp(request)
+            return true
+        }
+
+        return streams.close(id)
+    }
+
+    /// Executes a command and responds to it. For an advance or a sleep, the response is sent once the clock has
+    /// reached its target.
+    private func perform(_ pending: PendingControlCommand, on host: Host) {
+        let id = pending.id
+        let complete = { [weak host] (outcome: Result<Void, FaultError>) in
+            guard let host else { return }
+            host.respond(id, pending.completion(outcome.map { host.clockState }))
+        }
+        if host.replication?.perform(pending.command, completion: complete) == true {
+            return
+        }
+
+        switch pending.command {
+        case .readClock:
+            complete(.success(()))
+        case .pause:
+            host.clock.pause()
+            complete(.success(()))
+        case .resume(let rate):
+            host.clock.resume(rate: rate)
+            complete(.success(()))
+        case .reset:
+            host.reset()
+            complete(.success(()))
+        case .export(let target):
+            ExporterScrape.run(target, on: host) { [weak host] in host?.respond(id, $0) }
+        case .watch:
+            if let error = streams.open(id, on: host) {
+                complete(.failure(error))
+            }
+        case .play(let playback):
+            play(playback, for: id, on: host)
+        case .listen(let agents):
+            host.respond(id, host.listen(onDemand: agents))
+        case .forward(let request, let agent):
+            forward(request, to: agent, for: id, on: host)
+        case .advance(let duration, let heartbeats):
+            host.clock.advance(.by(duration), heartbeats, completion: complete)
+        case .advanceToNextEvent(let heartbeats):
+            guard let next = host.nextEvent else { return complete(.failure(.noNextEvent)) }
+            host.clock.advance(.nextEvent(limit: next), heartbeats, completion: complete)
+        case .sleep(let duration):
+            sleeps[id] = host.clock.sleep(until: host.now + duration) { [weak host] reachedDeadline in
+                self.sleeps[id] = nil
+                host?.clock.remoteSleeperDidResume()
+                if reachedDeadline {
+                    complete(.success(()))
+                }
+            }
+        }
+    }
+
+    /// Forwards a request to an agent, and relays its response.
+    private func forward(_ request: Request, to agent: Int, for id: RequestID, on host: Host) {
+        // In a shared world, the agent may belong to another process.
+        guard !host.listeners.refusesConnections(to: agent - host.firstAgent) else {
+            return host.respond(id, .badGateway)
+        }
+
+        var request = request
+        if request.body.count > host.world.api.bodyLimit(path: request.path, at: host.world.cluster.agents[agent]) {
+            request.body = []
+            request.bodyError = .tooLong
+        }
+
+        var hasResponded = false
+        let sent = host.send(request, to: agent, onChunk: nil) { [weak host] _, response in
+            hasResponded = true
+            self.forwarded[id] = nil
+            host?.respond(id, response ?? .badGateway)
+        }
+
+        if !hasResponded {
+            forwarded[id] = sent
+        }
+    }
+
+    /// Runs a scenario or a recording on a separate thread, and responds with its history.
+    private func play(_ playback: PlaybackSource, for id: RequestID, on host: Host) {
+        let library = scenarios
+        switch playback {
+        case .list:
+            let entries = (library?.entries() ?? []).map { name, about in
+                JSONValue.object([("name", .string(name)), ("about", .string(about))])
+            }
+            host.respond(id, .json(Array(JSONValue.array(entries).pretty(indentation: "    ").utf8)))
+        case .scenario(let name, let seed):
+            guard let library else { return host.respond(id, .text("there are no scenarios here", .notFound)) }
+            play(for: id, on: host) { Array(try library.play(name, seed).utf8) }
+        case .recording(let file):
+            play(for: id, on: host) { try Replay.history(of: file) }
+        }
+    }
+
+    private func play(for id: RequestID, on host: Host, _ work: @escaping @Sendable () throws -> [UInt8]) {
+        guard !isPlaying else {
+            return host.respond(id, .text("another run is being played", .tooManyRequests))
+        }
+
+        isPlaying = true
+        Threads.start { [loop = host.loop] in
+            let response: Response
+            do {
+                response = .json(try work())
+            } catch {
+                response = .text("\(error)", .badRequest)
+            }
+
+            loop.perform {
+                guard let host = loop.core as? Host else { return }
+                host.control.isPlaying = false
+                host.respond(id, response)
+            }
+        }
+    }
+}
+
+/// The scenarios that the web UI offers. They are defined in a module that depends on this one.
+package struct ScenarioLibrary: Sendable {
+    package typealias Entry = (name: String, about: String)
+    /// Runs a scenario and returns its report as JSON.
+    package typealias Play = @Sendable (_ name: String, _ seed: UInt64) throws -> String
+
+    let entries: @Sendable () -> [Entry]
+    let play: Play
+
+    package init(_ entries: @escaping @Sendable () -> [Entry], play: @escaping Play) {
+        self.entries = entries
+        self.play = play
+    }
+}
+
+extension Response {
+    static func json(_ body: [UInt8]) -> Response {
+        Response(headers: HTTPHeaders([(.contentType, "application/json")]), body: body)
+    }
+}

@@ -1,0 +1,219 @@
+// SPDX-License-Identifier: MIT
+
+/// Runs the world in every iteration of the event loop, and performs its effects.
+extension Host: EventLoop.Core, ClockControllerDelegate {
+    /// Beyond this limit, clients wake up late. Without it, more clients than the machine can simulate would stall the
+    /// loop.
+    private static let maxEventsToCatchUp = 20_000
+    private static let maxSettleTime = Duration.seconds(600)
+
+    var now: Instant { clock.now }
+
+    var nextEvent: Instant? {
+        guard let sleeper = clock.nextWakeUp else { return world.cluster.machines.nextDeadline }
+        return world.cluster.machines.nextDeadline.map { min($0, sleeper) } ?? sleeper
+    }
+
+    var clockState: ClockState { ClockState(clock.virtual, at: loop.clock.now, nextEvent: nextEvent) }
+
+    func pause() {
+        clock.pause()
+        run()
+    }
+
+    func resume(rate: Double) {
+        clock.resume(rate: rate)
+        run()
+    }
+
+    func run() {
+        _ = run(upTo: loop.clock.now)
+    }
+
+    func run(upTo now: Instant) -> Instant? {
+        if let replication, replication.usesReplicatedLog {
+            return run(upTo: now, with: replication)
+        }
+
+        catchUp(to: clock.virtual.time(at: now))
+        settleRequests(at: now)
+        performPendingWork()
+        return nextEvent.flatMap { clock.virtual.realDeadline(of: $0) }
+    }
+
+    /// Runs the simulated clients of a shared world. The world's own time advances through the replicated log.
+    private func run(upTo now: Instant, with replication: any HostReplication) -> Instant? {
+        // A pending command may be about to advance the clock by an amount that the cluster has already advanced.
+        if !control.hasQueuedCommands {
+            clock.catchUp(with: world.cluster.now, at: now)
+        }
+
+        let time = clock.virtual.time(at: now)
+        while clock.wakeNext(upTo: time) {}
+
+        performPendingWork()
+        let next = [replication.advance(to: time), clock.nextWakeUp].compactMap { $0 }.min()
+        return next.flatMap { clock.virtual.realDeadline(of: $0) }
+    }
+
+    private func performPendingWork() {
+        performEffects()
+        control.performQueuedCommands(on: self)
+        observers.notify(ifChanged: world)
+    }
+
+    /// Advances the cluster, and wakes the clients that are due.
+    ///
+    /// While clients are sleeping, this steps from event to event, so that a busy machine does not look like a slow
+    /// cluster to them.
+    private func catchUp(to time: Instant) {
+        for _ in 0..<Self.maxEventsToCatchUp {
+            guard clock.sleeperCount > 0, let next = nextEvent, next < time else { break }
+            step(to: next)
+        }
+        step(to: time)
+    }
+
+    private func step(to time: Instant) {
+        world.cluster.advance(to: time)
+        while clock.sleeperCount > 0 {
+            performEffects()
+            guard clock.wakeNext(upTo: time) else { return }
+        }
+    }
+
+    /// Completes client requests that are only waiting for RPCs between agents, so that clients don't have to wait for
+    /// them. While the clock runs, the cluster may only get slightly ahead of it.
+    private func settleRequests(at now: Instant) {
+        let isPaused = clock.virtual.isPaused
+        let deadline = clock.virtual.time(at: now) + (isPaused ? Self.maxSettleTime : Cluster.maxClockLead)
+        world.cluster.settleRequests(upTo: deadline, includingDelays: autoAdvanceCount > 0 && isPaused)
+        clock.catchUp(with: world.cluster.now, at: now)
+    }
+
+    // MARK: Effects
+
+    func performEffects() {
+        world.performEffects { perform($0) }
+    }
+
+    func respond(_ id: RequestID, _ response: Response) {
+        lastTraffic = loop.now
+        audit?.recordResponse(id, response.status.code, time: now)
+        listeners.http[id]?.respond(response)
+    }
+
+    private func report(_ input: Input) {
+        world.report(input)
+        run()
+    }
+
+    func perform(_ effect: Effect) {
+        var effect = effect
+        if let replication {
+            guard let local = replication.localEffect(of: effect) else { return }
+            effect = local
+        }
+
+        if requests.perform(effect, of: world) || isReplay && world.performIsolated(effect) {
+            return
+        }
+        if tunnels.perform(effect) {
+            return
+        }
+
+        switch effect {
+        case .persist(let agent, let change):
+            do throws(IOError) {
+                try storage[agent]?.store(change)
+            } catch {
+                fail(error)
+            }
+        case .respond(let id, let response):
+            if let replication {
+                replication.respond(id, response)
+            } else {
+                respond(id, response)
+            }
+        case .control(let id, let command, let makeResponse):
+            control.enqueue(PendingControlCommand(id: id, command: command, completion: makeResponse))
+        case .begin(let id, let response):
+            audit?.recordResponse(id, response.status.code, time: now)
+            listeners.http[id]?.beginStream(response)
+        case .send(let id, let chunk):
+            if listeners.http[id]?.sendChunk(chunk) != true {
+                _ = world.clientHungUp(id)
+            }
+        case .end(let id):
+            listeners.http[id]?.endStream()
+        case .hangUp(let id, let mode, let response):
+            audit?.discardRequest(id)
+            listeners.http[id]?.hangUp(mode, response)
+        case .probe(let id, let request):
+            externalTasks.start(request, as: id) { [weak self] in self?.report(.probe(id, $0)) }
+        case .cancelProbe(let id):
+            externalTasks.cancel(.probe(id))
+        case .command(let id, let command):
+            externalTasks.perform(command, of: id) { [weak self] in self?.report(.command(id, $0)) }
+        case .file(let agent, let file):
+            do throws(IOError) {
+                try perform(file, of: agent)
+            } catch {
+                fail(error)
+            }
+        case .drop(let id):
+            if id.slot == RequestID.dnsSlot {
+                listeners.dns.respond(id, nil)
+            } else {
+                audit?.discardRequest(id)
+                listeners.http[id]?.hangUp(.reset)
+            }
+        case .relay(let id, let request):
+            externalTasks.start(request, as: id) { [weak self] in self?.report(.relay(id, $0)) }
+        case .fetch(let agent, let request):
+            externalTasks.start(request, for: agent) { [weak self] in
+                self?.report(.fetched(agent: agent, request, $0))
+            }
+        case .connectToProcess(let number, _, let address, let purpose):
+            replication?.join(address, for: purpose) { [weak self, weak world] reason in
+                // A request from an earlier world has been resubmitted in this one, so ignore the old result.
+                guard let self, self.world === world else { return }
+                report(.effectCompleted(number, reason))
+            }
+        case .respondDNS(let id, let bytes):
+            listeners.dns.respond(id, bytes)
+        case .queryResolver(let call):
+            externalTasks.start(call) { [weak self] in self?.report(.resolverAnswer(call.number, $0)) }
+        case .acceptConnections(let number) where number >= Instance.first:
+            listen(toInstance: number)
+        case .refuseConnections(let agent):
+            refuseConnections(to: agent, because: .process)
+        case .acceptConnections(let agent):
+            listeners.reopen(agent, clearing: .process)
+        case .wipe(let agent):
+            wipe(agent)
+        case .adjustConnections(let number):
+            if !isReplay {
+                tunnels.adjustConnections(to: number)
+            }
+        case .closePort(let agent):
+            refuseConnections(to: agent, because: .wire)
+        case .openPort(let agent):
+            listeners.reopen(agent, clearing: .wire)
+        case .reload(let number, let agent):
+            let failure = onReload.map { $0(agent) } ?? reload(agent)
+            world.report(.effectCompleted(number, failure))
+        case .stop(let agent, let status):
+            stop(agent, status)
+        }
+    }
+
+    /// Stops an agent that has left. If it is the only agent, this process exits. Otherwise, the agent's listeners
+    /// close once its responses have been sent.
+    private func stop(_ agent: Int, _ status: Int32) {
+        if plan.agents.count == 1, let onStop {
+            return onStop(status)
+        }
+        loop.later(owner: self) { $0.refuseConnections(to: agent, because: .process) }
+    }
+}

@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: MIT
+
+/// Moves the host from one world to another.
+extension ReplicationTransport {
+    /// The number of Raft log entries that this process's servers have stored.
+    var storedEntries: LogIndex { host.ownAgents.reduce(0) { $0 + ($1.server?.raft.log.lastIndex ?? 0) } }
+
+    // MARK: Joining a shared world
+
+    /// Replaces the current world with an empty one. Pending client requests get their responses from the new world.
+    func enterWorld(seed: UInt64, at time: Instant) {
+        if mode == .replaying {
+            // Reset the clients' connections, because the peers may already have executed their requests.
+            for agent in host.plan.agents.indices {
+                host.refuseConnections(to: agent, because: .process)
+            }
+        }
+
+        for agent in host.plan.agents.indices {
+            host.refuseConnections(to: agent, because: .joiningWorld)
+        }
+
+        host.cancelPendingWork(keepingClients: true)
+        if !host.ownAgents.isEmpty {
+            previousAgents = Array(host.ownAgents)
+        }
+
+        host.replaceWorld(with: World(sharedWithSeed: seed, recording: host.plan.recording, now: time))
+        firstAgent = .max
+        deferredProbes = [:]
+        host.clock.replace(with: VirtualClock(realTime: host.loop.clock.now, virtualTime: max(time, host.now)))
+    }
+
+    /// Serves this process's agents in the shared world.
+    func serveOwnAgents() {
+        firstAgent = host.world.processes[core.localPeer.name]?.first ?? 0
+        host.world.replicate = { [weak self] in self?.handle(.proposed(.input($0))) }
+
+        if mode == .replaying {
+            return
+        }
+
+        host.listeners.reopenAll()
+        // A client agent may have kept running in this world while its process was disconnected.
+        startDeferredProbes()
+        host.resubmitPendingRequests()
+        storeData()
+    }
+
+    /// Restarts the shared world with the agents of the same processes and without any data.
+    func resetShared(_ processes: [PeerHello], seed: UInt64, at time: Instant) {
+        let old = host.world
+        let clock = host.clock.virtual
+
+        // The agents of exited processes crash again as soon as their peers notice that they are missing.
+        let all = processes.map { process in
+            let agents = (old.processes[process.name] ?? []).map { old.cluster.agents[$0] }
+            return (process, agents.map(AgentRecord.init(withoutDataOf:)))
+        }
+
+        host.cancelPendingWork()
+        host.wipeStorage()
+        enterWorld(seed: seed, at: time)
+
+        for (process, agents) in all {
+            try? host.world.apply(.input(.processJoined(process: process, agents)), at: time)
+        }
+
+        host.world.electLeaders()
+        // `enterWorld` starts a new clock. Restore the old one, which may be paused.
+        host.clock.replace(with: clock)
+        host.clock.skip(by: host.world.cluster.now - host.now)
+        serveOwnAgents()
+    }
+
+    /// Overwrites the data directories with the state of this process's agents in the shared world. While the process
+    /// was disconnected, its peers may have continued as if its agents were still storing entries.
+    private func storeData() {
+        for (number, agent) in host.ownAgents.enumerated() {
+            do throws(IOError) {
+                for (name, file) in agent.disk[.serf].pairs {
+                    try host.directory(of: number)?.perform(.write(.serf, id: name, file))
+                }
+
+                if agent.server == nil {
+                    continue
+                }
+
+                let data = AgentData(agent)
+                try host.directory(of: number)?.replace(snapshot: data.snapshot, records: data.log)
+            } catch {
+                host.fail(error)
+            }
+        }
+    }
+
+    /// Continues standalone, with a partition around this process's agents.
+    func runStandalone() {
+        host.world.replicate = nil
+        let names = host.ownAgents.map { Selector(stringLiteral: $0.name) }
+        _ = try? host.inject(Injection(.partition([names])))
+        host.world.stepDownLeaders(of: host.ownAgents)
+        host.writeLog(.warn, "Lost contact with most of the other processes")
+    }
+
+    /// Resumes the agents' work outside the simulation after this process has rejoined its peers.
+    func resumeExternalWork() {
+        host.listeners.reopenAll()
+        startDeferredProbes()
+        for fetch in host.world.pendingFetches {
+            host.perform(fetch)
+        }
+        storeData()
+    }
+
+    /// Starts the probes of this process's agents that have no result yet.
+    private func startDeferredProbes() {
+        for effect in deferredProbes.values where host.world.agent(running: effect) != nil {
+            host.perform(effect)
+        }
+        deferredProbes = [:]
+    }
+}
