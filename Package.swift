@@ -39,7 +39,7 @@ let package = Package(
         .target(name: "FakeConsulTestSupport", dependencies: ["FakeConsulLibC"], path: "Tests/Support"),
         .testTarget(
             name: "FakeConsulTests",
-            dependencies: ["FakeConsulTestSupport", "FakeConsul", "FakeConsulLibC", "Scenarios"]
+            dependencies: ["FakeConsulTestSupport", "FakeConsul", "FakeConsulLibC", "Scenarios", "fake-consul"]
         ),
         .testTarget(name: "FakeConsulTestingTests", dependencies: ["FakeConsulTestSupport", "FakeConsulTesting"]),
         .testTarget(name: "ScenariosTests", dependencies: ["FakeConsulTestSupport", "Scenarios"]),

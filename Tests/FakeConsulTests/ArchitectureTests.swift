@@ -12,7 +12,12 @@ struct ArchitectureTests {
     /// The layers below the shell must not use I/O, the real time or unseeded randomness.
     static let core = ["Base", "Consul", "Mesh", "World"]
 
-    @Test(arguments: SourceFile.all(under: "Sources/FakeConsul", in: core))
+    /// The state machine that orders the events of several processes is pure too, although it is part of the command.
+    static let pureFiles =
+        SourceFile.all(under: "Sources/FakeConsul", in: core)
+        + SourceFile.all(under: "Sources/fake-consul/MultiProcess/Core")
+
+    @Test(arguments: pureFiles)
     func coreDoesNoIO(_ file: SourceFile) {
         let banned = [
             "import Foundation",

@@ -153,7 +153,7 @@ public actor FakeConsul {
         }
     }
 
-    static func checkMemory(for configuration: AgentConfiguration) throws(StartError) {
+    package static func checkMemory(for configuration: AgentConfiguration) throws(StartError) {
         let bytes = Memory.minimumBytes(agents: configuration.simulation.shape?.agentCount ?? 1)
         if let shortage = Memory.shortage(of: bytes) {
             throw StartError(shortage)
@@ -187,9 +187,9 @@ public actor FakeConsul {
     }
 
     /// Opens the ports of all agents and of the control API.
-    static func listen(
+    package static func listen(
         _ host: Host,
-        _ settings: AgentConfiguration.Simulation,
+        _ settings: AgentConfiguration.Simulation = AgentConfiguration.Simulation(),
         port: Int
     ) throws(IOError) -> [AgentInfo] {
         try host.listen(settings, httpPort: port) { number, configuration in
@@ -220,14 +220,14 @@ public actor FakeConsul {
         /// The error message. It matches Consul's if real Consul has the same error.
         public let description: String
 
-        init(_ description: String) {
+        package init(_ description: String) {
             self.description = description
         }
     }
 }
 
 extension SystemRandomNumberGenerator {
-    static func seed() -> UInt64 {
+    package static func seed() -> UInt64 {
         var generator = SystemRandomNumberGenerator()
         return generator.next()
     }

@@ -58,7 +58,7 @@ package final class Testbed {
     private var changedProcesses: Set<Int> = []
     var cluster: Cluster { driver.world.cluster }
 
-    init(_ driver: any WorldDriver) {
+    package init(_ driver: any WorldDriver) {
         self.driver = driver
         agents = driver.world.cluster.agents.map {
             Agent(name: $0.name, datacenter: $0.identity.datacenter, isServer: $0.identity.isServer)

@@ -2,9 +2,9 @@
 
 /// The complete core: a cluster and the API of its agents. It does no I/O. The shell or a test advances its time and
 /// performs its effects.
-final class World {
+package final class World {
     /// Only a checkpoint replaces these.
-    private(set) var cluster: Cluster
+    package private(set) var cluster: Cluster
     private(set) var api: API
     private(set) var dns: DNSResponder
     /// The faults between the agents and their clients.
@@ -19,13 +19,13 @@ final class World {
     /// The history of the cluster, for diagrams.
     let history = History()
     /// The time at which the world was ready for its first client.
-    var readyAt: Instant
+    package var readyAt: Instant
     /// Receives every input before it takes effect.
     private(set) var recorder: Recorder?
     /// Replicates an input to all processes that share this world. Nil if there is only one process.
-    var replicate: ((Input) -> Void)?
+    package var replicate: ((Input) -> Void)?
     /// The agents of each process that shares this world.
-    var processes: [String: [Int]] = [:]
+    package var processes: [String: [Int]] = [:]
     /// The `launchedAt` of each of these processes when it last joined.
     var launchTimes: [String: Instant] = [:]
 
@@ -170,7 +170,7 @@ final class World {
     }
 
     /// Applies an input from a recording or from the replicated log. Inputs that only control a replay are ignored.
-    func apply(_ input: Input) throws(FormatError) {
+    package func apply(_ input: Input) throws(FormatError) {
         switch input {
         case .request(let request, let id, let agent?):
             received(request, id: id, at: agent)

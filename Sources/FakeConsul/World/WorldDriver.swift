@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 /// Runs a world and its clients. `EmbeddedWorld` does so without sockets, `Host` with them.
-protocol WorldDriver: AnyObject {
+package protocol WorldDriver: AnyObject {
     var world: World { get }
 
     /// Calls a client's closure after some virtual time.
@@ -97,7 +97,7 @@ extension WorldDriver {
 }
 
 /// The in-flight HTTP requests and DNS queries of in-process clients, which use no socket.
-final class DirectRequests {
+package final class DirectRequests {
     /// Called once. The response is nil if the connection broke first.
     typealias Completion = (RequestID, Response?) -> Void
 
@@ -209,7 +209,7 @@ struct PendingControlCommand {
 }
 
 extension FaultError {
-    static let noNextEvent = FaultError("there is no next event")
+    package static let noNextEvent = FaultError("there is no next event")
 }
 
 extension World {

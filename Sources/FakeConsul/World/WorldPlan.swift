@@ -1,28 +1,28 @@
 // SPDX-License-Identifier: MIT
 
 /// The agents of a world and its settings.
-struct WorldPlan {
-    var agents: [AgentPlan]
-    var seed: UInt64
+package struct WorldPlan {
+    package var agents: [AgentPlan]
+    package var seed: UInt64
     /// True if the agents start "now", so that they still have to find each other and elect a leader.
     var startsCold = false
     /// True if the clock is paused from the start, so that real time has no influence on the run.
     var startsPaused = false
     /// True if agents of other processes may join.
-    var isMultiProcess = false
+    package var isMultiProcess = false
     /// The addresses for service instances.
     var instanceAddresses = InstanceAddressRange()
     /// The target for recordings of this plan's worlds; nil for none.
-    var recording: RecordingTarget?
+    package var recording: RecordingTarget?
 }
 
 extension WorldPlan {
-    var hasInstances: Bool { !(agents.first?.configuration.simulation.instances.isEmpty ?? true) }
+    package var hasInstances: Bool { !(agents.first?.configuration.simulation.instances.isEmpty ?? true) }
 
     /// Plans the world that a configuration describes. All of a world's settings pass through this initializer.
     ///
     /// - Parameter nodeIDs: the agents' node IDs, in order; nil to generate them from the seed.
-    init(_ configuration: AgentConfiguration, seed: UInt64, nodeIDs: [String]? = nil) {
+    package init(_ configuration: AgentConfiguration, seed: UInt64, nodeIDs: [String]? = nil) {
         let cluster = ClusterPlan(configuration, seed: seed)
         let agents = cluster.agents(
             configuration,
@@ -60,7 +60,7 @@ extension WorldPlan {
     }
 
     /// The servers that will elect a leader without intervention.
-    var electableServers: [AgentPlan] {
+    package var electableServers: [AgentPlan] {
         if agents.count == 1 {
             return agents.filter(\.bootstrapsAlone)
         }
@@ -85,10 +85,10 @@ extension WorldPlan {
 ///
 /// The agents differ in their names, IDs, addresses and ports. Configured services and checks belong to the first
 /// agent. A single agent uses the configuration as it is.
-struct ClusterPlan {
-    struct Member {
+package struct ClusterPlan {
+    package struct Member {
         /// The agent's index among all agents of the cluster.
-        let number: Int
+        package let number: Int
         /// The agent's unique name in the cluster: `s1` or `c2`, and `s1.dc2` outside the first datacenter.
         let name: String
         let nodeName, datacenter: String
@@ -98,12 +98,12 @@ struct ClusterPlan {
     }
 
     /// The agents of each datacenter in turn, servers first.
-    let members: [Member]
+    package let members: [Member]
     private let seed: UInt64
     private let hasTopology: Bool
 
     /// - Parameter seed: the seed for the node IDs.
-    init(_ configuration: AgentConfiguration, seed: UInt64) {
+    package init(_ configuration: AgentConfiguration, seed: UInt64) {
         self.seed = seed
         hasTopology = configuration.simulation.shape != nil
         guard configuration.simulation.isCluster, let shape = configuration.simulation.shape else {
@@ -145,11 +145,11 @@ struct ClusterPlan {
         self.members = members
     }
 
-    var isSingleAgent: Bool { members.count == 1 }
+    package var isSingleAgent: Bool { members.count == 1 }
 
     /// Returns the node ID for a member whose configuration and data directory have none. In a cluster, it depends only
     /// on the seed and the member's name and datacenter, not on the other agents.
-    func drawnNodeID(of member: Member) -> String {
+    package func drawnNodeID(of member: Member) -> String {
         var random = SeededRandom(seed: seed, name: "process")
         if !isSingleAgent {
             random = random.fork("\(member.nodeName).\(member.datacenter)")
@@ -176,7 +176,7 @@ struct ClusterPlan {
 
     // MARK: Configurations
 
-    func configuration(of member: Member, from common: AgentConfiguration) -> AgentConfiguration {
+    package func configuration(of member: Member, from common: AgentConfiguration) -> AgentConfiguration {
         var own = common
         if hasTopology {
             own.server.expect(member.servers, isDevMode: common.isDevMode)

@@ -4,6 +4,7 @@ import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
+@testable import fake_consul
 
 struct ReplicatedEventTests {
     /// Applies events to two worlds, one of which gets them in their binary form.

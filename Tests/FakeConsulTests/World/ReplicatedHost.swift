@@ -4,6 +4,7 @@ import FakeConsulTestSupport
 import Scenarios
 
 @testable import FakeConsul
+@testable import fake_consul
 
 /// The agent of a process in a `ReplicationNetwork`, with its copy of the world. It does what `ReplicationTransport`
 /// does, without sockets.

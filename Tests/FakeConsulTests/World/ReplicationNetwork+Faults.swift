@@ -3,6 +3,7 @@
 import FakeConsulTestSupport
 
 @testable import FakeConsul
+@testable import fake_consul
 
 extension ReplicationNetwork {
     /// Injects a random fault from time to time. With `keepsMajority`, a majority of the processes always stays alive,

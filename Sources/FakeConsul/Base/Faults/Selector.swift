@@ -159,7 +159,7 @@ public struct FaultError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The reason, in a form that can be shown to users.
     public let description: String
 
-    init(_ description: String) {
+    package init(_ description: String) {
         self.description = description
     }
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 /// A value with a compact binary encoding, for persisted state and the write-ahead log.
-protocol BinaryCodable {
+package protocol BinaryCodable {
     func write(to writer: inout BinaryWriter)
 
     /// Throws if the input is truncated or was not produced by `write`; never traps.
@@ -13,23 +13,23 @@ protocol BinaryCodable {
 }
 
 extension BinaryCodable {
-    var binaryEncoding: [UInt8] {
+    package var binaryEncoding: [UInt8] {
         var writer = BinaryWriter()
         write(to: &writer)
         return writer.bytes
     }
 
-    init(binaryEncoding bytes: [UInt8]) throws(FormatError) {
+    package init(binaryEncoding bytes: [UInt8]) throws(FormatError) {
         var reader = BinaryReader(bytes)
         try self.init(from: &reader)
         guard reader.isAtEnd else { throw FormatError("\(reader.remaining) bytes too many") }
     }
 
-    static func write(_ list: [Self], to writer: inout BinaryWriter) {
+    package static func write(_ list: [Self], to writer: inout BinaryWriter) {
         writer.array(list) { $1.write(to: &$0) }
     }
 
-    static func readList(from reader: inout BinaryReader) throws(FormatError) -> [Self] {
+    package static func readList(from reader: inout BinaryReader) throws(FormatError) -> [Self] {
         try reader.array { (reader) throws(FormatError) in try Self(from: &reader) }
     }
 }
@@ -43,12 +43,12 @@ protocol BinaryRecord: BinaryCodable {
 }
 
 extension BinaryRecord {
-    func write(to writer: inout BinaryWriter) {
+    package func write(to writer: inout BinaryWriter) {
         var copy = self
         copy.fields(&writer)
     }
 
-    init(from reader: inout BinaryReader) throws(FormatError) {
+    package init(from reader: inout BinaryReader) throws(FormatError) {
         self.init()
         fields(&reader)
         if let failure = reader.failure {
@@ -98,11 +98,11 @@ extension BinaryReader: BinaryFields {
 }
 
 extension Bool: BinaryCodable {
-    func write(to writer: inout BinaryWriter) {
+    package func write(to writer: inout BinaryWriter) {
         writer.byte(self ? 1 : 0)
     }
 
-    init(from reader: inout BinaryReader) throws(FormatError) {
+    package init(from reader: inout BinaryReader) throws(FormatError) {
         let byte = try reader.byte()
         guard byte < 2 else { throw reader.decodingError("neither true nor false") }
         self = byte == 1
@@ -110,40 +110,40 @@ extension Bool: BinaryCodable {
 }
 
 extension UInt8: BinaryCodable {
-    func write(to writer: inout BinaryWriter) {
+    package func write(to writer: inout BinaryWriter) {
         writer.byte(self)
     }
 
-    init(from reader: inout BinaryReader) throws(FormatError) {
+    package init(from reader: inout BinaryReader) throws(FormatError) {
         self = try reader.byte()
     }
 
-    static func write(_ list: [UInt8], to writer: inout BinaryWriter) {
+    package static func write(_ list: [UInt8], to writer: inout BinaryWriter) {
         writer.bytes(list)
     }
 
-    static func readList(from reader: inout BinaryReader) throws(FormatError) -> [UInt8] {
+    package static func readList(from reader: inout BinaryReader) throws(FormatError) -> [UInt8] {
         try reader.bytes()
     }
 }
 
 extension UInt64: BinaryCodable {
-    func write(to writer: inout BinaryWriter) {
+    package func write(to writer: inout BinaryWriter) {
         writer.uint(self)
     }
 
-    init(from reader: inout BinaryReader) throws(FormatError) {
+    package init(from reader: inout BinaryReader) throws(FormatError) {
         self = try reader.uint()
     }
 }
 
 /// Uses zigzag encoding, so numbers near zero take few bytes.
 extension Int64: BinaryCodable {
-    func write(to writer: inout BinaryWriter) {
+    package func write(to writer: inout BinaryWriter) {
         writer.uint(UInt64(bitPattern: self << 1 ^ self >> 63))
     }
 
-    init(from reader: inout BinaryReader) throws(FormatError) {
+    package init(from reader: inout BinaryReader) throws(FormatError) {
         let value = try reader.uint()
         self = Int64(bitPattern: value >> 1) ^ -Int64(value & 1)
     }
@@ -151,7 +151,7 @@ extension Int64: BinaryCodable {
 
 /// Other integers are stored as `Int64` or `UInt64`.
 extension BinaryCodable where Self: FixedWidthInteger {
-    func write(to writer: inout BinaryWriter) {
+    package func write(to writer: inout BinaryWriter) {
         if Self.isSigned {
             Int64(self).write(to: &writer)
         } else {
@@ -159,7 +159,7 @@ extension BinaryCodable where Self: FixedWidthInteger {
         }
     }
 
-    init(from reader: inout BinaryReader) throws(FormatError) {
+    package init(from reader: inout BinaryReader) throws(FormatError) {
         let value = Self.isSigned ? Self(exactly: try Int64(from: &reader)) : Self(exactly: try reader.uint())
         guard let value else { throw reader.decodingError("number too large") }
         self = value
@@ -171,51 +171,51 @@ extension UInt: BinaryCodable {}
 extension UInt32: BinaryCodable {}
 
 extension Double: BinaryCodable {
-    func write(to writer: inout BinaryWriter) {
+    package func write(to writer: inout BinaryWriter) {
         writer.fixed(bitPattern)
     }
 
-    init(from reader: inout BinaryReader) throws(FormatError) {
+    package init(from reader: inout BinaryReader) throws(FormatError) {
         self.init(bitPattern: try reader.fixed())
     }
 }
 
 extension String: BinaryCodable {
-    func write(to writer: inout BinaryWriter) {
+    package func write(to writer: inout BinaryWriter) {
         writer.bytes(utf8)
     }
 
-    init(from reader: inout BinaryReader) throws(FormatError) {
+    package init(from reader: inout BinaryReader) throws(FormatError) {
         self = GoText.string(try reader.bytes())
     }
 }
 
 extension Duration: BinaryCodable {
-    func write(to writer: inout BinaryWriter) {
+    package func write(to writer: inout BinaryWriter) {
         nanoseconds.write(to: &writer)
     }
 
-    init(from reader: inout BinaryReader) throws(FormatError) {
+    package init(from reader: inout BinaryReader) throws(FormatError) {
         self = .nanoseconds(try Int64(from: &reader))
     }
 }
 
 extension Instant: BinaryCodable {
-    func write(to writer: inout BinaryWriter) {
+    package func write(to writer: inout BinaryWriter) {
         nanoseconds.write(to: &writer)
     }
 
-    init(from reader: inout BinaryReader) throws(FormatError) {
+    package init(from reader: inout BinaryReader) throws(FormatError) {
         self.init(nanoseconds: try reader.value())
     }
 }
 
 extension VirtualClock: BinaryCodable {
-    func write(to writer: inout BinaryWriter) {
+    package func write(to writer: inout BinaryWriter) {
         writer.values(realTime, virtualTime, rate)
     }
 
-    init(from reader: inout BinaryReader) throws(FormatError) {
+    package init(from reader: inout BinaryReader) throws(FormatError) {
         self.init(realTime: try reader.value(), virtualTime: try reader.value())
         guard let rate: Double = try reader.value() else {
             pause(at: realTime)
@@ -229,36 +229,36 @@ extension VirtualClock: BinaryCodable {
 }
 
 extension Optional: BinaryCodable where Wrapped: BinaryCodable {
-    func write(to writer: inout BinaryWriter) {
+    package func write(to writer: inout BinaryWriter) {
         writer.value(self != nil)
         if let self {
             writer.value(self)
         }
     }
 
-    init(from reader: inout BinaryReader) throws(FormatError) {
+    package init(from reader: inout BinaryReader) throws(FormatError) {
         self = try Bool(from: &reader) ? try Wrapped(from: &reader) : nil
     }
 }
 
 extension Array: BinaryCodable where Element: BinaryCodable {
-    func write(to writer: inout BinaryWriter) {
+    package func write(to writer: inout BinaryWriter) {
         Element.write(self, to: &writer)
     }
 
-    init(from reader: inout BinaryReader) throws(FormatError) {
+    package init(from reader: inout BinaryReader) throws(FormatError) {
         self = try Element.readList(from: &reader)
     }
 }
 
 extension Dictionary: BinaryCodable where Key: BinaryCodable, Value: BinaryCodable {
     /// Writes the entries in sorted order, so equal dictionaries have equal encodings.
-    func write(to writer: inout BinaryWriter) {
+    package func write(to writer: inout BinaryWriter) {
         let pairs = map { ($0.binaryEncoding, $0, $1) }.sorted { $0.0.lexicographicallyPrecedes($1.0) }
         writer.array(pairs) { $0.values($1.1, $1.2) }
     }
 
-    init(from reader: inout BinaryReader) throws(FormatError) {
+    package init(from reader: inout BinaryReader) throws(FormatError) {
         let pairs = try reader.array { (reader) throws(FormatError) in
             (try Key(from: &reader), try Value(from: &reader))
         }
@@ -267,11 +267,11 @@ extension Dictionary: BinaryCodable where Key: BinaryCodable, Value: BinaryCodab
 }
 
 extension RawRepresentable where Self: BinaryCodable, RawValue: BinaryCodable {
-    func write(to writer: inout BinaryWriter) {
+    package func write(to writer: inout BinaryWriter) {
         rawValue.write(to: &writer)
     }
 
-    init(from reader: inout BinaryReader) throws(FormatError) {
+    package init(from reader: inout BinaryReader) throws(FormatError) {
         let raw = try RawValue(from: &reader)
         guard let value = Self(rawValue: raw) else { throw reader.decodingError("unknown \(Self.self) \(raw)") }
         self = value

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MIT
 
 /// Reads the output of a `BinaryWriter`. On malicious input it throws, and never traps or allocates excessively.
-struct BinaryReader {
+package struct BinaryReader {
     private let input: [UInt8]
     private(set) var position = 0
     /// The first error that occurred while reading a record's fields.
     var failure: FormatError?
 
-    init(_ bytes: [UInt8]) {
+    package init(_ bytes: [UInt8]) {
         input = bytes
     }
 
@@ -15,11 +15,11 @@ struct BinaryReader {
 
     var remaining: Int { input.count - position }
 
-    func decodingError(_ reason: String) -> FormatError {
+    package func decodingError(_ reason: String) -> FormatError {
         FormatError("\(reason) at byte \(position)")
     }
 
-    mutating func byte() throws(FormatError) -> UInt8 {
+    package mutating func byte() throws(FormatError) -> UInt8 {
         guard position < input.count else { throw decodingError("unexpected end") }
         defer { position += 1 }
         return input[position]
@@ -53,7 +53,7 @@ struct BinaryReader {
         return Array(input[position..<position + count])
     }
 
-    mutating func value<Value: BinaryCodable>(_: Value.Type = Value.self) throws(FormatError) -> Value {
+    package mutating func value<Value: BinaryCodable>(_: Value.Type = Value.self) throws(FormatError) -> Value {
         try Value(from: &self)
     }
 
@@ -90,7 +90,7 @@ struct BinaryReader {
 /// Writes values as bytes, without names or types. The reader must read the same types in the same order.
 ///
 /// Integers are varints, so small ones take one byte. Strings and arrays are prefixed with their length.
-struct BinaryWriter {
+package struct BinaryWriter {
     private(set) var bytes: [UInt8] = []
 
     /// Reserves enough space for most records of the write-ahead log.
@@ -127,12 +127,12 @@ struct BinaryWriter {
         value.write(to: &self)
     }
 
-    mutating func values<each Part: BinaryCodable>(_ part: repeat each Part) {
+    package mutating func values<each Part: BinaryCodable>(_ part: repeat each Part) {
         repeat (each part).write(to: &self)
     }
 
     /// Writes an enum case: its tag, then its associated values.
-    mutating func enumCase<each Part: BinaryCodable>(_ number: UInt8, _ part: repeat each Part) {
+    package mutating func enumCase<each Part: BinaryCodable>(_ number: UInt8, _ part: repeat each Part) {
         byte(number)
         repeat (each part).write(to: &self)
     }
@@ -146,7 +146,7 @@ struct BinaryWriter {
 }
 
 extension FixedWidthInteger {
-    var bigEndianBytes: [UInt8] { withUnsafeBytes(of: bigEndian) { Array($0) } }
+    package var bigEndianBytes: [UInt8] { withUnsafeBytes(of: bigEndian) { Array($0) } }
 
     var littleEndianBytes: [UInt8] { withUnsafeBytes(of: littleEndian) { Array($0) } }
 }

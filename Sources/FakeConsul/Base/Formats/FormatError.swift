@@ -5,7 +5,7 @@ package struct FormatError: Error, Equatable, Sendable, CustomStringConvertible 
     package let message: String
     package var description: String { message }
 
-    init(_ message: String) {
+    package init(_ message: String) {
         self.message = message
     }
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 /// Creates strings from bytes that may not be valid UTF-8, as Go does.
-enum GoText {
+package enum GoText {
     /// Decodes bytes as UTF-8. As in Go, every invalid byte becomes one U+FFFD.
     ///
     /// `String(decoding:)` replaces a whole invalid sequence with one U+FFFD, so it is only used for valid bytes.
@@ -22,7 +22,7 @@ enum GoText {
         return String(decoding: utf8, as: UTF8.self)
     }
 
-    static func string(_ utf8: [UInt8]) -> String {
+    package static func string(_ utf8: [UInt8]) -> String {
         utf8.withUnsafeBufferPointer { string($0) }
     }
 

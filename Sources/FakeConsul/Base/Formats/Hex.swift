@@ -47,14 +47,14 @@ enum Hex {
 }
 
 /// UUID strings: `8-4-4-4-12` hexadecimal digits, following the rules of hashicorp/go-uuid.
-enum UUIDText {
+package enum UUIDText {
     /// Returns true if Consul accepts the string as a UUID. Upper case is allowed; version and variant don't matter.
     static func isValid(_ text: String) -> Bool {
         (try? parse(text)) != nil
     }
 
     /// Parses a UUID. Returns its sixteen bytes, or throws go-uuid's errors.
-    static func parse(_ text: String) throws(FormatError) -> [UInt8] {
+    package static func parse(_ text: String) throws(FormatError) -> [UInt8] {
         let characters = Array(text.utf8)
         guard characters.count == 36 else { throw FormatError("uuid string is wrong length") }
 

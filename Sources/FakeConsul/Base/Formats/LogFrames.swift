@@ -5,12 +5,12 @@
 ///
 /// The log is append-only, so a process or machine crash can only corrupt its tail. An invalid record with no valid one
 /// after it is a torn write, and is truncated. If valid records follow, data in the middle was lost, which is an error.
-enum LogFrames {
+package enum LogFrames {
     /// The marker before every record. It helps to find the next record after an invalid one.
     private static let marker: [UInt8] = [0xfa, 0x6b, 0xc5, 0x0d]
     private static let headerLength = 12
 
-    static func append(_ record: [UInt8], to bytes: inout [UInt8]) {
+    package static func append(_ record: [UInt8], to bytes: inout [UInt8]) {
         let length = UInt32(clamping: record.count).littleEndianBytes
         bytes += marker
         bytes += length
@@ -21,7 +21,7 @@ enum LogFrames {
     /// Passes each record of a file to `take`, starting at an offset.
     ///
     /// - Returns: the end offset of the last valid record. The caller truncates the file there.
-    static func read(
+    package static func read(
         _ file: [UInt8],
         from start: Int,
         _ take: ([UInt8], _ at: Int) throws(FormatError) -> Void

@@ -56,8 +56,8 @@ enum SHA2 {
 }
 
 /// SHA-256 (FIPS 180-4), for signatures and for the file lists of snapshot archives.
-enum SHA256 {
-    static func hash(_ bytes: [UInt8]) -> [UInt8] {
+package enum SHA256 {
+    package static func hash(_ bytes: [UInt8]) -> [UInt8] {
         var state = initial
         SHA2.forEachBlock(of: bytes, size: 64) { process($0, &state) }
         return state.flatMap(\.bigEndianBytes)
@@ -109,8 +109,8 @@ enum SHA256 {
 }
 
 /// SHA-512 and SHA-384 (FIPS 180-4). SHA-384 has a different initial state and a shorter result.
-enum SHA512 {
-    static func hash(_ bytes: [UInt8]) -> [UInt8] {
+package enum SHA512 {
+    package static func hash(_ bytes: [UInt8]) -> [UInt8] {
         hash(bytes, from: SHA2.squareRoots)
     }
 

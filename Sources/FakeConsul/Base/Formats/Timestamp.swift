@@ -33,7 +33,7 @@ package enum Timestamp {
         return "\(weekday), \(padded(time.day, 2)) \(month) \(padded(time.year, 4)) \(time.clock) GMT"
     }
 
-    static let monthNames = [
+    package static let monthNames = [
         "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec",
     ]
 
@@ -58,15 +58,15 @@ package enum Timestamp {
 }
 
 /// A date and time in UTC (proleptic Gregorian calendar).
-struct CivilTime {
+package struct CivilTime {
     var year = 1970
-    var month = 1
-    var day = 1
+    package var month = 1
+    package var day = 1
     var hour = 0, minute = 0, second = 0, nanosecond = 0
     /// 0 is Sunday.
     var weekday = 4
 
-    init(nanoseconds: Int64) {
+    package init(nanoseconds: Int64) {
         var (seconds, remainder) = nanoseconds.quotientAndRemainder(dividingBy: 1_000_000_000)
         if remainder < 0 {
             seconds = seconds - 1
@@ -126,7 +126,7 @@ struct CivilTime {
         "\(Timestamp.padded(year, 4))-\(Timestamp.padded(month, 2))-\(Timestamp.padded(day, 2))"
     }
 
-    var clock: String {
+    package var clock: String {
         "\(Timestamp.padded(hour, 2)):\(Timestamp.padded(minute, 2)):\(Timestamp.padded(second, 2))"
     }
 }

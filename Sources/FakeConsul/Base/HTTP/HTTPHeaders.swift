@@ -4,7 +4,7 @@
 ///
 /// The fields of a received request are stored as ranges into the original bytes. Most are never read, and creating a
 /// `String` for each would cost more than the rest of the parsing.
-struct HTTPHeaders: Sendable {
+package struct HTTPHeaders: Sendable {
     struct Span: Sendable {
         let name, value: Range<Int32>
     }
@@ -29,7 +29,7 @@ struct HTTPHeaders: Sendable {
     }
 
     /// The first value of the field, or nil. Setting a value replaces all fields with that name, and nil removes them.
-    subscript(_ name: HTTPHeader) -> String? {
+    package subscript(_ name: HTTPHeader) -> String? {
         get {
             if let span = spans.first(where: { matches($0, name) }) {
                 return text(span.value)
@@ -88,7 +88,7 @@ struct HTTPHeaders: Sendable {
 }
 
 /// The name of a header field, in the canonical case that Go writes (`X-Consul-Index`).
-struct HTTPHeader: Sendable {
+package struct HTTPHeader: Sendable {
     let name: String
 
     init(_ name: String) {
@@ -131,7 +131,7 @@ extension HTTPHeader {
     static let consulContentHash = HTTPHeader("X-Consul-Contenthash")
     static let consulDefaultACLPolicy = HTTPHeader("X-Consul-Default-Acl-Policy")
     static let consulEffectiveConsistency = HTTPHeader("X-Consul-Effective-Consistency")
-    static let consulIndex = HTTPHeader("X-Consul-Index")
+    package static let consulIndex = HTTPHeader("X-Consul-Index")
     static let consulKVWarning = HTTPHeader("X-Consul-Kv-Warning")
     static let consulKnownLeader = HTTPHeader("X-Consul-Knownleader")
     static let consulLastContact = HTTPHeader("X-Consul-Lastcontact")

@@ -3,7 +3,7 @@
 /// The parameters of a query string, parsed like Go's `url.ParseQuery`. A `+` is a space, and a name without `=` has an
 /// empty value. Pairs with an invalid escape or a semicolon are dropped. If a name occurs several times, `[name]`
 /// returns the first value.
-struct QueryParameters: Sendable {
+package struct QueryParameters: Sendable {
     private(set) var pairs: [(name: String, value: String)] = []
     /// True if an invalid pair was dropped. Go's `ParseQuery` then returns an error together with the valid pairs.
     private(set) var isMalformed = false
@@ -37,7 +37,7 @@ struct QueryParameters: Sendable {
         }
     }
 
-    subscript(_ name: String) -> String? { pairs.first { $0.name == name }?.value }
+    package subscript(_ name: String) -> String? { pairs.first { $0.name == name }?.value }
 
     func has(_ name: String) -> Bool {
         pairs.contains { $0.name == name }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 /// An HTTP request with its whole body, or with the reason why the body is incomplete.
-struct Request: Sendable {
+package struct Request: Sendable {
     var method: HTTPMethod
     /// The path as sent, with percent escapes but without the query.
     var rawPath: String
@@ -9,7 +9,7 @@ struct Request: Sendable {
     var path: [UInt8]
     /// The query as sent, without the `?`.
     var rawQuery: String
-    var query: QueryParameters
+    package var query: QueryParameters
     var headers: HTTPHeaders
     var body: [UInt8]
     /// The client's address as `ip:port`, or `@` for a Unix socket.
@@ -95,7 +95,7 @@ extension Request {
     /// invalid.
     ///
     /// - Parameter target: path and query as in the request line.
-    init?(method: String, target: String, headers: [(name: String, value: String)], body: [UInt8]) {
+    package init?(method: String, target: String, headers: [(name: String, value: String)], body: [UInt8]) {
         var head = "\(method) \(target) HTTP/1.1\r\nHost: localhost\r\n"
         for (name, value) in headers {
             head += "\(name): \(value)\r\n"
@@ -119,7 +119,7 @@ extension Request {
 }
 
 /// Identifies a request from its arrival until its response. A process never reuses an ID.
-struct RequestID: FastHashable, Sendable {
+package struct RequestID: FastHashable, Sendable {
     /// The index of the request's connection in the shell. Negative for requests from other sources.
     let slot: Int32
     let serial: UInt64
@@ -133,7 +133,7 @@ struct RequestID: FastHashable, Sendable {
 }
 
 /// Identifies an address that the shell listens on.
-struct ListenerID: Hashable, Sendable {
+package struct ListenerID: Hashable, Sendable {
     let number: Int
 
     init(_ number: Int) {

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MIT
 
 /// An HTTP response. The shell adds `Date`, `Content-Length` and `Connection`.
-struct Response: Sendable {
-    var status: HTTPStatus = .ok
-    var headers = HTTPHeaders()
-    var body: [UInt8] = []
+package struct Response: Sendable {
+    package var status: HTTPStatus = .ok
+    package var headers = HTTPHeaders()
+    package var body: [UInt8] = []
 
-    static func text(_ text: String, _ status: HTTPStatus) -> Response {
+    package static func text(_ text: String, _ status: HTTPStatus) -> Response {
         Response(
             status: status,
             headers: HTTPHeaders([(.contentType, "text/plain; charset=utf-8")]),
@@ -49,7 +49,7 @@ public struct ConsulResponse: Sendable {
 }
 
 /// The ways to break a connection, as seen by the client.
-enum HangUp: Equatable, Sendable {
+package enum HangUp: Equatable, Sendable {
     /// Resets the connection. The client may lose data that it has not read yet.
     case reset
     /// Sends the head and the first `afterBytes` bytes of the body, and then resets the connection.

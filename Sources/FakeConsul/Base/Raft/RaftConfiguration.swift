@@ -1,29 +1,29 @@
 // SPDX-License-Identifier: MIT
 
 /// Identifies a server among its peers. This is Consul's node ID.
-struct ServerID: FastHashable, Comparable, Sendable, CustomStringConvertible {
-    let name: String
+package struct ServerID: FastHashable, Comparable, Sendable, CustomStringConvertible {
+    package let name: String
     /// Computed once, because every message and timer looks up its server.
     let digest: UInt64
 
-    init(_ name: String) {
+    package init(_ name: String) {
         self.name = name
         digest = FNV1a.hash(name)
     }
 
-    static func == (a: ServerID, b: ServerID) -> Bool {
+    package static func == (a: ServerID, b: ServerID) -> Bool {
         a.digest == b.digest && a.name == b.name
     }
 
-    static func < (a: ServerID, b: ServerID) -> Bool {
+    package static func < (a: ServerID, b: ServerID) -> Bool {
         a.name < b.name
     }
 
-    var description: String { name }
+    package var description: String { name }
 }
 
-struct RaftServer: Equatable, Sendable {
-    enum Suffrage: String, Sendable {
+package struct RaftServer: Equatable, Sendable {
+    package enum Suffrage: String, Sendable {
         /// Counts for elections and commits.
         case voter = "Voter"
         /// Receives the log only.
@@ -32,20 +32,32 @@ struct RaftServer: Equatable, Sendable {
         case staging = "Staging"
     }
 
-    var suffrage: Suffrage
-    var id: ServerID
+    package var suffrage: Suffrage
+    package var id: ServerID
     /// The address at which peers reach the server, as `ip:port`.
     var address: String
+
+    package init(suffrage: Suffrage, id: ServerID, address: String) {
+        self.suffrage = suffrage
+        self.id = id
+        self.address = address
+    }
 }
 
 /// The members of a cluster, in the order in which they joined.
-struct RaftConfiguration: Equatable, Sendable {
-    var servers: [RaftServer] = []
+package struct RaftConfiguration: Equatable, Sendable {
+    package var servers: [RaftServer] = []
+
+    init() {}
+
+    package init(servers: [RaftServer]) {
+        self.servers = servers
+    }
 
     /// The number of votes needed to elect a leader or to commit an entry.
     var quorum: Int { servers.count { $0.suffrage == .voter } / 2 + 1 }
 
-    func server(_ id: ServerID) -> RaftServer? {
+    package func server(_ id: ServerID) -> RaftServer? {
         servers.first { $0.id == id }
     }
 
@@ -59,7 +71,7 @@ struct RaftConfiguration: Equatable, Sendable {
 }
 
 /// One change to a configuration. The cluster makes one change at a time (raft thesis §4.1).
-enum MembershipChange: Sendable {
+package enum MembershipChange: Sendable {
     /// Adds the server, gives it a vote, or changes its address.
     case addVoter(ServerID, address: String)
     /// Adds the server without a vote, or changes its address; a voter keeps its vote.
@@ -142,8 +154,8 @@ extension RaftServer {
 /// The two configurations that a server knows: the latest in its log, which is in effect, and the latest committed one.
 ///
 /// They differ by at most one entry, because a leader waits for each change to be committed before it appends another.
-struct RaftMembership: Sendable {
-    private(set) var latest = RaftConfiguration()
+package struct RaftMembership: Sendable {
+    package private(set) var latest = RaftConfiguration()
     private(set) var latestIndex: LogIndex = 0
     private(set) var committed = RaftConfiguration()
     private(set) var committedIndex: LogIndex = 0
@@ -190,7 +202,7 @@ struct RaftMembership: Sendable {
 }
 
 /// The reason why a node rejected or failed a request, with the error messages of hashicorp/raft.
-struct RaftError: Error, Equatable, Sendable {
+package struct RaftError: Error, Equatable, Sendable {
     let message: String
 
     init(_ message: String) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 /// The log entries that a server holds. Earlier entries are covered by its snapshot.
-struct RaftLog<Command: Sendable>: Sendable {
+package struct RaftLog<Command: Sendable>: Sendable {
     /// The latest snapshot. Entries that it covers may be removed, but some are kept for followers that lag slightly.
     private(set) var snapshot: RaftSnapshotMeta?
     private var entries: [LogEntry<Command>] = []
@@ -27,7 +27,7 @@ struct RaftLog<Command: Sendable>: Sendable {
         return holds(index) ? entries[Int(index - firstIndex)].term : nil
     }
 
-    subscript(index: LogIndex) -> LogEntry<Command>? {
+    package subscript(index: LogIndex) -> LogEntry<Command>? {
         holds(index) ? entries[Int(index - firstIndex)] : nil
     }
 
@@ -105,19 +105,19 @@ struct RaftLog<Command: Sendable>: Sendable {
 }
 
 /// The number of an election. Each term has at most one leader.
-typealias Term = UInt64
+package typealias Term = UInt64
 
 /// A position in the log; the first entry is at 1.
-typealias LogIndex = UInt64
+package typealias LogIndex = UInt64
 
-struct LogEntry<Command: Sendable>: Sendable {
+package struct LogEntry<Command: Sendable>: Sendable {
     let index: LogIndex
     let term: Term
     /// The leader's clock when it appended the entry, carried so that every replica agrees on the time.
     let proposedAt: Instant
-    let kind: Kind
+    package let kind: Kind
 
-    enum Kind: Sendable {
+    package enum Kind: Sendable {
         case command(Command)
         /// Appended by a new leader to find out what is committed (raft §8).
         case noop
@@ -129,8 +129,8 @@ struct LogEntry<Command: Sendable>: Sendable {
 }
 
 /// The position of a snapshot, which covers all entries up to an index. The owner of the node keeps the state itself.
-struct RaftSnapshotMeta: Sendable {
-    let index: LogIndex
+package struct RaftSnapshotMeta: Sendable {
+    package let index: LogIndex
     let term: Term
     /// The members at the time of the snapshot, and the index of the entry that defined them.
     let configuration: RaftConfiguration

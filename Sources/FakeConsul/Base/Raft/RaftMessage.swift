@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 /// The messages between servers. A reply is a separate message. It repeats the data needed to match it to its request.
-enum RaftMessage<Command: Sendable>: Sendable {
+package enum RaftMessage<Command: Sendable>: Sendable {
     case appendEntries(AppendEntries<Command>)
     case appendReply(AppendReply)
     case requestVote(VoteRequest)
@@ -24,7 +24,7 @@ enum RaftMessage<Command: Sendable>: Sendable {
 }
 
 /// Entries, a heartbeat or a new commit index. The sender is the leader.
-struct AppendEntries<Command: Sendable>: Sendable {
+package struct AppendEntries<Command: Sendable>: Sendable {
     let term: Term
     /// The sequence number of the leader's message. A reply confirms that the sender was still the leader when it sent
     /// that message.
@@ -37,7 +37,7 @@ struct AppendEntries<Command: Sendable>: Sendable {
     let commitIndex: LogIndex
 }
 
-struct AppendReply: Equatable, Sendable {
+package struct AppendReply: Equatable, Sendable {
     let term: Term
     let sequence: UInt64
     let isHeartbeat: Bool
@@ -48,7 +48,7 @@ struct AppendReply: Equatable, Sendable {
     let commitIndex: LogIndex
 }
 
-struct VoteRequest: Sendable {
+package struct VoteRequest: Sendable {
     let term: Term
     let lastIndex: LogIndex
     let lastTerm: Term
@@ -58,19 +58,19 @@ struct VoteRequest: Sendable {
     var isPreVote = false
 }
 
-struct VoteReply: Equatable, Sendable {
+package struct VoteReply: Equatable, Sendable {
     let term: Term
     let isGranted: Bool
     var isPreVote = false
 }
 
-struct InstallSnapshot: Sendable {
+package struct InstallSnapshot: Sendable {
     let term: Term
     let sequence: UInt64
     let mark: RaftSnapshotMeta
 }
 
-struct SnapshotReply: Sendable {
+package struct SnapshotReply: Sendable {
     let term: Term
     let sequence: UInt64
     let isInstalled: Bool
@@ -85,7 +85,7 @@ public enum RaftRole: String, Hashable, Sendable {
 }
 
 /// A timer of a node. Setting one again replaces it.
-enum RaftTimer: FastHashable, Sendable {
+package enum RaftTimer: FastHashable, Sendable {
     /// A follower checks whether it still has contact with its leader. The timer is reset to a random time in
     /// [heartbeatTimeout, 2×) whenever it fires, not at each contact. The leader counts as dead if there was no contact
     /// for a heartbeat timeout when the timer fires. This takes one to three heartbeat timeouts.
@@ -110,7 +110,7 @@ enum RaftTimer: FastHashable, Sendable {
     }
 }
 
-struct VerificationID: Hashable, Sendable {
+package struct VerificationID: Hashable, Sendable {
     let number: UInt64
 }
 
@@ -119,7 +119,7 @@ struct VerificationID: Hashable, Sendable {
 ///
 /// Ranges refer to entries of `node.log`. Copying the entries into each effect would cost more than the rest of a
 /// proposal.
-enum RaftEffect<Command: Sendable>: Sendable {
+package enum RaftEffect<Command: Sendable>: Sendable {
     indirect case send(RaftMessage<Command>, to: ServerID)
     case setTimer(RaftTimer, at: Instant)
     case cancelTimer(RaftTimer)

@@ -28,7 +28,7 @@ extension RaftNode {
 
     /// Handles the exit of the leader's process. The next election starts soon, without waiting for the heartbeat
     /// timeout.
-    mutating func leaderExited() {
+    package mutating func leaderExited() {
         guard role == .follower, leader != nil else { return }
         lastContact = nil
         setLeader(nil)
@@ -77,7 +77,7 @@ extension RaftNode {
 
     /// Starts an election immediately if this node is the only voter. It wins without waiting for the heartbeat
     /// timeout.
-    mutating func campaignIfAlone() {
+    package mutating func campaignIfAlone() {
         guard role == .follower,
             membership.latest.hasVote(id),
             membership.latest.quorum == 1
@@ -89,7 +89,7 @@ extension RaftNode {
     }
 
     /// Makes this server the only member, because all others are lost with their logs (Consul's `peers.json`).
-    mutating func recoverAlone(address: String) {
+    package mutating func recoverAlone(address: String) {
         let configuration = RaftConfiguration(servers: [RaftServer(suffrage: .voter, id: id, address: address)])
         becomeFollower(in: term + 1)
         let index = log.lastIndex + 1

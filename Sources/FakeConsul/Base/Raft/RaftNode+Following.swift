@@ -110,7 +110,7 @@ extension RaftNode {
     /// The owner must keep the snapshot as long as `log.snapshot` refers to it, because it is sent to followers that
     /// lag too far behind.
     @discardableResult
-    mutating func compact(upTo index: LogIndex) throws(RaftError) -> RaftSnapshotMeta {
+    package mutating func compact(upTo index: LogIndex) throws(RaftError) -> RaftSnapshotMeta {
         guard index > log.snapshotIndex, index <= commitIndex, let term = log.term(at: index) else {
             throw .nothingNewToSnapshot
         }

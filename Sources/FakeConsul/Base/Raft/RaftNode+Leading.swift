@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 extension RaftNode {
-    func position(of follower: ServerID) -> Int? {
+    package func position(of follower: ServerID) -> Int? {
         followers.firstIndex { $0.id == follower }
     }
 
@@ -45,7 +45,7 @@ extension RaftNode {
     }
 
     /// Sends a follower the whole log again, because it has lost its own.
-    mutating func restartReplication(to follower: ServerID) {
+    package mutating func restartReplication(to follower: ServerID) {
         guard isLeader,
             let position = position(of: follower),
             let server = membership.latest.server(follower)
@@ -187,7 +187,7 @@ extension RaftNode {
     /// Proposals are rejected in the meantime. `RaftEffect.leadershipTransferEnded` reports the result.
     ///
     /// - Parameter target: The new leader, or nil for the most up-to-date voter.
-    mutating func transferLeadership(to target: ServerID? = nil) throws(RaftError) {
+    package mutating func transferLeadership(to target: ServerID? = nil) throws(RaftError) {
         if target == id {
             throw .transferToItself
         }

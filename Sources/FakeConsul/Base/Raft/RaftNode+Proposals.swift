@@ -13,7 +13,7 @@ extension RaftNode {
     /// Register the caller under the returned index before performing the effects, because a single-server cluster
     /// applies the command immediately.
     @discardableResult
-    mutating func propose(_ command: Command) throws(RaftError) -> LogIndex {
+    package mutating func propose(_ command: Command) throws(RaftError) -> LogIndex {
         try checkProposals()
         try checkDisk()
         append(.command(command))
@@ -123,13 +123,13 @@ extension RaftNode {
 
     /// True if members can be changed now. The previous change must be committed, and so must an entry of this leader's
     /// term.
-    var canChangeMembership: Bool {
+    package var canChangeMembership: Bool {
         isLeader && transfer == nil && membership.isStable && commitIndex >= firstOwnIndex
     }
 
     /// Appends a changed configuration, which takes effect immediately (raft thesis §4.1).
     @discardableResult
-    mutating func changeMembership(_ change: MembershipChange) throws(RaftError) -> LogIndex {
+    package mutating func changeMembership(_ change: MembershipChange) throws(RaftError) -> LogIndex {
         try checkProposals()
         guard canChangeMembership else { throw .membershipChangeInProgress }
 

@@ -215,14 +215,14 @@ extension RaftNode {
 }
 
 /// A leader's record of how far one other member has replicated the log.
-struct FollowerProgress: Sendable {
-    let id: ServerID
+package struct FollowerProgress: Sendable {
+    package let id: ServerID
     var hasVote: Bool
 
     /// The next entry to send. While pipelining it runs ahead of what is acknowledged.
     var next: LogIndex
     /// The last index up to which the follower's log agrees with the leader's.
-    var match: LogIndex = 0
+    package var match: LogIndex = 0
     /// The commit index that the follower last reported.
     var knownCommit: LogIndex = 0
 
@@ -236,7 +236,7 @@ struct FollowerProgress: Sendable {
     /// The number of consecutive times that the replication timer fired without a reply to the previous message.
     var missedReplies = 0
 
-    var lastContact: Instant
+    package var lastContact: Instant
     /// The highest sequence number that the follower has accepted.
     var acknowledged: UInt64 = 0
     /// True while heartbeats are implied; see `RaftNode.quiesce(with:)`.

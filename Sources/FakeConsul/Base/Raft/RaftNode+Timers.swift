@@ -2,7 +2,7 @@
 
 extension RaftNode {
     /// Handles a timer that fired, unless it was cancelled or set again in the meantime. Late calls are harmless.
-    mutating func timerFired(_ timer: RaftTimer) {
+    package mutating func timerFired(_ timer: RaftTimer) {
         guard let deadline = deadlines[timer], deadline <= now else { return }
 
         deadlines[timer] = nil
@@ -46,7 +46,7 @@ extension RaftNode {
 }
 
 /// The durations and limits that a node runs with.
-struct RaftTimings: Sendable {
+package struct RaftTimings: Sendable {
     /// The time without a leader after which a follower starts an election. It can take up to three times as long; see
     /// `RaftTimer`.
     var heartbeatTimeout: Duration
@@ -56,15 +56,35 @@ struct RaftTimings: Sendable {
     var leaderLeaseTimeout: Duration
     /// The minimum delay before the leader sends a follower a new commit index. The actual delay is up to twice as
     /// long.
-    var commitTimeout: Duration = .milliseconds(50)
+    var commitTimeout: Duration
     /// The maximum number of entries in a message.
-    var maxAppendEntries: UInt64 = 64
+    var maxAppendEntries: UInt64
     /// The number of recent entries that stay in the log after a snapshot.
-    var trailingLogs: UInt64 = 10_240
+    var trailingLogs: UInt64
     /// The number of new entries that make the next snapshot due.
-    var snapshotThreshold: UInt64 = 16_384
+    var snapshotThreshold: UInt64
     /// The time after which a due snapshot is taken.
-    var snapshotInterval: Duration = .zero
+    var snapshotInterval: Duration
+
+    package init(
+        heartbeatTimeout: Duration,
+        electionTimeout: Duration,
+        leaderLeaseTimeout: Duration,
+        commitTimeout: Duration = .milliseconds(50),
+        maxAppendEntries: UInt64 = 64,
+        trailingLogs: UInt64 = 10_240,
+        snapshotThreshold: UInt64 = 16_384,
+        snapshotInterval: Duration = .zero
+    ) {
+        self.heartbeatTimeout = heartbeatTimeout
+        self.electionTimeout = electionTimeout
+        self.leaderLeaseTimeout = leaderLeaseTimeout
+        self.commitTimeout = commitTimeout
+        self.maxAppendEntries = maxAppendEntries
+        self.trailingLogs = trailingLogs
+        self.snapshotThreshold = snapshotThreshold
+        self.snapshotInterval = snapshotInterval
+    }
 
     /// The mean time between messages from a healthy leader. A quiescent follower computes its last contact from it.
     var contactInterval: Duration { commitTimeout * 3 / 2 }

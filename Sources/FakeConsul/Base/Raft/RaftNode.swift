@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 /// The state of a server that survives a crash.
-struct RaftDurableState<Command: Sendable>: Sendable {
+package struct RaftDurableState<Command: Sendable>: Sendable {
     var term: Term = 0
     var votedFor: ServerID?
     var log = RaftLog<Command>()
@@ -25,7 +25,7 @@ struct RaftDurableState<Command: Sendable>: Sendable {
 /// The files: `+Elections` (followers, candidates, votes), `+Following` (entries and snapshots from the leader),
 /// `+Leading` (lease, commit, transfer, stepping down), `+Replication` (entries to followers), `+Proposals`,
 /// `+Quiescence`, `+Timers`.
-struct RaftNode<Command: Sendable>: Sendable {
+package struct RaftNode<Command: Sendable>: Sendable {
     let id: ServerID
     var timings: RaftTimings
     var preVote = PreVote.unsupported
@@ -33,13 +33,13 @@ struct RaftNode<Command: Sendable>: Sendable {
     // Durable. Every change also emits an effect to store it.
     var term: Term
     var votedFor: ServerID?
-    var log: RaftLog<Command>
+    package var log: RaftLog<Command>
 
     var role = RaftRole.follower
-    var leader: ServerID?
+    package var leader: ServerID?
     /// The last entry known to be committed. An `apply` effect has been emitted for all entries up to it.
     var commitIndex: LogIndex
-    var membership = RaftMembership()
+    package var membership = RaftMembership()
     /// The time of the last successful contact from a leader; nil if there was none since the start.
     var lastContact: Instant?
     var random: SeededRandom
@@ -54,7 +54,7 @@ struct RaftNode<Command: Sendable>: Sendable {
     var isPreVoting = false
 
     // State of a leader.
-    var followers: [FollowerProgress] = []
+    package var followers: [FollowerProgress] = []
     /// The first entry of this leader's own term. Nothing is committed before it (raft §5.4.2).
     var firstOwnIndex: LogIndex = 0
     var sequence: UInt64 = 0
@@ -73,11 +73,11 @@ struct RaftNode<Command: Sendable>: Sendable {
     /// The deadlines of the running timers.
     var deadlines: [RaftTimer: Instant] = [:]
     /// The current time. The owner sets it before each call.
-    var now = Instant(nanoseconds: 0)
+    package var now = Instant(nanoseconds: 0)
     /// The pending effects. The owner takes and performs them after each call.
-    var effects: [RaftEffect<Command>] = []
+    package var effects: [RaftEffect<Command>] = []
 
-    init(
+    package init(
         id: ServerID,
         durable: RaftDurableState<Command> = RaftDurableState(),
         timings: RaftTimings,
@@ -93,7 +93,7 @@ struct RaftNode<Command: Sendable>: Sendable {
         membership = RaftMembership(of: log)
     }
 
-    var isLeader: Bool { role == .leader }
+    package var isLeader: Bool { role == .leader }
 
     var durable: RaftDurableState<Command> {
         var state = RaftDurableState<Command>()
@@ -103,14 +103,14 @@ struct RaftNode<Command: Sendable>: Sendable {
         return state
     }
 
-    mutating func start() {
+    package mutating func start() {
         if let mark = log.snapshot {
             effects.append(.restore(mark))
         }
         arm(.heartbeatTimeout, after: randomTimeout(timings.heartbeatTimeout))
     }
 
-    mutating func receive(_ message: RaftMessage<Command>, from sender: ServerID) {
+    package mutating func receive(_ message: RaftMessage<Command>, from sender: ServerID) {
         switch message {
         case .appendEntries(let request): received(request, from: sender)
         case .appendReply(let reply): received(reply, from: sender)
@@ -145,7 +145,7 @@ struct RaftNode<Command: Sendable>: Sendable {
 
     /// Gives a new cluster its first members. Each of them gets the same configuration as its first log entry, in term
     /// 1.
-    mutating func bootstrap(_ configuration: RaftConfiguration) throws(RaftError) {
+    package mutating func bootstrap(_ configuration: RaftConfiguration) throws(RaftError) {
         guard log.isEmpty, term == 0 else { throw .cannotBootstrap }
         guard configuration.hasVote(id) else { throw .notVoter }
 

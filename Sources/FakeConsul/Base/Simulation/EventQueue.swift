@@ -192,7 +192,7 @@ extension Sequence where Element: Equatable {
 }
 
 extension Array {
-    mutating func takeAll() -> [Element] {
+    package mutating func takeAll() -> [Element] {
         // The array is usually empty. Returning early preserves its capacity.
         if isEmpty {
             return []

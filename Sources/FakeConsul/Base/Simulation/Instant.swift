@@ -69,7 +69,7 @@ extension Duration {
 }
 
 /// Maps real time to virtual time. The clock can run at any rate, or be paused.
-struct VirtualClock: Sendable {
+package struct VirtualClock: Sendable {
     static let rates = 0.001...1_000_000.0
 
     /// Virtual seconds per real second; nil while paused.
@@ -79,7 +79,7 @@ struct VirtualClock: Sendable {
     private(set) var virtualTime: Instant
 
     /// Creates a clock that runs at the speed of real time.
-    init(realTime now: Instant, virtualTime time: Instant) {
+    package init(realTime now: Instant, virtualTime time: Instant) {
         realTime = now
         virtualTime = time
         rate = 1

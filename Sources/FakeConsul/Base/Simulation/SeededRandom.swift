@@ -139,7 +139,7 @@ package struct SeededRandom: Sendable {
 
 extension String {
     /// Formats sixteen bytes as a UUID in lower case.
-    init(uuid bytes: some Sequence<UInt8>) {
+    package init(uuid bytes: some Sequence<UInt8>) {
         self.init(unsafeUninitializedCapacity: 36) { buffer in
             var position = 0
             func put(_ character: UInt8) {
@@ -190,12 +190,12 @@ protocol FastHashable: Hashable {
 }
 
 extension FastHashable {
-    func hash(into hasher: inout Hasher) {
+    package func hash(into hasher: inout Hasher) {
         hasher.combine(digest)
     }
 
     /// The requirement of `Hashable` that sets and dictionaries call. Without it, they would use `hash(into:)`.
-    func _rawHashValue(seed: Int) -> Int {
+    package func _rawHashValue(seed: Int) -> Int {
         Int(truncatingIfNeeded: SeededRandom.mix(digest &+ UInt64(truncatingIfNeeded: seed)))
     }
 }

@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: MIT
 
 /// The part of an agent's configuration that other agents see, with all defaults resolved.
-struct AgentIdentity: Sendable {
+package struct AgentIdentity: Sendable {
     var nodeName: String
     /// A UUID, lower case.
-    var nodeID: String
-    var datacenter: String
-    var isServer: Bool
+    package var nodeID: String
+    package var datacenter: String
+    package var isServer: Bool
     /// True for a server that elects itself without waiting for others.
     var bootstrapsAlone = false
     /// The address at which other agents reach this one (`advertise_addr`).
-    var address: String
+    package var address: String
     var wanAddress: String
     var nodeMeta: [String: String] = [:]
     var locality: Locality?
@@ -20,13 +20,13 @@ struct AgentIdentity: Sendable {
     /// The ports of the gRPC API; nil if disabled.
     var grpcPort: Int?
     var grpcTLSPort: Int?
-    var serfLANPort: Int
-    var serfWANPort: Int
+    package var serfLANPort: Int
+    package var serfWANPort: Int
     /// The first HTTP address that the agent listens on, as `host:port`.
     var httpAddress = ""
     /// The addresses that the shell has opened for the agent.
     var listeners = ListenerAddresses()
-    var release: ConsulRelease
+    package var release: ConsulRelease
     var nameClaim = NameClaim.holds
 
     /// The state of an agent's claim to its node name, which an agent in another process may also use.

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MIT
 
 /// The last lines that an agent logged, for `/v1/agent/monitor`, the log file and tests.
-struct AgentLog: Sendable {
+package struct AgentLog: Sendable {
     /// A log line without its timestamp: the module that logged it, the message and its values.
-    struct Line: Equatable, Sendable {
+    package struct Line: Equatable, Sendable {
         /// The logger's name, such as `agent`, `agent.server` or `agent.anti_entropy`.
         var module: String
-        var message: String
+        package var message: String
         var values: [Value] = []
         /// True if empty values are printed without quotes, as hclog does with values of another type than `string`.
         var hasBareValues = false
@@ -22,20 +22,26 @@ struct AgentLog: Sendable {
         }
     }
 
-    struct Entry: Equatable, Sendable {
-        let time: Instant
-        let level: LogLevel
-        let line: Line
+    package struct Entry: Equatable, Sendable {
+        package let time: Instant
+        package let level: LogLevel
+        package let line: Line
+
+        package init(time: Instant, level: LogLevel, line: Line) {
+            self.time = time
+            self.level = level
+            self.line = line
+        }
     }
 
     private var recent = RecentEntries<Entry>(capacity: 512)
-    var count: UInt64 { recent.count }
+    package var count: UInt64 { recent.count }
 
     mutating func append(_ entry: Entry) {
         recent.append(entry)
     }
 
-    func entries(from number: UInt64) -> [Entry] {
+    package func entries(from number: UInt64) -> [Entry] {
         recent.entries(from: number)
     }
 }
@@ -73,7 +79,7 @@ extension AgentLog.Entry {
     var text: String { String(decoding: bytes, as: UTF8.self) }
 
     /// The same line in UTF-8. It is built without a `String`, because dev mode logs a line for each request.
-    var bytes: [UInt8] {
+    package var bytes: [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(192)
         Self.append(time, digits: 3, to: &bytes)
@@ -100,7 +106,7 @@ extension AgentLog.Entry {
         return bytes
     }
 
-    var json: [UInt8] {
+    package var json: [UInt8] {
         var json = JSONWriter()
         var members = line.values.map { (name: $0.name, text: $0.text) }
         members += [

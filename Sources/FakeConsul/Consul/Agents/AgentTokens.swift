@@ -49,7 +49,7 @@ extension AgentTokens.Kind {
 
 extension AgentTokens {
     /// The name of the file in the data directory (`consul agent/token/persistence.go`).
-    static let fileName = "acl-tokens.json"
+    package static let fileName = "acl-tokens.json"
 
     var file: [UInt8] {
         var json = JSONWriter()

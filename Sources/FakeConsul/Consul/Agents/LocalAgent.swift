@@ -5,7 +5,7 @@
 /// Its methods take inputs and emit effects, which the cluster performs. While a sync is writing, the local state must
 /// not change. Consul holds a lock during all writes of a sync, so every call that touches the local state waits, even
 /// through an outage.
-struct LocalAgent: Sendable {
+package struct LocalAgent: Sendable {
     /// An input for the agent. Most inputs are queued while a sync is writing.
     enum Input: Sendable {
         case timer(LocalTimer)
@@ -35,7 +35,7 @@ struct LocalAgent: Sendable {
     /// The last reported states of TTL checks, which survive restarts.
     var persistedStates = SortedMap<PersistedCheckState>()
     /// The reason why a service or check of the configuration is invalid; nil if all are valid.
-    var definitionError: String?
+    package var definitionError: String?
     private var runCount: UInt64 = 0
     private var effects: [LocalEffect] = []
     private var queuedInputs: [Input] = []
@@ -227,12 +227,12 @@ struct CheckRun: Hashable, Sendable {
     let number: UInt64
 }
 
-enum LocalFile: Equatable, Sendable {
+package enum LocalFile: Equatable, Sendable {
     case write(Folder, id: String, [UInt8])
     case remove(Folder, id: String)
 
     /// A file's name is the SHA-256 of its ID. In `data` and `serf`, it is the ID itself.
-    enum Folder: String, Sendable, CaseIterable {
+    package enum Folder: String, Sendable, CaseIterable {
         case data = "."
         case services, checks
         case checkState = "checks/state"

@@ -236,10 +236,12 @@ extension LocalAgent {
 
 /// The files of an agent by folder and name. They survive a restart within the simulation even without a data
 /// directory.
-struct LocalFiles: Sendable {
+package struct LocalFiles: Sendable {
     private var folders: [LocalFile.Folder: SortedMap<[UInt8]>] = [:]
 
-    subscript(folder: LocalFile.Folder) -> SortedMap<[UInt8]> {
+    package init() {}
+
+    package subscript(folder: LocalFile.Folder) -> SortedMap<[UInt8]> {
         get { folders[folder] ?? [:] }
         set { folders[folder] = newValue }
     }
@@ -262,7 +264,7 @@ struct LocalFiles: Sendable {
 
 extension LocalFile.Folder {
     /// Returns the name of the file for an ID (`consul agent/agent.go makeServiceFilePath`).
-    func fileName(of id: String) -> String {
+    package func fileName(of id: String) -> String {
         self == .serf || self == .data ? id : Hex.encode(SHA256.hash(Array(id.utf8)))
     }
 }

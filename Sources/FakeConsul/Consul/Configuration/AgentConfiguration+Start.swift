@@ -22,7 +22,7 @@ extension AgentConfiguration {
     }
 
     /// The error that makes the agent exit right after it prints its banner, or nil.
-    var startupError: String? {
+    package var startupError: String? {
         if let message = keyError {
             return "Failed to configure keyring: \(message)"
         }
@@ -65,7 +65,7 @@ extension AgentConfiguration {
 
     /// Returns the banner that `agent` prints before its log (command/agent/agent.go). The configuration must already
     /// contain the node ID and the ports that the system chose.
-    func banner(ending end: String) -> String {
+    package func banner(ending end: String) -> String {
         let segment = server.isEnabled ? "<all>" : ""
         let built = simulation.release.build.date.dropLast().split(separator: "T").joined(separator: " ") + " +0000 UTC"
         var lines = [
@@ -107,7 +107,7 @@ extension AgentConfiguration {
             + "Min Version: \(tls.internalRPC.minVersion)"
     }
 
-    static func aligned(_ label: String) -> String {
+    package static func aligned(_ label: String) -> String {
         String(repeating: " ", count: max(0, 18 - label.utf8.count)) + label
     }
 }

@@ -6,15 +6,15 @@
 /// Settings that have no effect on a simulated agent are included, and are validated as in Consul. See `IgnoreReason`.
 package struct AgentConfiguration: Sendable, ConfigurationPart {
     /// `-dev`: one server, in memory, with short timings.
-    var isDevMode = false
+    package var isDevMode = false
     /// False if the run's logs and metrics are never read. The agent then does not collect them.
     var isObserved = true
-    var identity = Identity()
-    var server = ServerMode()
-    var addresses = Addresses()
-    var ports = Ports()
+    package var identity = Identity()
+    package var server = ServerMode()
+    package var addresses = Addresses()
+    package var ports = Ports()
     var acl = ACL()
-    var agent = AgentBehavior()
+    package var agent = AgentBehavior()
     var audit = Audit()
     var autopilot = Autopilot()
     var autoConfig = AutoConfig()
@@ -24,21 +24,21 @@ package struct AgentConfiguration: Sendable, ConfigurationPart {
     var configEntries = ConfigEntries()
     var connect = Connect()
     var dns = DNS()
-    var encryption = Encryption()
+    package var encryption = Encryption()
     var gossipLAN = Gossip()
     var gossipWAN = Gossip.wan
     var http = HTTP()
-    var join = Join()
-    var leave = Leave()
+    package var join = Join()
+    package var leave = Leave()
     var limits = Limits()
-    var log = Log()
-    var performance = Performance()
+    package var log = Log()
+    package var performance = Performance()
     var queries = Queries()
     var raft = Raft()
     var telemetry = Telemetry()
-    var tls = TLS()
+    package var tls = TLS()
     var ui = UI()
-    var simulation = Simulation()
+    package var simulation = Simulation()
 
     /// The services in the configuration, in the form of registrations with keys in snake case.
     package internal(set) var services: [JSONValue] = []

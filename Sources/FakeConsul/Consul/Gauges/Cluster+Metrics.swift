@@ -2,7 +2,7 @@
 
 extension Cluster {
     /// Returns the metrics of the last complete interval, for `/v1/agent/metrics`.
-    func metricsSummary(of agent: Agent) -> MetricsSummary {
+    package func metricsSummary(of agent: Agent) -> MetricsSummary {
         addPeriodicWork(of: agent)
         let number = agent.metrics.latestInterval(at: now)
         var summary = MetricsSummary(start: Metrics.start(of: number))

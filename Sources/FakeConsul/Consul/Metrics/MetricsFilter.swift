@@ -66,11 +66,11 @@ struct MetricsEvent: Sendable {
 }
 
 /// The storage format of a server's Raft log. Each format has its own metrics.
-enum LogFormat: Sendable {
+package enum LogFormat: Sendable {
     case boltDB, wal
 
     /// An empty file that marks a data directory whose log was created as BoltDB. Such a log never changes its format.
-    static let markerFile = "raft/boltdb"
+    package static let markerFile = "raft/boltdb"
 }
 
 extension AgentConfiguration {

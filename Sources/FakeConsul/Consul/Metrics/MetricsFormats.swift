@@ -143,7 +143,7 @@ struct MetricsPrometheus {
 }
 
 /// One interval of an agent's metrics, as `/v1/agent/metrics` shows it.
-struct MetricsSummary: JSONWritable {
+package struct MetricsSummary: JSONWritable {
     var start: Instant
     var prefix = "consul"
     /// Follows the prefix in the names of gauges; empty with `telemetry.disable_hostname`.

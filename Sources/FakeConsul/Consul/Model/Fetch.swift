@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 /// A GET request from a server for a document outside the simulation, such as the key set of an auth method.
-struct FetchRequest: Hashable, Sendable, BinaryRecord {
+package struct FetchRequest: Hashable, Sendable, BinaryRecord {
     var url = ""
     /// The CA certificates to trust, in PEM. Empty for the system's trust store.
     var caCertificates = ""
@@ -12,7 +12,7 @@ struct FetchRequest: Hashable, Sendable, BinaryRecord {
 }
 
 /// The response to a `FetchRequest`, or the reason why there is none.
-struct FetchResult: Equatable, Sendable, BinaryRecord {
+package struct FetchResult: Equatable, Sendable, BinaryRecord {
     /// The error of Go's HTTP client if no response was received; nil otherwise.
     var requestError: String?
     /// The error if the body is incomplete or too large; nil otherwise.

@@ -206,14 +206,14 @@ struct HealthCheckDefinition: PlainGoStruct, Equatable, Sendable {
 }
 
 /// The status of a check. Not an enum, because the catalog accepts any string.
-struct HealthStatus: Hashable, Sendable {
+package struct HealthStatus: Hashable, Sendable {
     let name: String
 
     init(_ name: String) {
         self.name = name
     }
 
-    static let passing = HealthStatus("passing")
+    package static let passing = HealthStatus("passing")
     static let warning = HealthStatus("warning")
     static let critical = HealthStatus("critical")
     /// The aggregated status of a service in maintenance mode. Among checks, only the `overall-check` of an imported

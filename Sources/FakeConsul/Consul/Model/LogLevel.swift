@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 /// An agent's log level, from least to most severe (`log_level`, `?loglevel`).
-enum LogLevel: Int, Comparable, Sendable, CaseIterable {
+package enum LogLevel: Int, Comparable, Sendable, CaseIterable {
     case trace, debug, info, warn, error
 
     /// Reads a level's name in any case; nil if Consul does not know it.
@@ -16,7 +16,7 @@ enum LogLevel: Int, Comparable, Sendable, CaseIterable {
         }
     }
 
-    static func < (a: LogLevel, b: LogLevel) -> Bool {
+    package static func < (a: LogLevel, b: LogLevel) -> Bool {
         a.rawValue < b.rawValue
     }
 }

@@ -145,24 +145,24 @@ extension JSONObjectReader {
 
 /// Stored as a JSON string.
 extension JSONValue: BinaryCodable {
-    func write(to writer: inout BinaryWriter) {
+    package func write(to writer: inout BinaryWriter) {
         writer.value(orderedJSON)
     }
 
-    init(from reader: inout BinaryReader) throws(FormatError) {
+    package init(from reader: inout BinaryReader) throws(FormatError) {
         try self.init(parsing: reader.bytes())
     }
 }
 
 extension SortedMap: BinaryCodable where Value: BinaryCodable {
-    func write(to writer: inout BinaryWriter) {
+    package func write(to writer: inout BinaryWriter) {
         writer.array(pairs) { writer, pair in
             writer.value(pair.key)
             writer.value(pair.value)
         }
     }
 
-    init(from reader: inout BinaryReader) throws(FormatError) {
+    package init(from reader: inout BinaryReader) throws(FormatError) {
         self.init(
             try reader.array { (reader) throws(FormatError) in
                 (key: try reader.value(), value: try reader.value())
@@ -172,11 +172,11 @@ extension SortedMap: BinaryCodable where Value: BinaryCodable {
 }
 
 extension Set: BinaryCodable where Element: BinaryCodable & Comparable {
-    func write(to writer: inout BinaryWriter) {
+    package func write(to writer: inout BinaryWriter) {
         writer.value(sorted())
     }
 
-    init(from reader: inout BinaryReader) throws(FormatError) {
+    package init(from reader: inout BinaryReader) throws(FormatError) {
         self.init(try reader.value([Element].self))
     }
 }
@@ -188,11 +188,11 @@ protocol BinaryName: BinaryCodable {
 }
 
 extension BinaryName {
-    func write(to writer: inout BinaryWriter) {
+    package func write(to writer: inout BinaryWriter) {
         name.write(to: &writer)
     }
 
-    init(from reader: inout BinaryReader) throws(FormatError) {
+    package init(from reader: inout BinaryReader) throws(FormatError) {
         self.init(try String(from: &reader))
     }
 }

@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: MIT
 
 /// Identifies one run of a probe, from the core's request to the result.
-struct ProbeID: Hashable, Sendable {
+package struct ProbeID: Hashable, Sendable {
     let number: UInt64
 
-    init(_ number: UInt64) {
+    package init(_ number: UInt64) {
         self.number = number
     }
 }
 
 /// A health probe, which the shell runs outside the simulation (`consul agent/checks`).
-struct ProbeRequest: Hashable, Sendable {
+package struct ProbeRequest: Hashable, Sendable {
     enum Kind: Hashable, Sendable {
         case http(HTTPProbe)
         /// Passes if `host:port` accepts a connection.
@@ -64,18 +64,18 @@ struct HTTPProbeHeader: Hashable, Sendable {
 }
 
 /// The result of a probe: the check's status, and its output as Consul formats it.
-struct ProbeResult: Hashable, Sendable {
-    var status: HealthStatus
-    var output: String
+package struct ProbeResult: Hashable, Sendable {
+    package var status: HealthStatus
+    package var output: String
 }
 
 /// Identifies one run of a `consul exec` command.
-struct CommandID: Hashable, Sendable {
+package struct CommandID: Hashable, Sendable {
     let number: UInt64
 }
 
 /// A command that `consul exec` sends to an agent.
-enum RemoteCommand: Equatable, Sendable {
+package enum RemoteCommand: Equatable, Sendable {
     case program([String])
     /// A shell command line.
     case line(String)
@@ -84,7 +84,7 @@ enum RemoteCommand: Equatable, Sendable {
 }
 
 /// An instruction from the core to the shell about a remote command.
-enum RemoteCommandAction: Equatable, Sendable {
+package enum RemoteCommandAction: Equatable, Sendable {
     case run(RemoteCommand)
     /// Requests the next chunk of output, once the previous one has been stored.
     case readMore
@@ -92,7 +92,7 @@ enum RemoteCommandAction: Equatable, Sendable {
 }
 
 /// An event of a remote command, which the shell reports to the core.
-enum RemoteCommandEvent: Equatable, Sendable {
+package enum RemoteCommandEvent: Equatable, Sendable {
     /// The next chunk of output, which is never empty. More follows after `RemoteCommandAction.readMore`.
     case output([UInt8])
     /// The exit status, after all output; -1 after a signal.
@@ -102,7 +102,7 @@ enum RemoteCommandEvent: Equatable, Sendable {
 }
 
 /// A request that an agent forwards to a server outside the simulation.
-struct RelayRequest: Sendable {
+package struct RelayRequest: Sendable {
     let url: ClientURL
     let method: HTTPMethod
     /// The value of the `Host` header.
@@ -146,7 +146,7 @@ extension HTTPHeaders {
 
 /// A query to a DNS resolver outside the simulation. The shell returns the response with the same number, or nil on a
 /// timeout.
-struct ResolverCall: Sendable {
+package struct ResolverCall: Sendable {
     let number: UInt64
     /// `host:port`
     let resolver: String
@@ -154,4 +154,30 @@ struct ResolverCall: Sendable {
     /// The DNS message, without the length prefix that TCP needs.
     let message: [UInt8]
     let timeout: Duration
+}
+
+/// The command runs the handlers of watches as probes.
+extension ProbeRequest {
+    package init(script arguments: [String], timeout: Duration) {
+        self.init(kind: .script(arguments: arguments), timeout: timeout)
+    }
+
+    package init(
+        url: String,
+        method: String,
+        headers: [(name: String, values: [String])],
+        body: String,
+        verifiesCertificate: Bool,
+        timeout: Duration
+    ) {
+        let probe = HTTPProbe(
+            url: url,
+            method: method,
+            headers: headers.map { HTTPProbeHeader(name: $0.name, values: $0.values) },
+            body: body,
+            tls: ProbeTLS(skipsVerification: !verifiesCertificate)
+        )
+
+        self.init(kind: .http(probe), timeout: timeout)
+    }
 }

@@ -2,8 +2,8 @@
 
 /// A map with string keys, sorted by bytes like the maps in Go's JSON. Keys are equal only if their bytes are. Swift's
 /// `==` would also match canonically equivalent Unicode strings, which are two keys in Consul.
-struct SortedMap<Value: Sendable>: Sendable {
-    private(set) var pairs: [(key: String, value: Value)] = []
+package struct SortedMap<Value: Sendable>: Sendable {
+    package private(set) var pairs: [(key: String, value: Value)] = []
 
     init() {}
 
@@ -33,7 +33,7 @@ struct SortedMap<Value: Sendable>: Sendable {
     var count: Int { pairs.count }
     var keys: [String] { pairs.map(\.key) }
 
-    subscript(_ key: String) -> Value? {
+    package subscript(_ key: String) -> Value? {
         get {
             let position = position(of: key)
             return isKey(key, at: position) ? pairs[position].value : nil
@@ -74,7 +74,7 @@ struct SortedMap<Value: Sendable>: Sendable {
 typealias StringMap = SortedMap<String>
 
 extension SortedMap: ExpressibleByDictionaryLiteral {
-    init(dictionaryLiteral elements: (String, Value)...) {
+    package init(dictionaryLiteral elements: (String, Value)...) {
         for (key, value) in elements {
             self[key] = value
         }
@@ -82,7 +82,7 @@ extension SortedMap: ExpressibleByDictionaryLiteral {
 }
 
 extension SortedMap: Equatable where Value: Equatable {
-    static func == (a: Self, b: Self) -> Bool {
+    package static func == (a: Self, b: Self) -> Bool {
         a.count == b.count
             && zip(a.pairs, b.pairs).allSatisfy { $0.key.utf8.elementsEqual($1.key.utf8) && $0.value == $1.value }
     }

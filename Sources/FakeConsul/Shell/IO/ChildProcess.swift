@@ -69,7 +69,7 @@ package struct ChildProcess {
 
     /// Waits for the command to exit, and reports its exit status, or -1 after a signal. Most commands exit when they
     /// close their output. For the others, this polls with increasing delays.
-    func collect(
+    package func collect(
         on loop: EventLoop,
         delay: Duration = .milliseconds(1),
         _ completion: @escaping (_ status: Int32) -> Void

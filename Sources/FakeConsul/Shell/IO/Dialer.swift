@@ -127,20 +127,20 @@ final class Dialer: ReadinessHandler {
 
 /// Resolves host names without blocking the event loop. The system's resolver blocks, so each lookup has its own
 /// thread.
-final class Resolver: @unchecked Sendable {
+package final class Resolver: @unchecked Sendable {
     /// The addresses, or Go's error if there are none: `lookup db: no such host`.
-    typealias Addresses = Result<[SocketAddress], IOError>
+    package typealias Addresses = Result<[SocketAddress], IOError>
 
     private let loop: EventLoop
     private var waiting: [UInt64: (Addresses) -> Void] = [:]
     private var lastLookupID: UInt64 = 0
 
-    init(loop: EventLoop) {
+    package init(loop: EventLoop) {
         self.loop = loop
     }
 
     /// Resolves a host name or a numeric address. Reports the result on the loop, possibly before this returns.
-    func resolve(_ host: String, port: UInt16, _ completion: @escaping (Addresses) -> Void) {
+    package func resolve(_ host: String, port: UInt16, _ completion: @escaping (Addresses) -> Void) {
         // Without a host, Go dials the local machine.
         if let address = SocketAddress(ip: host.isEmpty ? "127.0.0.1" : host, port: port) {
             return completion(.success([address]))

@@ -3,7 +3,7 @@
 import FakeConsulLibC
 
 /// An error of the operating system, with Go's message.
-struct SystemError: Error {
+package struct SystemError: Error {
     /// The number, as in `errno`.
     let code: Int32
 
@@ -12,10 +12,10 @@ struct SystemError: Error {
     }
 
     /// The error of the call that has just failed on this thread.
-    static var last: SystemError { SystemError(errno) }
+    package static var last: SystemError { SystemError(errno) }
 
     /// The C library's message, but starting in lower case, as in Go: `connection refused`.
-    var message: String {
+    package var message: String {
         guard let text = strerror(code) else { return "errno \(code)" }
 
         var bytes = Array(String(cString: text).utf8)
@@ -50,7 +50,7 @@ package struct IOError: Error, Equatable, CustomStringConvertible {
     }
 
     /// Returns the error of the call that has just failed on this thread.
-    static func last(_ call: String, _ path: String) -> IOError {
+    package static func last(_ call: String, _ path: String) -> IOError {
         IOError("\(call) \(path): \(SystemError.last.message)")
     }
 }

@@ -16,7 +16,7 @@ package final class EventLoop: @unchecked Sendable {
     }
 
     /// A server or another object that takes part in every iteration, after the core.
-    protocol Participant: AnyObject {
+    package protocol Participant: AnyObject {
         /// Passes waiting requests to the core. Returns true if there were any, so that the core runs again.
         func dispatchRequests() -> Bool
         /// Sends or writes the output of this iteration.
@@ -127,13 +127,13 @@ package final class EventLoop: @unchecked Sendable {
     }
 
     @discardableResult
-    func schedule(after delay: Duration, _ action: @escaping () -> Void) -> EventID {
+    package func schedule(after delay: Duration, _ action: @escaping () -> Void) -> EventID {
         schedule(at: clock.now + delay, action)
     }
 
     /// Calls `action` with `owner` after the delay. The owner is held weakly: if it is gone by then, nothing happens.
     @discardableResult
-    func schedule<Owner: AnyObject>(
+    package func schedule<Owner: AnyObject>(
         after delay: Duration,
         owner: Owner,
         _ action: @escaping (Owner) -> Void
@@ -161,7 +161,7 @@ package final class EventLoop: @unchecked Sendable {
         add(.action(action))
     }
 
-    func add(_ participant: any Participant) {
+    package func add(_ participant: any Participant) {
         participants.append(participant)
     }
 
@@ -307,7 +307,7 @@ struct WakeUp: ~Copyable {
 }
 
 extension EventLoop.Participant {
-    func dispatchRequests() -> Bool {
+    package func dispatchRequests() -> Bool {
         false
     }
 }
@@ -355,7 +355,7 @@ package struct WallClock: Sendable {
     package var now: Instant { Instant(nanoseconds: base &+ Self.read(CLOCK_MONOTONIC)) }
 
     /// The monotonic clock of the machine, in microseconds.
-    static var monotonicMicroseconds: Int64 { read(CLOCK_MONOTONIC) / 1000 }
+    package static var monotonicMicroseconds: Int64 { read(CLOCK_MONOTONIC) / 1000 }
 
     private static func read(_ clock: clockid_t) -> Int64 {
         var time = timespec()

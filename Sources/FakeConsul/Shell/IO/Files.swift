@@ -24,7 +24,7 @@ package enum Files {
         guard isDirectory(path) else { throw error }
     }
 
-    static func isDirectory(_ path: String) -> Bool {
+    package static func isDirectory(_ path: String) -> Bool {
         var status = stat()
         return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFDIR
     }
@@ -36,7 +36,7 @@ package enum Files {
         return slash == path.startIndex ? "/" : String(path[..<slash])
     }
 
-    static func open(_ path: String, _ flags: Int32, mode: mode_t = 0o600) throws(IOError) -> Int32 {
+    package static func open(_ path: String, _ flags: Int32, mode: mode_t = 0o600) throws(IOError) -> Int32 {
         while true {
             let descriptor = FakeConsulLibC.open(path, flags | O_CLOEXEC, mode)
             if descriptor >= 0 {
@@ -48,7 +48,7 @@ package enum Files {
 
     /// Closes a file that `flock` has locked. A plain `close` is not enough: a child process that is just starting
     /// shares the descriptor, and would keep the lock for a moment.
-    static func closeLocked(_ descriptor: Int32) {
+    package static func closeLocked(_ descriptor: Int32) {
         flock(descriptor, LOCK_UN)
         closeDescriptor(descriptor)
     }
@@ -90,7 +90,7 @@ package enum Files {
     }
 
     /// Writes all bytes. If it throws, some of them may have been written.
-    static func write(_ descriptor: Int32, _ bytes: [UInt8], _ path: String) throws(IOError) {
+    package static func write(_ descriptor: Int32, _ bytes: [UInt8], _ path: String) throws(IOError) {
         var written = 0
         while written < bytes.count {
             let count = bytes.withUnsafeBytes { buffer in
@@ -150,7 +150,7 @@ package enum Files {
     }
 
     /// Removes a file. Does nothing if it does not exist.
-    static func remove(_ path: String) throws(IOError) {
+    package static func remove(_ path: String) throws(IOError) {
         guard unlink(path) == 0 || errno == ENOENT else { throw .last("remove", path) }
     }
 
@@ -167,7 +167,7 @@ package enum Files {
     }
 
     /// Returns the names in a directory, sorted by bytes. Returns an empty array if the directory does not exist.
-    static func names(in directory: String) throws(IOError) -> [String] {
+    package static func names(in directory: String) throws(IOError) -> [String] {
         guard let stream = opendir(directory) else {
             if errno == ENOENT {
                 return []

@@ -31,7 +31,7 @@ extension HTTPService {
 }
 
 /// Manages HTTP listeners and their connections on one event loop.
-final class HTTPServer {
+package final class HTTPServer {
     let loop: EventLoop
     unowned let service: any HTTPService
 
@@ -101,7 +101,7 @@ final class HTTPServer {
     }
 
     /// The requests to agents that are waiting for a response, oldest first.
-    var pendingRequests: [(request: Request, id: RequestID, listener: ListenerID)] {
+    package var pendingRequests: [(request: Request, id: RequestID, listener: ListenerID)] {
         connections
             .compactMap { connection in
                 guard let connection,
@@ -139,7 +139,7 @@ final class HTTPServer {
 
     /// Returns a pending request to an agent, if it may change the servers' state. An agent changes its own services
     /// and checks without a server.
-    func pendingWrite(_ id: RequestID) -> Request? {
+    package func pendingWrite(_ id: RequestID) -> Request? {
         guard let connection = self[id],
             connection.listener != .control,
             let request = connection.request,
@@ -222,7 +222,7 @@ final class HTTPServer {
 }
 
 extension HTTPServer: EventLoop.Participant {
-    func dispatchRequests() -> Bool {
+    package func dispatchRequests() -> Bool {
         let before = lastSerial
         // `proceed` may activate further connections. They are appended, so this loop reaches them too.
         var index = 0
@@ -234,7 +234,7 @@ extension HTTPServer: EventLoop.Participant {
         return lastSerial != before
     }
 
-    func flush() {
+    package func flush() {
         for connection in active.takeAll() {
             connection.isActive = false
             connection.flush()

@@ -3,7 +3,7 @@
 import FakeConsulLibC
 
 /// An address at which an agent serves HTTP or DNS.
-enum ListenAddress: Sendable {
+package enum ListenAddress: Sendable {
     /// A numeric IP address. With port 0, the system chooses a port.
     case tcp(ip: String, port: UInt16)
     /// A socket file, with Consul's `unix_sockets` settings.
@@ -105,7 +105,7 @@ enum ListenAddress: Sendable {
     }
 
     /// Converts a configured address. Returns nil if its port is out of range, such as -1 for a disabled listener.
-    init?(_ configured: ConfiguredAddress, sockets permissions: UnixSocketPermissions) {
+    package init?(_ configured: ConfiguredAddress, sockets permissions: UnixSocketPermissions) {
         switch configured {
         case .ip(let ip, let port):
             guard let port = UInt16(exactly: port) else { return nil }
@@ -125,13 +125,19 @@ enum ListenAddress: Sendable {
 }
 
 /// The owner and the mode of a socket file (Consul's `unix_sockets`). Empty values change nothing.
-struct UnixSocketPermissions: Sendable {
+package struct UnixSocketPermissions: Sendable {
     /// A name or a number.
-    var user = ""
+    var user: String
     /// A number.
-    var group = ""
+    var group: String
     /// Octal digits.
-    var mode = ""
+    var mode: String
+
+    package init(user: String = "", group: String = "", mode: String = "") {
+        self.user = user
+        self.group = group
+        self.mode = mode
+    }
 
     /// Sets the owner and the mode like Consul (`agent/util.go setFilePermissions`).
     fileprivate func apply(to path: String) throws(IOError) {

@@ -3,7 +3,7 @@
 import FakeConsulLibC
 
 /// A socket that accepts connections.
-final class Listener: ReadinessHandler {
+package final class Listener: ReadinessHandler {
     private let loop: EventLoop
     private let descriptor: Int32
     private let address: ListenAddress
@@ -18,7 +18,7 @@ final class Listener: ReadinessHandler {
     /// The delay before accepting again when the process has run out of descriptors.
     private static let exhaustionDelay = Duration.milliseconds(50)
 
-    init(
+    package init(
         _ address: ListenAddress,
         on loop: EventLoop,
         _ onAccept: @escaping (Int32, SocketAddress) -> Void
@@ -76,7 +76,7 @@ final class Listener: ReadinessHandler {
         filler = -1
     }
 
-    func close() {
+    package func close() {
         if isClosed {
             return
         }
@@ -123,7 +123,7 @@ final class Listener: ReadinessHandler {
 }
 
 /// Calls the system's `close`. Needed in types that have their own `close`.
-func closeDescriptor(_ descriptor: Int32) {
+package func closeDescriptor(_ descriptor: Int32) {
     _ = close(descriptor)
 }
 

@@ -4,17 +4,31 @@ import FakeConsulLibC
 
 /// A log file that is replaced by a new one at a certain size or age. Some older files are kept
 /// (`consul logging/logfile.go`).
-final class RotatingFile {
-    struct Limits {
+package final class RotatingFile {
+    package struct Limits {
         /// The maximum size. Zero or less for no limit.
-        var bytes = 0
+        var bytes: Int
         /// The maximum age. Zero for no limit.
-        var age = Duration.zero
+        var age: Duration
         /// The number of older files to keep. Zero for all, negative for none.
-        var files = 0
+        var files: Int
         /// True if the name of the current file contains the time at which it was created.
-        var hasTimestampInName = true
-        var mode: mode_t = 0o640
+        var hasTimestampInName: Bool
+        var mode: mode_t
+
+        package init(
+            bytes: Int = 0,
+            age: Duration = .zero,
+            files: Int = 0,
+            hasTimestampInName: Bool = true,
+            mode: mode_t = 0o640
+        ) {
+            self.bytes = bytes
+            self.age = age
+            self.files = files
+            self.hasTimestampInName = hasTimestampInName
+            self.mode = mode
+        }
     }
 
     private let folder, stem, suffix: String
@@ -29,7 +43,7 @@ final class RotatingFile {
     /// - Parameters:
     ///   - path: a path that ends in a slash is a directory; a name without an extension gets `.log`.
     ///   - defaultName: the file name to use in such a directory.
-    init(
+    package init(
         _ path: String,
         defaultName: String = "consul.log",
         _ limits: Limits,
@@ -60,7 +74,7 @@ final class RotatingFile {
     }
 
     /// Writes lines. No line is split between two files.
-    func write(_ lines: [[UInt8]]) throws(IOError) {
+    package func write(_ lines: [[UInt8]]) throws(IOError) {
         var waiting: [UInt8] = []
         for line in lines {
             if needsRotation(after: waiting.count) {

@@ -3,7 +3,7 @@
 import FakeConsulLibC
 
 /// The address of a socket: an IP address and a port, or a path.
-struct SocketAddress: Sendable {
+package struct SocketAddress: Sendable {
     private var storage = sockaddr_storage()
     private(set) var length: socklen_t
 
@@ -13,7 +13,7 @@ struct SocketAddress: Sendable {
     }
 
     /// Returns nil if `ip` is not a numeric IPv4 or IPv6 address.
-    init?(ip: String, port: UInt16) {
+    package init?(ip: String, port: UInt16) {
         var v4 = sockaddr_in()
         var v6 = sockaddr_in6()
         if inet_pton(AF_INET, ip, &v4.sin_addr) == 1 {
@@ -30,7 +30,7 @@ struct SocketAddress: Sendable {
     }
 
     /// Returns nil if the path is too long for the system.
-    init?(unixPath path: String) {
+    package init?(unixPath path: String) {
         var address = sockaddr_un()
         let bytes = Array(path.utf8)
         guard bytes.count < MemoryLayout.size(ofValue: address.sun_path),
@@ -45,7 +45,7 @@ struct SocketAddress: Sendable {
     }
 
     /// - Parameter name: a path, or, after an `@`, a name in Linux's abstract namespace.
-    init?(unixName name: String) {
+    package init?(unixName name: String) {
         guard name.hasPrefix("@") else {
             self.init(unixPath: name)
             return
@@ -91,7 +91,7 @@ struct SocketAddress: Sendable {
         setPort(port)
     }
 
-    var family: Int32 { Int32(storage.ss_family) }
+    package var family: Int32 { Int32(storage.ss_family) }
 
     var isIP: Bool { family == AF_INET || family == AF_INET6 }
 
@@ -121,7 +121,7 @@ struct SocketAddress: Sendable {
     }
 
     /// `127.0.0.1:8500`, `[::1]:8500` or `@`.
-    var text: String { isIP ? host.withPort(port) : host }
+    package var text: String { isIP ? host.withPort(port) : host }
 
     func withPointer<Result>(_ body: (UnsafePointer<sockaddr>, socklen_t) -> Result) -> Result {
         withUnsafePointer(to: storage) {

@@ -3,12 +3,12 @@
 import FakeConsulLibC
 
 /// The system's socket calls, for Linux and macOS. Sockets are non-blocking, and child processes do not inherit them.
-enum Sockets {
-    enum Kind {
+package enum Sockets {
+    package enum Kind {
         case stream, datagram
     }
 
-    static func open(_ family: Int32, _ kind: Kind) throws(SystemError) -> Int32 {
+    package static func open(_ family: Int32, _ kind: Kind) throws(SystemError) -> Int32 {
         let descriptor = Platform.socket(family, kind)
         guard descriptor >= 0 else { throw .last }
         return descriptor
@@ -19,7 +19,7 @@ enum Sockets {
     }
 
     /// Starts to connect. Returns false if the attempt is still running. The socket becomes writable when it ends.
-    static func connect(_ descriptor: Int32, to address: SocketAddress) throws(SystemError) -> Bool {
+    package static func connect(_ descriptor: Int32, to address: SocketAddress) throws(SystemError) -> Bool {
         let result = address.withPointer { FakeConsulLibC.connect(descriptor, $0, $1) }
         if result == 0 {
             return true
@@ -52,7 +52,7 @@ enum Sockets {
 
     /// Sends as many bytes from `start` on as the socket accepts now. If the peer is gone, throws instead of raising
     /// SIGPIPE.
-    static func send(
+    package static func send(
         _ descriptor: Int32,
         _ bytes: [UInt8],
         from start: Int = 0
@@ -144,7 +144,7 @@ enum Sockets {
         setsockopt(descriptor, SOL_SOCKET, SO_LINGER, &setting, socklen_t(MemoryLayout<linger>.size))
     }
 
-    static func set(_ descriptor: Int32, _ level: Int32, _ option: Int32, _ value: Int32 = 1) {
+    package static func set(_ descriptor: Int32, _ level: Int32, _ option: Int32, _ value: Int32 = 1) {
         var value = value
         setsockopt(descriptor, level, option, &value, socklen_t(MemoryLayout<Int32>.size))
     }
@@ -164,7 +164,7 @@ enum Sockets {
     }
 
     /// Sends one datagram. Errors are ignored, because any datagram may get lost.
-    static func send(_ descriptor: Int32, _ bytes: [UInt8], to address: SocketAddress) {
+    package static func send(_ descriptor: Int32, _ bytes: [UInt8], to address: SocketAddress) {
         _ = bytes.withUnsafeBytes { all in
             address.withPointer { sendto(descriptor, all.baseAddress, all.count, 0, $0, $1) }
         }

@@ -2,12 +2,12 @@
 
 /// Owns the listeners of a host's agents, of its service instances and of the control API. Closes and reopens them when
 /// the simulation stops an agent or blocks its port.
-final class AgentListeners {
-    enum Service {
+package final class AgentListeners {
+    package enum Service {
         case http, https, dns
     }
 
-    enum CloseReason {
+    package enum CloseReason {
         /// The simulation has stopped the agent's process.
         case process
         /// A fault between the agent and its HTTP clients.
@@ -17,11 +17,17 @@ final class AgentListeners {
     }
 
     /// The addresses at which an agent should listen.
-    struct Addresses {
-        var http: [ListenAddress] = []
+    package struct Addresses {
+        var http: [ListenAddress]
         /// If there are any, `tls` must be set.
-        var https: [ListenAddress] = []
-        var dns: [ListenAddress] = []
+        var https: [ListenAddress]
+        var dns: [ListenAddress]
+
+        package init(http: [ListenAddress], https: [ListenAddress] = [], dns: [ListenAddress] = []) {
+            self.http = http
+            self.https = https
+            self.dns = dns
+        }
     }
 
     private struct Port {
@@ -43,16 +49,16 @@ final class AgentListeners {
         var isRetrying = false
     }
 
-    let http: HTTPServer
+    package let http: HTTPServer
     let dns: DNSServer
     /// The certificates for HTTPS; nil if no agent has an HTTPS listener.
-    var tls: TLSAcceptor?
+    package var tls: TLSAcceptor?
     /// True from the first listener until `closeAll`.
     private(set) var isOpen = false
     /// The address of the control API, as `host:port`. Empty until `openControl` has been called.
-    private(set) var controlAddress = ""
+    package private(set) var controlAddress = ""
     /// True if the control API is not on the first default port, because another program is using it.
-    private(set) var isControlPortTaken = false
+    package private(set) var isControlPortTaken = false
     private(set) var controlAccess = SimAccess()
 
     private var entries: [Int: Entry] = [:]
@@ -118,7 +124,7 @@ final class AgentListeners {
     }
 
     /// Returns an agent's addresses as `host:port` or the path of a socket, even while a fault keeps them closed.
-    func addresses(of agent: Int, for service: Service = .http) -> [String] {
+    package func addresses(of agent: Int, for service: Service = .http) -> [String] {
         entries[agent]?.ports.filter { $0.service == service }.map(\.address.text) ?? []
     }
 
@@ -214,7 +220,7 @@ final class AgentListeners {
 
     // MARK: Closing and reopening
 
-    func refusesConnections(to agent: Int) -> Bool {
+    package func refusesConnections(to agent: Int) -> Bool {
         entries[agent].map { !$0.closedBy.isDisjoint(with: [.process, .wire]) } ?? false
     }
 
@@ -243,7 +249,7 @@ final class AgentListeners {
     }
 
     /// Reopens the listeners of all agents, regardless of why they were closed.
-    func reopenAll() {
+    package func reopenAll() {
         for agent in entries.keys.sorted() where entries[agent]?.closedBy.isEmpty == false {
             entries[agent]?.closedBy = []
             reopen(agent)

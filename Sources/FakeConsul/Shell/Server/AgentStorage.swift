@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 /// Keeps the data of an agent that must outlive its process. The command implements it with a data directory.
-protocol AgentStorage: AnyObject {
+package protocol AgentStorage: AnyObject {
     /// Stores a change to a server's Raft state. It may be buffered until `flush`.
     func store(_ change: DurableChange) throws(IOError)
 
@@ -65,18 +65,18 @@ extension Host {
         }
     }
 
-    func wipeStorage() {
+    package func wipeStorage() {
         forEachStorage { (storage) throws(IOError) in try storage.wipe() }
     }
 
     /// Writes all buffered changes. Must be called before any response that depends on them is sent.
-    func flushStorage() {
+    package func flushStorage() {
         world.recorder?.flush()
         forEachStorage { (storage) throws(IOError) in try storage.flush() }
     }
 
     /// Sends the buffered HTTP responses now, rather than at the end of the event loop's iteration.
-    func flushResponses() {
+    package func flushResponses() {
         flushStorage()
         listeners.http.flush()
     }
@@ -94,7 +94,7 @@ extension Host {
 
 /// The event loop flushes the storage before the HTTP and DNS servers send their responses.
 extension Host: EventLoop.Participant {
-    func flush() {
+    package func flush() {
         flushStorage()
     }
 }

@@ -12,7 +12,7 @@ protocol ClockControllerDelegate: AnyObject {
 }
 
 /// Owns a host's virtual clock, the clients that sleep on it, and the pending requests to advance it.
-final class ClockController {
+package final class ClockController {
     /// Called once: with true at the deadline, or with false if the simulation stops first.
     typealias Wake = (Bool) -> Void
 
@@ -33,7 +33,7 @@ final class ClockController {
     }
 
     weak var delegate: (any ClockControllerDelegate)?
-    private(set) var virtual: VirtualClock { didSet { shared { $0 = virtual } } }
+    package private(set) var virtual: VirtualClock { didSet { shared { $0 = virtual } } }
     /// A copy of the clock for other threads.
     let shared: Locked<VirtualClock>
 
@@ -65,7 +65,7 @@ final class ClockController {
     }
 
     /// Moves the clock forward at once, without waiting for sleeping clients. Ignores a negative duration.
-    func skip(by duration: Duration) {
+    package func skip(by duration: Duration) {
         if duration > .zero {
             virtual.advance(by: duration, at: loop.clock.now)
         }
@@ -81,7 +81,7 @@ final class ClockController {
     }
 
     /// Replaces the clock, for example with that of another process.
-    func replace(with clock: VirtualClock) {
+    package func replace(with clock: VirtualClock) {
         virtual = clock
     }
 

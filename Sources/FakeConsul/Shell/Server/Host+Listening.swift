@@ -12,7 +12,7 @@ extension Host {
     /// - Parameters:
     ///   - httpPort: the first agent's port. If it is 0, the control API uses any free port, like the agents.
     ///   - addresses: returns the addresses of an agent.
-    func listen(
+    package func listen(
         _ settings: AgentConfiguration.Simulation,
         httpPort: Int,
         addresses: (_ agent: Int, AgentConfiguration) -> AgentListeners.Addresses
@@ -79,7 +79,7 @@ extension Host {
     }
 
     /// Returns an agent's names and addresses.
-    func describe(_ agent: Int) -> JSONMembers {
+    private func describe(_ agent: Int) -> JSONMembers {
         let plan = plan.agents[agent]
         return [
             "name": plan.name,
@@ -93,8 +93,33 @@ extension Host {
         ]
     }
 
+    /// The content of the ready file: the addresses of the agents, instances and leaders, as JSON.
+    package var readyFile: [UInt8] {
+        let leaders = plan.agents.map(\.identity.datacenter).unique.map {
+            (name: $0, address: leader(of: $0)?.identity.serverAddress ?? "")
+        }
+        let file: JSONMembers = [
+            "agents": plan.agents.indices.filter { listeners.deferredAddresses(of: $0) == nil }.map(describe),
+            "instances": world.cluster.instanceStates.map(describe),
+            "sim_addr": listeners.controlAddress,
+            "leader": leaders.first?.address ?? "",
+            "leaders": JSONValue.object(leaders.map { ($0.name, .string($0.address)) }),
+        ]
+
+        return Array(file.document.orderedJSON.utf8)
+    }
+
+    private func describe(_ instance: InstanceState) -> JSONMembers {
+        [
+            "name": instance.name,
+            "service": instance.service,
+            "address": instance.address,
+            "agent": instance.agent,
+        ]
+    }
+
     /// Closes an agent's listeners and resets their connections. If its process has died, in-process requests fail too.
-    func refuseConnections(to agent: Int, because reason: AgentListeners.CloseReason) {
+    package func refuseConnections(to agent: Int, because reason: AgentListeners.CloseReason) {
         if reason != .joiningWorld {
             // Send the responses that the agent produced earlier, possibly in this iteration of the loop.
             flushResponses()
@@ -106,6 +131,17 @@ extension Host {
         }
 
         tunnels.reset(to: agent)
+    }
+
+    /// Closes the listeners that a replayed world had closed before it got this host.
+    package func closeListenersOfUnavailableAgents() {
+        for agent in world.cluster.agents where world.cluster.links[agent.machine] == .dead {
+            refuseConnections(to: agent.number, because: .process)
+        }
+
+        for agent in world.refusingAgents.sorted() {
+            refuseConnections(to: agent, because: .wire)
+        }
     }
 
     /// Creates the HTTP and DNS servers, which pass their requests to this host.

@@ -36,7 +36,7 @@ extension Host: HTTPService {
     }
 
     /// Passes the requests that waited in their connections to the world, which this process has now joined.
-    func resubmitPendingRequests() {
+    package func resubmitPendingRequests() {
         for waiting in listeners.http.pendingRequests {
             received(waiting.request, id: waiting.id, at: waiting.listener)
         }
@@ -75,7 +75,7 @@ extension Host: HTTPService {
 
 /// Changes the world on behalf of in-process callers.
 extension Host {
-    func inject(_ injection: Injection) throws(FaultError) -> FaultState {
+    package func inject(_ injection: Injection) throws(FaultError) -> FaultState {
         try change(as: .control("POST", "/sim/v1/faults", injection.write(to:))) { (world) throws(FaultError) in
             try world.cluster.inject(injection)
         }
@@ -106,16 +106,16 @@ extension Host {
 /// their requests.
 extension Host: WorldDriver {
     @discardableResult
-    func after(_ delay: Duration, _ work: @escaping () -> Void) -> EventID {
+    package func after(_ delay: Duration, _ work: @escaping () -> Void) -> EventID {
         // A client that wakes up late counts from its own deadline. A shared cluster's time only moves with its events.
         let start = replication?.usesReplicatedLog == true ? now : min(now, world.cluster.now)
         return clock.schedule(at: start + delay, work)
     }
 
-    func cancel(_ timer: EventID) {
+    package func cancel(_ timer: EventID) {
         clock.cancel(timer)
     }
 
     /// Does nothing, because the current iteration of the event loop performs all effects.
-    func perform() {}
+    package func perform() {}
 }

@@ -7,7 +7,7 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
     private static let maxEventsToCatchUp = 20_000
     private static let maxSettleTime = Duration.seconds(600)
 
-    var now: Instant { clock.now }
+    package var now: Instant { clock.now }
 
     var nextEvent: Instant? {
         guard let sleeper = clock.nextWakeUp else { return world.cluster.machines.nextDeadline }
@@ -93,11 +93,11 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
 
     // MARK: Effects
 
-    func performEffects() {
+    package func performEffects() {
         world.performEffects { perform($0) }
     }
 
-    func respond(_ id: RequestID, _ response: Response) {
+    package func respond(_ id: RequestID, _ response: Response) {
         lastTraffic = loop.now
         audit?.recordResponse(id, response.status.code, time: now)
         listeners.http[id]?.respond(response)
@@ -108,7 +108,7 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
         run()
     }
 
-    func perform(_ effect: Effect) {
+    package func perform(_ effect: Effect) {
         var effect = effect
         if let replication {
             guard let local = replication.localEffect(of: effect) else { return }

@@ -5,7 +5,7 @@ import FakeConsulLibC
 /// Applies the settings that concern the shell: certificates and connection limits.
 extension Host {
     /// Loads the certificates for HTTPS, if the configuration has HTTPS listeners.
-    func openTLS(_ configuration: AgentConfiguration) throws(IOError) {
+    package func openTLS(_ configuration: AgentConfiguration) throws(IOError) {
         guard configuration.ports.https >= 0, !configuration.addresses.https.isEmpty else { return }
         // Only a client agent that runs in its own process can have these settings, because servers reject them.
         let autoTLS = { [weak self] in self?.ownAgents.first?.autoTLSCertificate }
@@ -48,7 +48,7 @@ extension Host {
 
     /// Gives an agent a new configuration, and rereads its data directory, which an operator may have changed. Health
     /// checks reload their certificates.
-    func reload(_ agent: Int, with new: AgentConfiguration) throws(IOError) {
+    package func reload(_ agent: Int, with new: AgentConfiguration) throws(IOError) {
         if isJoiningWorld {
             throw IOError("the agent is entering another cluster. Try again")
         }
@@ -60,7 +60,7 @@ extension Host {
     // MARK: Programs that use the simulation
 
     /// This process's environment, with Consul's client variables pointing to the simulation.
-    var environmentForPrograms: [String] {
+    package var environmentForPrograms: [String] {
         // Prefer a client agent: it survives the loss of any server, so the command keeps working without the leader.
         let agent = plan.agents.firstIndex { !$0.identity.isServer } ?? 0
         let configuration = plan.agents[0].configuration

@@ -3,30 +3,30 @@
 /// Connects a world to the real machine: feeds it requests and time, and performs its effects.
 ///
 /// Must only be used on the event loop's thread. Before the loop runs, the thread that created the host may use it.
-final class Host {
-    let loop: EventLoop
-    private(set) var world: World
-    private(set) var plan: WorldPlan
+package final class Host {
+    package let loop: EventLoop
+    package private(set) var world: World
+    package private(set) var plan: WorldPlan
     /// True if the world comes from a recording. It must not probe or execute anything, because recordings are
     /// untrusted.
     let isReplay: Bool
 
-    let clock: ClockController
+    package let clock: ClockController
     let control: ControlCommandRunner
     let observers = ChangeObservers()
-    let requests = DirectRequests()
-    private(set) lazy var listeners = makeListeners()
+    package let requests = DirectRequests()
+    package private(set) lazy var listeners = makeListeners()
     private(set) lazy var tunnels = InstanceTunnels(in: world, listeners: listeners, on: loop)
     private(set) lazy var externalTasks = ExternalTasks(loop: loop, tls: probeTLS)
     /// The TLS contexts for health checks. All agents have the same certificates.
-    private(set) lazy var probeTLS = ProbeTLSContexts { [weak self] in
+    package private(set) lazy var probeTLS = ProbeTLSContexts { [weak self] in
         self?.ownAgent(0).configuration.tls.internalRPC ?? AgentConfiguration.TLS.Listener()
     }
 
     /// Nil unless other processes can join this one.
-    var replication: (any HostReplication)?
+    package var replication: (any HostReplication)?
     /// The agents' storage, keyed by agent number. In-process simulations have none.
-    private(set) var storage: [Int: any AgentStorage]
+    package private(set) var storage: [Int: any AgentStorage]
     /// The directory in which agents without storage look for operator-provided files; nil for none.
     let operatorDirectory: String?
     private(set) var audit: AuditLog?
@@ -39,11 +39,11 @@ final class Host {
     /// The file error that stopped the world, if any.
     private(set) var failure: String?
     /// Called once if a file error stops the world, after all its sockets have been closed.
-    var onFailure: ((String) -> Void)?
+    package var onFailure: ((String) -> Void)?
     /// Called when a client asks an agent to reload its configuration.
-    var onReload: ((Int) -> String?)?
+    package var onReload: ((Int) -> String?)?
     /// Called with an exit status when the only agent has left its cluster or failed to join one, so the process exits.
-    var onStop: ((Int32) -> Void)?
+    package var onStop: ((Int32) -> Void)?
     /// The number of pending in-process calls that may auto-advance a paused clock.
     var autoAdvanceCount = 0
 
@@ -54,7 +54,7 @@ final class Host {
     ///   - operatorDirectory: the directory in which the other agents look for operator-provided files.
     ///   - scenarios: the scenarios that the web UI offers.
     ///   - world: the world of a replayed recording, which continues with a paused clock; nil for a new world.
-    init(
+    package init(
         loop: EventLoop,
         plan: WorldPlan,
         storage: [Int: any AgentStorage] = [:],
@@ -96,7 +96,7 @@ final class Host {
     }
 
     /// Opens the audit log and starts sending metrics, if they are configured.
-    func startAuditAndMetrics(_ configuration: AgentConfiguration) {
+    package func startAuditAndMetrics(_ configuration: AgentConfiguration) {
         if configuration.audit.isEnabled && !configuration.audit.sinks.isEmpty {
             let log = AuditLog(of: self, configuration.audit)
             audit = log
@@ -112,7 +112,7 @@ final class Host {
 
     /// Returns the running leader of a datacenter. If several servers claim leadership, returns the leader with the
     /// highest term.
-    func leader(of datacenter: String) -> Agent? {
+    package func leader(of datacenter: String) -> Agent? {
         let cluster = world.cluster
         return cluster.agents
             .filter { $0.isLeader && $0.identity.datacenter == datacenter && cluster.links[$0.machine] == .running }
@@ -140,14 +140,14 @@ final class Host {
     }
 
     /// Switches to another world. The pending work of the current one must have been cancelled.
-    func replaceWorld(with new: World) {
+    package func replaceWorld(with new: World) {
         world = new
         tunnels.attach(to: new)
         control.streams.restart(in: new)
     }
 
     /// Stops the world and closes all sockets. Must be called only once.
-    func close() {
+    package func close() {
         flushStorage()
         shutDown()
     }
@@ -188,7 +188,7 @@ final class Host {
         storage = [:]
     }
 
-    func fail(_ error: IOError) {
+    package func fail(_ error: IOError) {
         guard failure == nil else { return }
         failure = error.message
         shutDown()
@@ -198,7 +198,7 @@ final class Host {
     /// Cancels all probes, commands and requests, and resets clients' connections.
     ///
     /// - Parameter keepingClients: true to keep the connections of clients whose response has not started.
-    func cancelPendingWork(keepingClients: Bool = false) {
+    package func cancelPendingWork(keepingClients: Bool = false) {
         externalTasks.cancelAll()
         listeners.dns.dropAll()
         requests.dropAll()
@@ -213,7 +213,7 @@ final class Host {
     ///
     /// - Parameter completion: called once. The response is nil if the connection broke, for example because the
     ///   agent's process died.
-    func send(_ request: Request, to agent: Int = 0, completion: @escaping (Response?) -> Void) {
+    package func send(_ request: Request, to agent: Int = 0, completion: @escaping (Response?) -> Void) {
         guard failure == nil else { return completion(nil) }
 
         run()

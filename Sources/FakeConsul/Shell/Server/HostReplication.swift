@@ -2,7 +2,7 @@
 
 /// Shares a host's world with other processes. Each process simulates the whole world, but has sockets only for its own
 /// agents. Only the command implements this protocol.
-protocol HostReplication: AnyObject {
+package protocol HostReplication: AnyObject {
     /// The number of this process's first agent in the world.
     var firstAgent: Int { get }
     /// This process's agents in the previous world.
@@ -35,24 +35,24 @@ protocol HostReplication: AnyObject {
 /// Finds this process's agents in a world that may be shared.
 extension Host {
     /// True while this process's agents are waiting to join a world. Clients have to wait during that time.
-    var isJoiningWorld: Bool { replication?.isJoining == true }
+    package var isJoiningWorld: Bool { replication?.isJoining == true }
 
     /// The number of this process's first agent in the world.
     var firstAgent: Int { replication?.firstAgent ?? 0 }
 
     /// This process's agents. Empty while it is joining a shared world.
-    var ownAgents: ArraySlice<Agent> {
+    package var ownAgents: ArraySlice<Agent> {
         world.cluster.agents.dropFirst(firstAgent).prefix(plan.agents.count)
     }
 
     /// Returns one of this process's agents. While the process is joining a world, returns the agent from the previous
     /// world.
-    func ownAgent(_ number: Int) -> Agent {
+    package func ownAgent(_ number: Int) -> Agent {
         ownAgents.dropFirst(number).first ?? (replication?.previousAgents ?? [])[number]
     }
 
     /// Writes a line to an agent's log.
-    func writeLog(
+    package func writeLog(
         _ level: LogLevel,
         _ message: String,
         _ values: KeyValuePairs<String, String> = [:],

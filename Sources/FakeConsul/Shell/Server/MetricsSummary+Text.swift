@@ -4,7 +4,7 @@ extension MetricsSummary {
     /// Returns the metrics as Consul prints them after the signal SIGUSR1: a line for each (go-metrics' `InmemSignal`).
     ///
     /// - Parameter processStart: the start of Go's monotonic clock, which is part of the times.
-    func lines(since processStart: Instant) -> [String] {
+    package func lines(since processStart: Instant) -> [String] {
         let time = Timestamp.goString(nanoseconds: start.nanoseconds)
         func lines(_ kind: Character, _ key: MetricsKey, _ value: String) -> [String] {
             let namePrefix = kind == "G" && !hostname.isEmpty ? "\(prefix).\(hostname)" : prefix

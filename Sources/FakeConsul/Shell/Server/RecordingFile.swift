@@ -3,7 +3,7 @@
 import FakeConsulLibC
 
 /// A recording file. It is complete up to the last response that a client received, even if the process is killed.
-final class RecordingFile {
+package final class RecordingFile {
     private let path: String
     private let descriptor: Int32
 
@@ -22,7 +22,7 @@ final class RecordingFile {
     }
 
     /// Opens the configured file. Returns nil if recording is off.
-    static func open(_ settings: AgentConfiguration.Simulation) throws(IOError) -> RecordingTarget? {
+    package static func open(_ settings: AgentConfiguration.Simulation) throws(IOError) -> RecordingTarget? {
         if settings.recording.isEmpty {
             return nil
         }

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: MIT
 
 /// Client agents of a large cluster that have the same state.
-struct AgentGroup: Hashable, JSONConvertible, JSONWritable {
+package struct AgentGroup: Hashable, JSONConvertible, JSONWritable {
     /// The agents' names: `c1 to c16, c18 to c9997`.
-    var agents: String
-    var count: Int
-    var datacenter: String
+    package var agents: String
+    package var count: Int
+    package var datacenter: String
     var process: MachineCondition
     /// The HTTP address of the first of them; empty if they do not listen.
-    var http: String
+    package var http: String
 
     var document: JSONValue {
         .object(merging: [
@@ -30,13 +30,13 @@ private struct GroupKey: Hashable {
 
 extension Cluster {
     /// The largest number of agents that are listed one by one.
-    static let maxListedAgents = 60
+    package static let maxListedAgents = 60
     /// The largest number of client agents with the same problem that a large cluster lists one by one.
     private static let maxListedPerGroup = 10
 
     /// The cluster's state. In a large cluster, client agents are summarized in groups, except for the few that are
     /// affected by a fault.
-    var overview: ClusterState {
+    package var overview: ClusterState {
         guard agents.count > Self.maxListedAgents else { return state }
 
         let faulted = Set(faults.active.flatMap(\.agents))

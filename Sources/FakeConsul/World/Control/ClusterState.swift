@@ -7,7 +7,7 @@ public struct ClusterState: Hashable, Sendable, JSONConvertible, JSONWritable {
     /// All agents: for each datacenter its servers, then its client agents.
     public var agents: [AgentState]
     /// The client agents that are omitted from `agents`, if this is an overview of a large cluster.
-    var groups: [AgentGroup] = []
+    package var groups: [AgentGroup] = []
     /// The service instances, in the order of their start.
     public var instances: [InstanceState] = []
     /// The links that a fault has cut or changed, but no more than the first thousand.

@@ -4,7 +4,7 @@
 ///
 /// It contains everything that determines future behavior, except for caches and timers that are safe to restart. Logs,
 /// metrics, the journal and the history don't affect behavior, so each process keeps its own.
-struct Checkpoint: BinaryRecord {
+package struct Checkpoint: BinaryRecord {
     /// A blocking query.
     struct Query: BinaryRecord {
         var request: Request?
@@ -18,7 +18,7 @@ struct Checkpoint: BinaryRecord {
     }
 
     var seed: UInt64 = 0
-    var time = Instant(nanoseconds: 0), readyAt = Instant(nanoseconds: 0)
+    package var time = Instant(nanoseconds: 0), readyAt = Instant(nanoseconds: 0)
     var agents: [AgentCheckpoint] = []
     var processes: [String: [Int]] = [:]
     var launchTimes: [String: Instant] = [:]

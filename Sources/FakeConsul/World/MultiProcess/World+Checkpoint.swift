@@ -8,7 +8,7 @@ extension World {
 
     /// Takes a checkpoint and resumes from it. Returns nil if the world is not quiescent.
     @discardableResult
-    func takeCheckpoint() throws(FormatError) -> Checkpoint? {
+    package func takeCheckpoint() throws(FormatError) -> Checkpoint? {
         recorder?.record(.checkpoint(nil))
         guard wire.isIdle,
             failures.isEmpty,

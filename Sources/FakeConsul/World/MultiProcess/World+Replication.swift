@@ -3,11 +3,11 @@
 /// Applying the events of a world that several processes share.
 extension World {
     /// Creates a world without agents, for processes to join.
-    convenience init(sharedWithSeed seed: UInt64, recording: RecordingTarget?, now: Instant) {
+    package convenience init(sharedWithSeed seed: UInt64, recording: RecordingTarget?, now: Instant) {
         self.init(WorldPlan(agents: [], seed: seed, isMultiProcess: true, recording: recording), now: now)
     }
 
-    func apply(_ event: ReplicatedEvent, at time: Instant) throws(FormatError) {
+    package func apply(_ event: ReplicatedEvent, at time: Instant) throws(FormatError) {
         let share = replicate.take()
         defer { self.replicate = share }
         cluster.advance(to: max(time, cluster.now))
@@ -31,7 +31,7 @@ extension World {
 
     /// Makes leaders step down when the world has diverged from another copy. The same leaders may still append entries
     /// in that copy, and two different entries must never have the same term and index.
-    func stepDownLeaders(of agents: ArraySlice<Agent>) {
+    package func stepDownLeaders(of agents: ArraySlice<Agent>) {
         for agent in agents {
             cluster.withRaft(agent) {
                 if $0.isLeader {
@@ -194,7 +194,7 @@ extension World {
         }
     }
 
-    func processTerminating(_ process: String) {
+    package func processTerminating(_ process: String) {
         if replicateOrRecord(.processTerminating(process: process)) {
             return
         }
@@ -209,7 +209,7 @@ extension World {
     /// Returns the state of a process's agents.
     ///
     /// - Parameter observer: an agent of the calling process; nil if it has none yet.
-    func state(of process: String, seenBy observer: Agent?) -> ProcessState {
+    package func state(of process: String, seenBy observer: Agent?) -> ProcessState {
         let agents = (processes[process] ?? []).map { cluster.agents[$0] }
         var state = ProcessState()
         state.hasServer = agents.contains { $0.identity.isServer }
@@ -231,13 +231,13 @@ extension World {
     }
 
     /// Returns the process whose server leads a datacenter.
-    func leader(of datacenter: String) -> String? {
+    package func leader(of datacenter: String) -> String? {
         guard let leader = cluster.leader(of: datacenter)?.number else { return nil }
         return processes.first { $0.value.contains(leader) }?.key
     }
 
     /// Advances the clock until every datacenter has a leader, by at most 30 seconds.
-    func electLeaders() {
+    package func electLeaders() {
         let datacenters = Set(cluster.serverAgents.map(\.identity.datacenter))
         let limit = cluster.now + .seconds(30)
         while !datacenters.allSatisfy({ cluster.leader(of: $0) != nil }),
@@ -249,22 +249,38 @@ extension World {
     }
 }
 
-/// What an agent process needs from its copy of the world. These keep the cluster's parts out of the command.
+/// What an agent process needs from its copy of the world. The command cannot reach the cluster's parts.
 extension World {
-    /// The time of the cluster's next event.
-    var nextDeadline: Instant? { cluster.machines.nextDeadline }
+    package var now: Instant { cluster.now }
 
-    var hasInstances: Bool { cluster.instances.all.contains(where: \.exists) }
+    /// The time of the cluster's next event.
+    package var nextDeadline: Instant? { cluster.machines.nextDeadline }
+
+    package var hasInstances: Bool { cluster.instances.all.contains(where: \.exists) }
 
     /// The effects that start the fetches without a result again.
-    var pendingFetches: [Effect] { cluster.requests.fetches.all.map { .fetch(agent: $0.agent, $0.request) } }
+    package var pendingFetches: [Effect] { cluster.requests.fetches.all.map { .fetch(agent: $0.agent, $0.request) } }
 
-    func areFederated(_ datacenter: String, _ other: String) -> Bool {
+    package func agents(of process: String) -> [Agent] {
+        (processes[process] ?? []).map { cluster.agents[$0] }
+    }
+
+    /// Returns the addresses of a service's instances, as `host:port`.
+    package func instanceLocations(of service: String) -> [String] {
+        cluster.instances.of(service).map(\.location)
+    }
+
+    /// Returns true if a client's request is only waiting for RPCs between agents that are about to arrive.
+    package func canRequestsProgress(at time: Instant) -> Bool {
+        cluster.nextStepOfRequests(upTo: time + Cluster.maxClockLead) != nil
+    }
+
+    package func areFederated(_ datacenter: String, _ other: String) -> Bool {
         cluster.gossip.areFederated(datacenter, other)
     }
 
     /// Returns the agent that is waiting for the result of a probe, a fetch or a command, or nil if none is.
-    func agent(running effect: Effect) -> Int? {
+    package func agent(running effect: Effect) -> Int? {
         switch effect {
         case .probe(let id, _): cluster.probes.agent(of: id)
         case .fetch(let agent, _): agent
@@ -274,14 +290,14 @@ extension World {
     }
 
     /// Records in the agents' data that they have left, when there is no other process to notify.
-    func persistLeave(of agents: ArraySlice<Agent>) {
+    package func persistLeave(of agents: ArraySlice<Agent>) {
         for agent in agents {
             cluster.persistLeave(of: agent)
         }
     }
 
     /// Makes the agents of a standalone process respond to their pending requests before it exits.
-    func shutDown(_ agents: ArraySlice<Agent>) {
+    package func shutDown(_ agents: ArraySlice<Agent>) {
         // A replay should end with running agents.
         recorder?.end()
         for agent in agents where cluster.links[agent.machine] == .running {
@@ -290,6 +306,11 @@ extension World {
 
         cluster.settle()
     }
+}
+
+extension Agent {
+    /// The number of Raft log entries that the agent has stored; 0 for a client agent.
+    package var storedEntries: LogIndex { server?.raft.log.lastIndex ?? 0 }
 }
 
 extension Server {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 /// An input to a world. A world's plan and its inputs, with their times, determine everything else.
-indirect enum Input {
+package indirect enum Input {
     /// A request to an agent, or to the simulation if the agent is nil. Calls of the Swift API are recorded as the
     /// latter.
     case request(Request, RequestID, agent: Int?)
@@ -64,7 +64,7 @@ indirect enum Input {
 }
 
 extension Input: BinaryCodable {
-    func write(to writer: inout BinaryWriter) {
+    package func write(to writer: inout BinaryWriter) {
         switch self {
         case .request(let request, let id, let agent):
             writer.enumCase(0, request, id, agent)
@@ -119,7 +119,7 @@ extension Input: BinaryCodable {
         }
     }
 
-    init(from reader: inout BinaryReader) throws(FormatError) {
+    package init(from reader: inout BinaryReader) throws(FormatError) {
         switch try reader.byte() {
         case 0:
             self = .request(try reader.value(), try reader.value(), agent: try reader.value())
@@ -193,12 +193,12 @@ extension Input: BinaryCodable {
 extension Heartbeats.Clients: BinaryCodable {}
 
 extension RequestID: BinaryCodable {
-    func write(to writer: inout BinaryWriter) {
+    package func write(to writer: inout BinaryWriter) {
         writer.values(Int(slot), serial)
     }
 
     /// The serial gets a high bit, so that recorded requests and those after a replay never have the same ID.
-    init(from reader: inout BinaryReader) throws(FormatError) {
+    package init(from reader: inout BinaryReader) throws(FormatError) {
         self.init(
             slot: Int32(truncatingIfNeeded: try reader.value(Int.self)),
             serial: try reader.value() | 1 << 61
@@ -207,11 +207,11 @@ extension RequestID: BinaryCodable {
 }
 
 extension HTTPHeaders: BinaryCodable {
-    func write(to writer: inout BinaryWriter) {
+    package func write(to writer: inout BinaryWriter) {
         writer.array(fields) { $0.values($1.name.name, $1.value) }
     }
 
-    init(from reader: inout BinaryReader) throws(FormatError) {
+    package init(from reader: inout BinaryReader) throws(FormatError) {
         self.init(
             try reader.array { (reader) throws(FormatError) in
                 (name: HTTPHeader(try reader.value()), value: try reader.value())
@@ -221,7 +221,7 @@ extension HTTPHeaders: BinaryCodable {
 }
 
 extension Request: BinaryCodable {
-    func write(to writer: inout BinaryWriter) {
+    package func write(to writer: inout BinaryWriter) {
         writer.values(
             method.name,
             rawPath,
@@ -235,7 +235,7 @@ extension Request: BinaryCodable {
         )
     }
 
-    init(from reader: inout BinaryReader) throws(FormatError) {
+    package init(from reader: inout BinaryReader) throws(FormatError) {
         let method = HTTPMethod(try reader.value())
         let (rawPath, path, rawQuery): (String, [UInt8], String) = (
             try reader.value(),

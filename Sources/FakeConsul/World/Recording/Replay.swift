@@ -2,7 +2,7 @@
 
 /// Feeds the inputs of a recording to a world, at their virtual times.
 package final class Replay {
-    let world: World
+    package let world: World
     private let agents: [AgentPlan]
     /// Nil if several processes shared the world.
     private let cluster: ClusterPlan?
@@ -42,7 +42,7 @@ package final class Replay {
     }
 
     /// The plan of the world as it is now. Other processes may add more agents later.
-    var plan: WorldPlan {
+    package var plan: WorldPlan {
         WorldPlan(
             agents: Array(agents.prefix(world.cluster.agents.count)),
             seed: recording.origin.seed,
@@ -192,5 +192,12 @@ package final class Replay {
         var reader = HistoryReader(from: world.readyAt)
         reader.write(world.history, of: world.cluster, to: &json)
         return json.bytes
+    }
+}
+
+extension Replay {
+    /// Returns true if the agent's process is dead, so that nothing responds at its address.
+    package func isDown(_ agent: String) -> Bool {
+        world.cluster.agents.contains { $0.name == agent && world.cluster.links[$0.machine] == .dead }
     }
 }

@@ -85,7 +85,7 @@ extension WorldOrigin {
     }
 }
 
-struct ConfigurationRecord: BinaryRecord {
+package struct ConfigurationRecord: BinaryRecord {
     var isDevMode = false
     var settings = JSONValue.null
     var hostName = ""
@@ -147,9 +147,9 @@ extension InterfaceAddress: BinaryCodable {
 }
 
 /// The stored data of an agent, in the form of its data directory.
-struct AgentData: BinaryRecord {
-    private(set) var snapshot: [UInt8]?
-    private(set) var log: [[UInt8]] = []
+package struct AgentData: BinaryRecord {
+    package private(set) var snapshot: [UInt8]?
+    package private(set) var log: [[UInt8]] = []
     var files = LocalFiles()
 
     mutating func fields(_ io: inout some BinaryFields) {
@@ -208,7 +208,7 @@ extension AgentData {
     }
 
     /// The data that a new process of the agent would find.
-    init(_ agent: Agent) {
+    package init(_ agent: Agent) {
         self.init(
             agent.server.map { DurableState(raft: $0.raft.durable, state: $0.snapshotState) },
             agent.disk
@@ -217,14 +217,14 @@ extension AgentData {
 }
 
 extension LocalFiles: BinaryCodable {
-    func write(to writer: inout BinaryWriter) {
+    package func write(to writer: inout BinaryWriter) {
         let all = LocalFile.Folder.allCases.flatMap { folder in
             self[folder].pairs.map { (folder, $0.key, $0.value) }
         }
         writer.array(all) { $0.values($1.0, $1.1, $1.2) }
     }
 
-    init(from reader: inout BinaryReader) throws(FormatError) {
+    package init(from reader: inout BinaryReader) throws(FormatError) {
         self.init()
         let files = try reader.array { (reader) throws(FormatError) in
             let folder: LocalFile.Folder = try reader.value()

@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// The bytes of stored values stay the same until `DurableRecord.formatVersion` changes, so that data directories of
+/// The bytes of stored values stay the same until `DurableState.formatVersion` changes, so that data directories of
 /// earlier versions still load.
 struct StoredFormTests {
     private func digest(_ bytes: [UInt8]) -> String {

@@ -4,6 +4,7 @@ import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
+@testable import fake_consul
 
 /// Several agents over sockets: where they listen, and what happens to their connections when their process exits.
 @Suite(.live)
@@ -67,10 +68,10 @@ struct HostListeningTests {
 
         // A listener that was closed for two reasons reopens when both are gone.
         _ = served.onLoop { $0.refuseConnections(to: 1, because: .wire) }
-        _ = served.onLoop { $0.acceptConnections(to: 1, clearing: .process) }
+        _ = served.onLoop { $0.listeners.reopen(1, clearing: .process) }
         expect(isRefused(port))
 
-        _ = served.onLoop { $0.acceptConnections(to: 1, clearing: .wire) }
+        _ = served.onLoop { $0.listeners.reopen(1, clearing: .wire) }
         try expect(TestClient.exchange("GET /v1/agent/self", at: port), contains: #""NodeName": "s2""#)
 
         served.stop()
@@ -83,7 +84,7 @@ struct HostListeningTests {
         let client = try TestClient(port: served.ports[0])
         try client.send("PUT /v1/agent/leave HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\n\r\n")
         while served.onLoop({ $0.world.cluster.requests.open.isEmpty }) == true {}
-        _ = served.onLoop { $0.advanceClock(.by(.seconds(60))) { _ in } }
+        _ = served.onLoop { $0.clock.advance(.by(.seconds(60))) { _ in } }
         expect(client.readToEnd(), hasPrefix: "HTTP/1.1 200 OK")
 
         served.stop()
@@ -116,7 +117,7 @@ struct HostListeningTests {
         let served = try RunningHost(["-sim-servers=2"])
         _ = served.onLoop { $0.refuseConnections(to: 1, because: .process) }
         let thief = try TestHTTPServer(address: .tcp(ip: "127.0.0.1", port: served.ports[1]))
-        _ = served.onLoop { $0.acceptConnections(to: 1, clearing: .process) }
+        _ = served.onLoop { $0.listeners.reopen(1, clearing: .process) }
         let log = served.onLoop { $0.world.cluster.agents[1].log.entries(from: 0).map(\.text).joined() }
         expectEqual(log?.contains("cannot listen again"), true)
 

@@ -4,6 +4,7 @@ import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
+@testable import fake_consul
 
 struct ProcessLogTests {
     private let folder = TemporaryDirectory()

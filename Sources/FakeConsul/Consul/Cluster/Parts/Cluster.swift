@@ -4,7 +4,7 @@
 ///
 /// The cluster takes inputs, such as a request or the result of a probe, and produces effects for the shell to perform.
 /// It is a class because its components refer back to it. It is not thread-safe.
-final class Cluster {
+package final class Cluster {
     /// The virtual time, the network between the agents, and the scheduled events.
     let machines: Machines
     /// The links between machines, and the state of each machine's process. Changed by `Control`, `Instances` and

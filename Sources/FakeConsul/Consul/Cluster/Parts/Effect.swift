@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 /// An action that the core needs the shell to perform.
-indirect enum Effect {
+package indirect enum Effect {
     /// Send this response. Every accepted request gets exactly one, unless it was cancelled when its client hung up.
     case respond(RequestID, Response)
     /// Persist this change to a server's data before sending any response that comes later in the list of effects.
@@ -56,7 +56,7 @@ indirect enum Effect {
 }
 
 /// The reason why an agent connects to an agent in another process.
-enum JoinPurpose: String {
+package enum JoinPurpose: String {
     /// To join the same datacenter.
     case lan
     /// To federate their datacenters.
@@ -66,7 +66,7 @@ enum JoinPurpose: String {
 }
 
 /// An operation on the clock or on the whole world, which only the shell can perform.
-enum ControlCommand: Sendable {
+package enum ControlCommand: Sendable {
     case readClock
     case pause
     case resume(rate: Double)
@@ -89,14 +89,14 @@ enum ControlCommand: Sendable {
 }
 
 /// A run to play back separately, without affecting the live cluster.
-enum PlaybackSource: Sendable {
+package enum PlaybackSource: Sendable {
     case list
     case scenario(name: String, seed: UInt64)
     case recording([UInt8])
 }
 
 /// The agent that a simulated consul_exporter queries, and the options of the query.
-struct ExporterTarget: Sendable {
+package struct ExporterTarget: Sendable {
     var agent = 0
     var token = ""
     /// Keys with this prefix are exported if their values are numbers. If empty, no keys are exported.

@@ -34,7 +34,7 @@ extension Cluster {
     }
 
     /// The time after a signal at which Consul exits even though its leave is not complete.
-    static let gracefulTimeout = Duration.seconds(15)
+    package static let gracefulTimeout = Duration.seconds(15)
 
     /// Shuts an agent down without a leave. Waiting requests get their responses, then the process exits. `completion`
     /// is called just before that.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-enum ConfiguredAddress: Sendable, Hashable, CustomStringConvertible {
+package enum ConfiguredAddress: Sendable, Hashable, CustomStringConvertible {
     case ip(IPAddress, port: Int)
     /// The path of a Unix socket.
     case unix(String)
@@ -21,7 +21,7 @@ enum ConfiguredAddress: Sendable, Hashable, CustomStringConvertible {
         }
     }
 
-    var description: String {
+    package var description: String {
         switch self {
         case .ip(let address, let port): address.description(port: port)
         case .unix(let path): path

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: MIT
 
 extension AgentConfiguration {
-    struct Addresses: Sendable, Equatable, ConfigurationPart {
+    package struct Addresses: Sendable, Equatable, ConfigurationPart {
         var bind = IPAddress.anyV4
         /// The addresses that client interfaces bind to, unless `addresses` overrides them for a protocol.
         var clients: [IPAddress] = [.loopbackV4]
         var advertiseLAN = IPAddress.loopbackV4
         var advertiseWAN = IPAddress.loopbackV4
-        var serfLAN = IPAddress.anyV4
-        var serfWAN = IPAddress.anyV4
-        var dns: [ConfiguredAddress] = [.ip(.loopbackV4, port: 8600)]
-        var http: [ConfiguredAddress] = [.ip(.loopbackV4, port: 8500)]
-        var https: [ConfiguredAddress] = []
+        package var serfLAN = IPAddress.anyV4
+        package var serfWAN = IPAddress.anyV4
+        package var dns: [ConfiguredAddress] = [.ip(.loopbackV4, port: 8600)]
+        package var http: [ConfiguredAddress] = [.ip(.loopbackV4, port: 8500)]
+        package var https: [ConfiguredAddress] = []
         var grpc: [ConfiguredAddress] = []
-        var grpcTLS: [ConfiguredAddress] = []
+        package var grpcTLS: [ConfiguredAddress] = []
 
         /// The addresses tagged `lan`, `lan_ipv4`, `wan`, `wan_ipv4` and so on, and those from the configuration.
         var tagged: [String: String] = [
@@ -24,13 +24,13 @@ extension AgentConfiguration {
         ]
 
         var translateWAN = false
-        var unixSocket = UnixSocket()
+        package var unixSocket = UnixSocket()
 
         /// `unix_sockets`: the owner and permissions of socket files; empty for the system's defaults.
-        struct UnixSocket: Sendable, Equatable, ConfigurationPart {
-            var group = ""
-            var mode = ""
-            var user = ""
+        package struct UnixSocket: Sendable, Equatable, ConfigurationPart {
+            package var group = ""
+            package var mode = ""
+            package var user = ""
 
             static let keys: [ConfigurationKey<Self>] = [
                 .string("group", \.group),
@@ -68,10 +68,10 @@ extension AgentConfiguration {
     ]
 
     /// `ports`: -1 disables a port, and 0 picks any free port. In Consul, 0 also disables it.
-    struct Ports: Sendable, Equatable, ConfigurationPart {
-        var dns = 8600
-        var http = 8500
-        var https = -1
+    package struct Ports: Sendable, Equatable, ConfigurationPart {
+        package var dns = 8600
+        package var http = 8500
+        package var https = -1
         var grpc = -1
         /// Defaults to 8503 for a server.
         var grpcTLS = -1

@@ -2,8 +2,8 @@
 
 extension AgentConfiguration {
     /// Settings of the agent that belong to no stanza.
-    struct AgentBehavior: Sendable, Equatable, ConfigurationPart {
-        var autoReload = false
+    package struct AgentBehavior: Sendable, Equatable, ConfigurationPart {
+        package var autoReload = false
         var disableAnonymousSignature = false
         var disableCoordinates = false
         var disableRemoteExec = true
@@ -11,8 +11,8 @@ extension AgentConfiguration {
         var enableAgentTLSForChecks = false
         var enableCentralServiceConfig = true
         var enableDebug = false
-        var enableSyslog = false
-        var syslogFacility = "LOCAL0"
+        package var enableSyslog = false
+        package var syslogFacility = "LOCAL0"
         var sessionTTLMin = Duration.seconds(10)
         var useStreamingBackend = true
         var xdsUpdates = RateLimit.perSecond(250)
@@ -72,17 +72,17 @@ extension AgentConfiguration {
 .custom("services", .records(.service), \.services),
 ]
 
-    struct Log: Sendable, Equatable {
+    package struct Log: Sendable, Equatable {
         /// The level as configured. An unknown level is an error at startup, but only a warning on reload.
         var levelName = "INFO"
-        var json = false
+        package var json = false
         /// A file, or a directory if it ends in a slash; empty for none.
-        var file = ""
-        var rotateDuration = Duration.zero
-        var rotateBytes = 0
-        var rotateMaxFiles = 0
+        package var file = ""
+        package var rotateDuration = Duration.zero
+        package var rotateBytes = 0
+        package var rotateMaxFiles = 0
 
-        var level: LogLevel? { LogLevel(name: levelName) }
+        package var level: LogLevel? { LogLevel(name: levelName) }
     }
 
     static let logKeys: [ConfigurationKey<Self>] = [

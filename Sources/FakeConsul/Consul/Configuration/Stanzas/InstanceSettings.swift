@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
 /// The simulated instances of a service: `simulation { instances "web" { count = 5 } }`.
-struct InstanceSettings: Sendable, Equatable {
-    var service = ""
+package struct InstanceSettings: Sendable, Equatable {
+    package var service = ""
     var count = 1
     var port = 8080
     /// The address that all instances share, each with its own port. Nil if each has its own address.

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: MIT
 
 extension AgentConfiguration {
-    struct Identity: Sendable, Equatable {
+    package struct Identity: Sendable, Equatable {
         var nodeName = ""
         /// A UUID in lower case; empty for a random one.
-        var nodeID = ""
+        package var nodeID = ""
         var nodeMeta: [String: String] = [:]
         var datacenter = "dc1"
         /// The datacenter that the others replicate from. Their CAs are signed by its root.
         var primaryDatacenter = "dc1"
         /// True if the configuration sets the primary datacenter. Otherwise, every datacenter is its own primary.
         var setsPrimaryDatacenter = false
-        var dataDirectory = ""
-        var pidFile = ""
-        var disableHostNodeID = true
+        package var dataDirectory = ""
+        package var pidFile = ""
+        package var disableHostNodeID = true
         var locality: Locality?
         var experiments: [String] = []
         var hasSegments = false
@@ -65,9 +65,9 @@ zone: tree.string("zone") ?? ""
 .ignored("partition", .string, .asInConsul),
 ]
 
-    struct Join: Sendable, Equatable {
-        var lan: [String] = []
-        var wan: [String] = []
+    package struct Join: Sendable, Equatable {
+        package var lan: [String] = []
+        package var wan: [String] = []
         var lanInterval = Duration.seconds(30)
         var wanInterval = Duration.seconds(30)
         /// 0 for no limit.
@@ -114,11 +114,11 @@ zone: tree.string("zone") ?? ""
         .custom("serf_wan_allowed_cidrs", .strings, \.join.wanAllowed),
     ]
 
-    struct Leave: Sendable, Equatable {
+    package struct Leave: Sendable, Equatable {
         /// True to leave the cluster on SIGTERM, false to exit without leaving.
-        var onTerminate = true
+        package var onTerminate = true
         /// True to exit without leaving on SIGINT, false to leave the cluster.
-        var skipOnInterrupt = false
+        package var skipOnInterrupt = false
         /// The time until a failed member is reaped; zero for serf's default of 72 hours.
         var reconnectTimeoutLAN = Duration.zero
         var reconnectTimeoutWAN = Duration.zero

@@ -67,9 +67,9 @@ extension AgentConfiguration {
         }
     }
 
-    struct Encryption: Sendable, Equatable {
+    package struct Encryption: Sendable, Equatable {
         /// In base64; empty for no encryption.
-        var key = ""
+        package var key = ""
         var verifyIncoming = true
         var verifyOutgoing = true
         var disableKeyringFile = false
@@ -83,20 +83,20 @@ extension AgentConfiguration {
     ]
 
     /// `tls`. The settings are validated, but the files need not exist unless an HTTPS port is open.
-    struct TLS: Sendable, Equatable, ConfigurationPart {
-        var internalRPC = Listener()
-        var https = Listener()
-        var grpc = Listener()
+    package struct TLS: Sendable, Equatable, ConfigurationPart {
+        package var internalRPC = Listener()
+        package var https = Listener()
+        package var grpc = Listener()
         /// The expiry time of the agent's internal RPC certificate, in seconds since the Unix epoch. Nil if there is
         /// none.
         var certificateExpiry: Int64?
 
         /// The settings of one kind of connection, including those inherited from `tls.defaults`.
-        struct Listener: Sendable, Equatable {
+        package struct Listener: Sendable, Equatable {
             var caFile = ""
             var caPath = ""
-            var certFile = ""
-            var keyFile = ""
+            package var certFile = ""
+            package var keyFile = ""
             var minVersion = "TLSv1_2"
             var cipherSuites: [String] = []
             var verifyIncoming = false
@@ -146,7 +146,7 @@ extension AgentConfiguration {
 }
 
 /// `acl.tokens` and `/v1/agent/token/`: the tokens for the agent's own requests. An empty string means no token.
-struct AgentTokens: Sendable, Equatable, ConfigurationPart {
+package struct AgentTokens: Sendable, Equatable, ConfigurationPart {
     /// The secret ID of the first management token, which the first leader creates.
     var initialManagement = ""
     /// Used for requests without a token.

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: MIT
 
 extension AgentConfiguration {
-    struct ServerMode: Sendable, Equatable {
+    package struct ServerMode: Sendable, Equatable {
         var isEnabled = false
         var bootstrap = false
         /// The number of servers to wait for before the first election; 0 for none.
         var bootstrapExpect = 0
         var serverName = ""
         /// The longest time that a server may be offline and still rejoin.
-        var rejoinAgeMax = Duration.seconds(168 * 3600)
+        package var rejoinAgeMax = Duration.seconds(168 * 3600)
         var enableStreaming = false
         var peeringEnabled = true
         var primaryGateways: [String] = []
@@ -58,9 +58,9 @@ extension AgentConfiguration {
         ]
     }
 
-    struct Performance: Sendable, Equatable, ConfigurationPart {
+    package struct Performance: Sendable, Equatable, ConfigurationPart {
         /// The factor that multiplies Raft's timeouts.
-        var raftMultiplier = 5
+        package var raftMultiplier = Self.defaultRaftMultiplier
         /// The time for which a leaving server keeps serving requests.
         var leaveDrainTime = Duration.seconds(5)
         /// The time for which an RPC waits for a leader before it fails.
@@ -78,6 +78,7 @@ extension AgentConfiguration {
             .duration("rpc_hold_timeout", \.rpcHoldTimeout),
         ]
 
+        package static let defaultRaftMultiplier = 5
         static let raftMultipliers = 1...10
 
         func check() throws(FormatError) {

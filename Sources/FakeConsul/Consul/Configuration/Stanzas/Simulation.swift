@@ -5,25 +5,25 @@ extension AgentConfiguration {
     package static let controlPorts = 8400...8409
 
     /// The `simulation` stanza, which real Consul does not have, and the `-sim-` flags.
-    struct Simulation: Sendable, Equatable, ConfigurationPart {
+    package struct Simulation: Sendable, Equatable, ConfigurationPart {
         /// The file to write once the agents are ready; empty for none.
-        var readyFile = ""
+        package var readyFile = ""
         /// The random seed; nil for a new one at every start.
-        var seed: UInt64?
+        package var seed: UInt64?
         var release = ConsulRelease.defaultRelease
         /// Per-agent overrides of `release`, by agent name.
         var agentReleases: [String: ConsulRelease] = [:]
         /// The agents of the cluster; nil for a single agent.
         var shape: ClusterShape?
         /// The simulated service instances.
-        var instances: [InstanceSettings] = []
-        var startsCold = false
-        var startsPaused = false
+        package var instances: [InstanceSettings] = []
+        package var startsCold = false
+        package var startsPaused = false
         /// The address of the simulation's API; nil for the first free standard port.
         var address: ConfiguredAddress?
         /// The token for the simulation's API, required if `address` is not a loopback address; empty for none.
         var token = ""
-        var recording = ""
+        package var recording = ""
         /// The maximum size of the recording file, in MiB.
         var recordingLimit = 256
         var recordsTokens = false

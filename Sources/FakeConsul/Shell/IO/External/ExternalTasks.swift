@@ -18,7 +18,7 @@ extension ExternalTask {
 }
 
 /// Runs work outside the simulation concurrently on the event loop. Results are reported there.
-final class ExternalTasks {
+package final class ExternalTasks {
     enum ID: Hashable {
         case probe(ProbeID)
         case relay(RequestID)
@@ -32,7 +32,7 @@ final class ExternalTasks {
     private let tls: ProbeTLSContexts
     private var running: [ID: any ExternalTask] = [:]
 
-    init(loop: EventLoop, tls: ProbeTLSContexts = ProbeTLSContexts()) {
+    package init(loop: EventLoop, tls: ProbeTLSContexts = ProbeTLSContexts()) {
         self.loop = loop
         self.tls = tls
         resolver = Resolver(loop: loop)
@@ -75,7 +75,7 @@ final class ExternalTasks {
         running = [:]
     }
 
-    func start(_ request: ProbeRequest, as id: ProbeID, _ completion: @escaping (ProbeResult) -> Void) {
+    package func start(_ request: ProbeRequest, as id: ProbeID, _ completion: @escaping (ProbeResult) -> Void) {
         start(.probe(id), timeout: request.effectiveTimeout, { Self.probe(request, $0) }, completion)
     }
 

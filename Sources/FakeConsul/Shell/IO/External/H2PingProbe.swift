@@ -85,7 +85,7 @@ struct HTTP2FrameReader {
 }
 
 extension UInt32 {
-    init(bigEndianBytes bytes: ArraySlice<UInt8>) {
+    package init(bigEndianBytes bytes: ArraySlice<UInt8>) {
         self = bytes.reduce(0) { $0 << 8 | UInt32($1) }
     }
 }

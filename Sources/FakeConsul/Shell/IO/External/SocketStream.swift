@@ -3,8 +3,8 @@
 import FakeConsulLibC
 
 /// A connected socket that sends bytes and reports what it receives, optionally over TLS.
-final class SocketStream: ReadinessHandler {
-    enum Event {
+package final class SocketStream: ReadinessHandler {
+    package enum Event {
         /// The application can send and receive: after the TLS handshake, if there is one.
         case ready
         case received([UInt8])
@@ -39,14 +39,14 @@ final class SocketStream: ReadinessHandler {
 
     /// Called whenever everything has been sent.
     var onDrained: (() -> Void)?
-    var unsent: Int { output.reduce((session?.unsent ?? 0) - sent) { $0 + $1.count } }
+    package var unsent: Int { output.reduce((session?.unsent ?? 0) - sent) { $0 + $1.count } }
 
     /// The maximum number of reads per loop iteration, so that a service that never stops sending does not block the
     /// loop.
     private static let maxReadsPerIteration = 16
 
     /// Takes ownership of the descriptor.
-    init(
+    package init(
         _ descriptor: Int32,
         _ kind: Sockets.Kind = .stream,
         loop: EventLoop,
@@ -60,7 +60,7 @@ final class SocketStream: ReadinessHandler {
         self.onEvent = onEvent
     }
 
-    func start() {
+    package func start() {
         peer = SocketAddress(connectedTo: descriptor)
         if !loop.watch(descriptor, self) {
             return fail("read", .last)
@@ -72,7 +72,7 @@ final class SocketStream: ReadinessHandler {
         }
     }
 
-    func send(_ bytes: [UInt8]) {
+    package func send(_ bytes: [UInt8]) {
         if kind == .stream && !output.isEmpty {
             if sent > output[0].count / 2 {
                 output[0].removeFirst(sent)
@@ -98,7 +98,7 @@ final class SocketStream: ReadinessHandler {
         }
     }
 
-    func close() {
+    package func close() {
         loop.closeOnce(&descriptor)
     }
 

@@ -4,7 +4,7 @@
 import FakeConsulLibC
 
 /// The calls and values that differ between Linux and macOS. `Platform+Linux.swift` has the same members.
-enum Platform {
+package enum Platform {
     /// The paths of the OpenSSL library, newest first: Homebrew's on Apple silicon and on Intel, then MacPorts'.
     static let openSSLNames = [
         "libssl.3.dylib",

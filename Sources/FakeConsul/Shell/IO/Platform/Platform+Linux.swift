@@ -5,7 +5,7 @@ import CFakeConsulEpoll
 import FakeConsulLibC
 
 /// The calls and values that differ between Linux and macOS. `Platform+Darwin.swift` has the same members.
-enum Platform {
+package enum Platform {
     /// The names of the OpenSSL library, newest first.
     static let openSSLNames = ["libssl.so.3", "libssl.so.1.1"]
     /// The socket option for the idle time before the first keep-alive probe.
@@ -22,12 +22,12 @@ enum Platform {
     static var emptySpawnActions: posix_spawn_file_actions_t { posix_spawn_file_actions_t() }
     static var emptySpawnAttributes: posix_spawnattr_t { posix_spawnattr_t() }
 
-    static func modificationTime(of status: stat) -> timespec {
+    package static func modificationTime(of status: stat) -> timespec {
         status.st_mtim
     }
 
     /// The ID that the system gives this machine, or nil. Only root can read the hardware ID.
-    static var machineID: String? {
+    package static var machineID: String? {
         for path in [
             "/sys/class/dmi/id/product_uuid",
             "/etc/machine-id",

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 /// The TLS contexts of health checks. They are created when first needed, and then reused.
-final class ProbeTLSContexts {
+package final class ProbeTLSContexts {
     /// The agent's current settings (`tls.internal_rpc`).
     private let agentSettings: () -> AgentConfiguration.TLS.Listener
     private var cache: [ProbeTLS: TLSContext] = [:]

@@ -229,7 +229,7 @@ final class TLSContext {
 
 /// The TLS settings that all HTTPS listeners share. Certificates can change while the listeners are open. New
 /// connections get the new ones.
-final class TLSAcceptor {
+package final class TLSAcceptor {
     /// The time limit from a client's connection to its first request (`limits.https_handshake_timeout`).
     let timeout: Duration
     private var context: TLSContext
@@ -254,7 +254,7 @@ final class TLSAcceptor {
     }
 
     /// Applies new settings and reads the files again. If they are invalid, the old ones stay in use.
-    func reload(_ settings: AgentConfiguration.TLS.Listener) throws(IOError) {
+    package func reload(_ settings: AgentConfiguration.TLS.Listener) throws(IOError) {
         let files = try Self.readFiles(settings, needsCertificate: autoTLS == nil)
         context = try .server(settings, files)
         self.settings = settings

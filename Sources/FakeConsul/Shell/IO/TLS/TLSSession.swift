@@ -2,7 +2,7 @@
 
 /// Encrypts and decrypts the bytes of one TLS connection. It owns no socket: `receive` decrypts what the peer has sent,
 /// and `output` collects the encrypted bytes to send.
-final class TLSSession {
+package final class TLSSession {
     enum Progress: Equatable {
         case inProgress
         /// The peer will send nothing more.

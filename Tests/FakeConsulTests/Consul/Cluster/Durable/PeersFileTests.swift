@@ -4,6 +4,7 @@ import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
+@testable import fake_consul
 
 /// Recovery from the loss of a quorum. The values are those of Consul 1.22.7.
 struct PeersFileTests {

@@ -4,6 +4,7 @@ import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
+@testable import fake_consul
 
 /// A host with a data directory, tested with in-process requests.
 @Suite(.live)
@@ -69,7 +70,7 @@ struct HostPersistenceTests {
         expect(counts(upgraded, "boltdb_txstats_write"))
         expect(!counts(upgraded, "wal_log_appends"))
 
-        try upgraded.directories[0]?.wipe()
+        try upgraded.directory(of: 0)?.wipe()
         upgraded.close()
         let new = try start()
         expect(!counts(new, "boltdb_txstats_write"))

@@ -5,6 +5,7 @@ import Foundation
 import Testing
 
 @testable import FakeConsul
+@testable import fake_consul
 
 struct RaftFilesTests {
     private let folder = TemporaryDirectory()

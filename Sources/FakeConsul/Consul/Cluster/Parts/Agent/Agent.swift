@@ -6,14 +6,14 @@
 ///
 /// An agent outlives its processes. A process's in-memory state is in `AgentMemory`, whose properties are accessible
 /// directly on the agent.
-@dynamicMemberLookup final class Agent {
+@dynamicMemberLookup package final class Agent {
     /// The agent's index in `Cluster.agents`.
     let number: Int
     /// The agent's unique name in the cluster, such as `s1`, `c2` or `s1.dc2`. A single agent has its node's name.
-    var name: String
-    var identity: AgentIdentity
+    package var name: String
+    package var identity: AgentIdentity
 
-    var configuration: AgentConfiguration {
+    package var configuration: AgentConfiguration {
         didSet {
             requests = RequestSettings(configuration)
             configurationVersion += 1
@@ -29,15 +29,15 @@
     /// The server state; nil for a client agent. Each process gets a new instance.
     private(set) var server: Server?
     /// The number of processes that this agent has had. Work started by an earlier process is discarded.
-    private(set) var incarnation = 1
-    var startedAt: Instant
+    package private(set) var incarnation = 1
+    package var startedAt: Instant
     private var memory: AgentMemory
 
     /// False for a client agent in a large cluster whose log and metrics have never been read. See `Cluster.track`.
     var isTracked: Bool
 
     /// The agent's files, which survive a restart.
-    var disk = LocalFiles()
+    package var disk = LocalFiles()
 
     /// The combined effect of the active faults. It persists across restarts.
     var faults = AgentFaults()
@@ -55,7 +55,7 @@
 
     /// The agent's component in logger names such as `agent.server` and `agent.client`.
     var kind: String { identity.isServer ? "server" : "client" }
-    var isLeader: Bool { server?.isLeader ?? false }
+    package var isLeader: Bool { server?.isLeader ?? false }
     /// The datacenter that all others replicate from.
     var primaryDatacenter: String { configuration.identity.primaryDatacenter }
     var isInPrimaryDatacenter: Bool { configuration.identity.isInPrimaryDatacenter }
@@ -87,7 +87,7 @@
         memory = AgentMemory(of: identity, configuration, random: random, startingAt: now)
     }
 
-    subscript<Value>(dynamicMember property: ReferenceWritableKeyPath<AgentMemory, Value>) -> Value {
+    package subscript<Value>(dynamicMember property: ReferenceWritableKeyPath<AgentMemory, Value>) -> Value {
         @inline(__always) get { memory[keyPath: property] }
         @inline(__always) _modify { yield &memory[keyPath: property] }
     }
@@ -99,7 +99,7 @@
         _modify { yield &memory.metrics }
     }
 
-    var local: LocalAgent {
+    package var local: LocalAgent {
         _read { yield memory.local }
         _modify { yield &memory.local }
     }
@@ -140,7 +140,7 @@ struct AgentView {
 /// The in-memory state of an agent's process. Each process gets a new instance, so nothing survives `kill -9`.
 ///
 /// This is a class so that changing one property does not copy the others.
-final class AgentMemory {
+package final class AgentMemory {
     /// True while a server drains before it leaves. It no longer forwards requests to the leader.
     var isLeaving = false
     /// True from the start of a leave until the process exits.
@@ -158,7 +158,7 @@ final class AgentMemory {
     var tokens: AgentTokens { didSet { local.tokens = tokens } }
     var local: LocalAgent
     var localTimers: [LocalTimer: EventID] = [:]
-    var log = AgentLog()
+    package var log = AgentLog()
     /// The clients that stream the agent's log or metrics, in the order of their requests.
     var streams: [ResponseStream] = []
     var limits: RequestLimits

@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: MIT
 
 /// An agent to start: its configuration, and its identity with all defaults, templates and free ports resolved.
-struct AgentPlan {
+package struct AgentPlan {
     /// The agent's unique name in the cluster, such as `s1`, `c2` or `s1.dc2`. A single agent has its node's name.
-    var name = ""
-    var configuration: AgentConfiguration
-    var identity: AgentIdentity
+    package var name = ""
+    package var configuration: AgentConfiguration
+    package var identity: AgentIdentity
     /// The state that the server's last process stored; nil if nothing is stored (`-dev`, client agents).
-    var durable: DurableState?
-    var registrations = LocalFiles()
+    package var durable: DurableState?
+    package var registrations = LocalFiles()
     /// True if the agent's process keeps running, and only moves to a new cluster that replaces its old one.
     var isResumed = false
     /// The outcome of reading `peers.json` before this start; nil if there was no such file.
-    var peersFile: PeersFile.Outcome?
+    package var peersFile: PeersFile.Outcome?
 
     /// True if the server keeps its log in BoltDB, and its data directory has no such log yet.
     var beginsBoltDB: Bool {

@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: MIT
 
 /// The state that a server's last process stored; empty for a new server.
-struct DurableState {
+package struct DurableState {
+    /// The format version of records and snapshots. Raise it if older readers would not understand a change.
+    package static let formatVersion = 4
+    package static var empty: DurableState { DurableState() }
+
     var raft = RaftDurableState<Command>()
     /// The state as of the log's snapshot; nil if there is no snapshot.
     var state: StateSnapshot?
@@ -19,19 +23,19 @@ extension RaftDurableState<Command> {
 }
 
 /// Rebuilds a server's state from the stored data: first the snapshot, then the records in order.
-struct DurableStateBuilder {
+package struct DurableStateBuilder {
     private let snapshot: DurableSnapshot?
     private var term: Term
     private var votedFor: ServerID?
     /// Entries with consecutive indexes. The snapshot may cover some of them.
     private var entries: [LogEntry<Command>] = []
 
-    init(snapshot bytes: [UInt8]? = nil) throws(FormatError) {
+    package init(snapshot bytes: [UInt8]? = nil) throws(FormatError) {
         snapshot = try bytes.map { (bytes) throws(FormatError) in try DurableSnapshot(binaryEncoding: bytes) }
         term = snapshot?.mark.term ?? 0
     }
 
-    mutating func add(_ record: [UInt8]) throws(FormatError) {
+    package mutating func add(_ record: [UInt8]) throws(FormatError) {
         switch try DurableRecord(binaryEncoding: record) {
         case .vote(let term, let votedFor):
             self.term = term
@@ -47,7 +51,7 @@ struct DurableStateBuilder {
         }
     }
 
-    func finish() throws(FormatError) -> DurableState {
+    package func finish() throws(FormatError) -> DurableState {
         var state = DurableState()
         state.raft.term = max(term, entries.last?.term ?? 0)
 
@@ -99,7 +103,7 @@ struct DurableStateBuilder {
 }
 
 /// A change to the data that a server needs after a restart. The shell writes it to disk.
-enum DurableChange: Equatable, Sendable {
+package enum DurableChange: Equatable, Sendable {
     /// Appends a record to the log.
     case append([UInt8])
     /// Replaces the snapshot, then all records. It is safe to crash between the two steps, because the new snapshot and
@@ -113,9 +117,6 @@ indirect enum DurableRecord: Sendable {
     /// Replaces any entry with the same index, and all entries after it.
     case entry(LogEntry<Command>)
     case truncate(from: LogIndex)
-
-    /// The format version of records and snapshots. Raise it if older readers would not understand a change.
-    static let formatVersion = 4
 }
 
 extension DurableRecord: BinaryCodable {

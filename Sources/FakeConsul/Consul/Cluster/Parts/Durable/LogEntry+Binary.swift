@@ -2,7 +2,7 @@
 
 /// The binary encoding of log entries in the data directory. The tag of an entry kind must never be reused.
 extension LogEntry: BinaryCodable where Command: BinaryCodable {
-    func write(to writer: inout BinaryWriter) {
+    package func write(to writer: inout BinaryWriter) {
         writer.value(index)
         writer.value(term)
         writer.value(proposedAt)
@@ -15,7 +15,7 @@ extension LogEntry: BinaryCodable where Command: BinaryCodable {
         }
     }
 
-    init(from reader: inout BinaryReader) throws(FormatError) {
+    package init(from reader: inout BinaryReader) throws(FormatError) {
         index = try reader.raftNumber()
         guard index > 0 else { throw FormatError("a log begins at 1, not at 0") }
 
@@ -33,14 +33,14 @@ extension LogEntry: BinaryCodable where Command: BinaryCodable {
 }
 
 extension RaftSnapshotMeta: BinaryCodable {
-    func write(to writer: inout BinaryWriter) {
+    package func write(to writer: inout BinaryWriter) {
         writer.value(index)
         writer.value(term)
         writer.value(configuration)
         writer.value(configurationIndex)
     }
 
-    init(from reader: inout BinaryReader) throws(FormatError) {
+    package init(from reader: inout BinaryReader) throws(FormatError) {
         index = try reader.raftNumber()
         term = try reader.raftNumber()
         configuration = try reader.value()

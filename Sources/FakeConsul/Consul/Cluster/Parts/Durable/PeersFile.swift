@@ -2,9 +2,9 @@
 
 /// The file `raft/peers.json`, which an operator uses to set the members of a Raft group that has lost its quorum. A
 /// server reads it at startup (`consul agent/consul/server.go setupRaft`).
-enum PeersFile {
+package enum PeersFile {
     /// The outcome of reading the file at startup.
-    enum Outcome {
+    package enum Outcome {
         /// The server deleted the file unread, because this was its first start.
         case ignored
         case recovered
@@ -24,14 +24,14 @@ enum PeersFile {
     }
 
     /// The file's path in the data directory.
-    static let name = "raft/peers.json"
+    package static let name = "raft/peers.json"
     /// A file that a server writes at its first start. Without it, the server ignores `peers.json`.
-    static let infoName = "raft/peers.info"
+    package static let infoName = "raft/peers.info"
     /// A file specific to fake-consul that identifies a server's last recovery. It shows other processes that their
     /// copy of the server is obsolete, even if that copy has a longer log.
-    static let recoveryMarkerName = "raft/recovered"
+    package static let recoveryMarkerName = "raft/recovered"
 
-    static let info = """
+    package static let info = """
         To recover a cluster that has lost its quorum for good, stop all remaining servers. Put the same file peers.json
         into this folder on each of them, and start them again. The file lists the remaining servers:
 
@@ -83,7 +83,7 @@ extension AgentPlan {
     ///
     /// - Returns: the changes for the data directory.
     /// - Throws: the error with which Consul fails to start. In that case, the plan is unchanged.
-    mutating func recover(from file: [UInt8]) throws(FormatError) -> (log: DurableChange, mark: LocalFile) {
+    package mutating func recover(from file: [UInt8]) throws(FormatError) -> (log: DurableChange, mark: LocalFile) {
         let prefix = "Failed to start Consul server: Failed to start Raft: "
         let members: RaftConfiguration
         do throws(FormatError) {

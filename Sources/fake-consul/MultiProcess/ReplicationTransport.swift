@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsul
+
 /// Drives `ProcessReplication`: performs its effects on the host's world, sockets and timers.
 final class ReplicationTransport: HostReplication {
     /// The relationship between the host's world and the replicated log.
@@ -71,6 +73,9 @@ final class ReplicationTransport: HostReplication {
 
     var isJoining: Bool { core.isJoining }
 
+    /// The number of Raft log entries that this process's servers have stored.
+    private var storedEntries: LogIndex { host.ownAgents.reduce(0) { $0 + $1.storedEntries } }
+
     // MARK: Inputs
 
     func handle(_ input: ReplicationInput) {
@@ -141,7 +146,7 @@ final class ReplicationTransport: HostReplication {
             return nil
         }
 
-        if next > now, host.world.cluster.nextStepOfRequests(upTo: now + Cluster.maxClockLead) == nil {
+        if next > now, !host.world.canRequestsProgress(at: now) {
             return next
         }
 
@@ -264,7 +269,7 @@ final class ReplicationTransport: HostReplication {
         case .failWithLeaderLost(let id):
             heldResponses[id] = nil
             // On a client agent, the error has passed through two RPCs: to a server, and from there to the leader.
-            let calls = host.ownAgents.first?.server == nil ? 2 : 1
+            let calls = host.ownAgents.first?.identity.isServer == true ? 1 : 2
             let text = String(repeating: "rpc error making call: ", count: calls) + "EOF"
             host.respond(id, .text(text, .internalServerError))
         case .failWaiting:

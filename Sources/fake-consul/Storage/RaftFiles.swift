@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsul
 import FakeConsulLibC
 
 /// A server's stored state: the folder `raft/` in the data directory, with a write-ahead log and a snapshot.
@@ -18,8 +19,8 @@ final class RaftFiles {
     private var logPath: String { directory + "/log" }
     private var snapshotPath: String { directory + "/snapshot" }
 
-    static let logHeader = Array("fake-consul raft log \(DurableRecord.formatVersion)\n".utf8)
-    static let snapshotHeader = Array("fake-consul raft snapshot \(DurableRecord.formatVersion)\n".utf8)
+    static let logHeader = Array("fake-consul raft log \(DurableState.formatVersion)\n".utf8)
+    static let snapshotHeader = Array("fake-consul raft snapshot \(DurableState.formatVersion)\n".utf8)
 
     /// Creates the directory if it does not exist, and locks it for this process.
     init(_ directory: String) throws(IOError) {
@@ -48,7 +49,7 @@ final class RaftFiles {
                 throw IOError("\(logPath) is missing")
             }
             try createLog(with: [])
-            return DurableState()
+            return .empty
         }
 
         let state = try read(file, snapshot)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsul
 import FakeConsulLibC
 
 /// A connection to a peer process. Each message has a four-byte length prefix.

@@ -1,20 +1,17 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsul
+
 /// A process's copy of the replicated log, and the state derived from it.
 struct ReplicatedLog {
     /// A current or former member process.
-    struct Member: BinaryRecord {
-        var hello = PeerHello()
+    struct Member {
+        var hello: PeerHello
         /// Changes each time the process joins.
         var joinID: UInt64 = 0
         /// The sequence number of the process's last event.
         var lastSequenceNumber: UInt64 = 0
         var hasExited = false
-
-        mutating func fields(_ io: inout some BinaryFields) {
-            io(&hello, &joinID)
-            io(&lastSequenceNumber, &hasExited)
-        }
     }
 
     var raft: RaftNode<ReplicatedEntry>
@@ -70,18 +67,13 @@ struct ReplicatedLog {
 }
 
 /// The state after applying the replicated log up to an index.
-struct ReplicationSnapshot: BinaryRecord {
+struct ReplicationSnapshot {
     var index: LogIndex = 0
     var time = Instant(nanoseconds: 0)
     var seed: UInt64 = 0, lastJoinID: UInt64 = 0
     var members: [String: ReplicatedLog.Member] = [:]
     /// The world and its clock, encoded by the shell.
     var world: [UInt8] = []
-
-    mutating func fields(_ io: inout some BinaryFields) {
-        io(&index, &time, &seed)
-        io(&lastJoinID, &members, &world)
-    }
 }
 
 /// An entry in the replicated log.
@@ -89,7 +81,7 @@ struct ReplicationSnapshot: BinaryRecord {
 /// Each event of a process has a sequence number and refers to its predecessor. A process resends its pending events to
 /// every new leader. An event is skipped unless its predecessor was the last one applied, so each takes effect exactly
 /// once, and in order.
-struct ReplicatedEntry: BinaryRecord {
+struct ReplicatedEntry {
     /// The virtual time at which the leader appended the entry.
     var time = Instant(nanoseconds: 0)
     /// The process that proposed the event. Empty for events without a sequence number, which are the leader's own
@@ -100,11 +92,6 @@ struct ReplicatedEntry: BinaryRecord {
     var previous: UInt64 = 0
     /// The binary form of a `ReplicatedEvent`.
     var event: [UInt8] = []
-
-    mutating func fields(_ io: inout some BinaryFields) {
-        io(&time, &sender, &joinID)
-        io(&sequenceNumber, &previous, &event)
-    }
 }
 
 /// The events that a process has proposed, but that have not been applied yet.

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsul
+
 /// Starts and ends the membership of an agent process in a cluster of several processes.
 extension Host {
     /// Nil unless other processes can join this one.

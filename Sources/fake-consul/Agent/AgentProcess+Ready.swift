@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsul
+
 /// Writes the ready file (`-sim-ready-file`), which lists the agents' addresses.
 extension AgentProcess {
     /// The interval between two checks for a leader.
@@ -60,33 +62,6 @@ extension Host {
         Set(plan.electableServers.map(\.identity.datacenter)).allSatisfy { leader(of: $0) != nil }
     }
 
-    /// The names of the datacenters, in the order of their first agents.
-    var datacenters: [String] { plan.agents.map(\.identity.datacenter).unique }
-
-    var readyFile: [UInt8] {
-        let leaders = datacenters.map {
-            (name: $0, address: leader(of: $0)?.identity.serverAddress ?? "")
-        }
-        let file: JSONMembers = [
-            "agents": plan.agents.indices.filter { listeners.deferredAddresses(of: $0) == nil }.map(describe),
-            "instances": world.cluster.instanceStates.map(describe),
-            "sim_addr": listeners.controlAddress,
-            "leader": leaders.first?.address ?? "",
-            "leaders": JSONValue.object(leaders.map { ($0.name, .string($0.address)) }),
-        ]
-
-        return Array(file.document.orderedJSON.utf8)
-    }
-
-    private func describe(_ instance: InstanceState) -> JSONMembers {
-        [
-            "name": instance.name,
-            "service": instance.service,
-            "address": instance.address,
-            "agent": instance.agent,
-        ]
-    }
-
     /// Returns the startup banner: one line per agent, without a trailing newline.
     func banner(seed: UInt64) -> String {
         var lines = [("Version", "'\(plan.agents[0].identity.release)'"), ("Seed", "\(seed)")]
@@ -119,10 +94,9 @@ extension Host {
 
     /// A line for each service that has instances: `web: 5 instances, 127.64.0.1:8080 to 127.64.0.5:8080`.
     private var instanceLines: String {
-        let instances = world.cluster.instances
-        return plan.agents[0].configuration.simulation.instances
+        plan.agents[0].configuration.simulation.instances
             .map { group in
-                let own = instances.of(group.service).map(\.location)
+                let own = world.instanceLocations(of: group.service)
                 let locations = own.count > 1 ? "\(own[0]) to \(own[own.count - 1])" : own[0]
                 let message = "\(own.count) instance\(own.count > 1 ? "s" : ""), \(locations)"
                 return "    " + AgentConfiguration.aligned(group.service) + ": " + message + "\n"
@@ -134,7 +108,7 @@ extension Host {
     private var timingLine: String {
         guard let server = plan.agents.first(where: \.identity.isServer) else { return "" }
         let multiplier = server.configuration.performance.raftMultiplier
-        let isDefault = multiplier == AgentConfiguration.Performance().raftMultiplier
+        let isDefault = multiplier == AgentConfiguration.Performance.defaultRaftMultiplier
         let timing = "raft_multiplier \(multiplier)" + (isDefault ? " (Consul's default)" : "")
         return "    " + AgentConfiguration.aligned("Timing") + ": " + timing + "\n"
     }

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsul
+
 /// The state machine that replicates a world across several processes. It takes inputs and returns effects.
 ///
 /// The processes form a Raft group that runs in real time, and whose log orders all events. Each process applies the

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsul
+
 /// Managing connections to peers, and merging worlds.
 extension ProcessReplication {
     /// Returns the latest connection to a process.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsul
 import FakeConsulLibC
 
 /// Writes the agents' logs to standard output, and to the log file and syslog if they are configured, at the end of

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsul
 import FakeConsulLibC
 
 /// Manages the files of a running agent: its PID file, the watched configuration files, and the server metadata.
@@ -54,9 +55,9 @@ extension AgentProcess {
     // MARK: Requests, timers and handlers for the `watches` of the configuration
 
     /// Starts watches and returns a closure that stops them. Throws Consul's error if a watch is invalid.
-    package typealias WatchStarter = (AgentProcess, _ watches: [JSONValue]) throws -> () -> Void
+    typealias WatchStarter = (AgentProcess, _ watches: [JSONValue]) throws -> () -> Void
 
-    package enum WatchHandler {
+    enum WatchHandler {
         /// A command, which reads the update from its standard input.
         case command([String])
         /// An HTTP endpoint, which receives the update as the request body.
@@ -85,7 +86,7 @@ extension AgentProcess {
     /// Sends the agent a request, as a client would.
     ///
     /// - Parameter completion: called once. The status and the index are 0 if there was no response.
-    package func sendRequest(
+    func sendRequest(
         _ target: String,
         token: String,
         completion: @escaping (_ status: Int, _ index: UInt64, _ text: String) -> Void
@@ -102,20 +103,20 @@ extension AgentProcess {
     }
 
     /// True if the simulation has stopped the agent.
-    package var isAgentDown: Bool { host.listeners.refusesConnections(to: 0) }
+    var isAgentDown: Bool { host.listeners.refusesConnections(to: 0) }
 
-    package var now: Instant { loop.clock.now }
+    var now: Instant { loop.clock.now }
 
-    package func schedule(after delay: Duration, _ action: @escaping () -> Void) {
+    func schedule(after delay: Duration, _ action: @escaping () -> Void) {
         loop.schedule(after: delay, action)
     }
 
-    package func report(_ message: String, isWarning: Bool = false) {
+    func report(_ message: String, isWarning: Bool = false) {
         writeLog(isWarning ? .warn : .error, message)
     }
 
     /// Runs a watch's handler, and writes its failure and its output to the agent's log.
-    package func handle(
+    func handle(
         _ update: String,
         index: UInt64,
         with handler: WatchHandler,
@@ -139,19 +140,18 @@ extension AgentProcess {
 
             // Consul's handlers have no time limit.
             request = ProbeRequest(
-                kind: .script(arguments: ["/bin/sh", "-c", script, path] + arguments),
+                script: ["/bin/sh", "-c", script, path] + arguments,
                 timeout: .seconds(1 << 30)
             )
         case .http(let url, let method, let headers, let timeout, let verifies):
-            let allHeaders = [("Content-Type", ["application/json"]), ("X-Consul-Index", ["\(index)"])] + headers
-            let probe = HTTPProbe(
+            request = ProbeRequest(
                 url: url,
                 method: method,
-                headers: allHeaders.map { HTTPProbeHeader(name: $0.0, values: $0.1) },
+                headers: [("Content-Type", ["application/json"]), ("X-Consul-Index", ["\(index)"])] + headers,
                 body: update,
-                tls: ProbeTLS(skipsVerification: !verifies)
+                verifiesCertificate: verifies,
+                timeout: timeout
             )
-            request = ProbeRequest(kind: .http(probe), timeout: timeout)
         }
 
         lastHandlerID += 1

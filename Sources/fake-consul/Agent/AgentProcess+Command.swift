@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsul
 import FakeConsulLibC
 
 /// Implements `fake-consul run`, which runs a simulation for the lifetime of one command.
@@ -11,7 +12,7 @@ extension AgentProcess {
     ///   - onExit: called with the command's exit status, as a shell reports it. If nil, the run exits with that
     ///     status.
     ///   - onReady: called when the agents are ready. It must call `start` to launch the command.
-    package func run(
+    func run(
         _ command: [String],
         onExit: ((Int32) -> Void)? = nil,
         onReady: @escaping (Testbed, _ start: @escaping () -> Void) -> Void = { $1() }
@@ -121,32 +122,20 @@ extension ChildProcess {
 }
 
 extension Replay {
-    /// Returns true if the agent's process is dead, so that nothing responds at its address.
-    package func isDown(_ agent: String) -> Bool {
-        world.cluster.agents.contains { $0.name == agent && world.cluster.links[$0.machine] == .dead }
-    }
-
     /// Serves the replay's current state on the agents' ports, with a paused clock, until SIGINT or SIGTERM.
     ///
     /// - Parameters:
     ///   - port: the port of the first agent's HTTP API, as in `FakeConsul.start`.
     ///   - ready: called with the agents and the address of the control API.
-    package func serve(
+    func serve(
         port: Int,
         ready: ([FakeConsul.AgentInfo], _ simAddress: String) -> Void
     ) throws(IOError) {
         let loop = EventLoop()
         let host = Host(loop: loop, plan: plan, world: world)
         defer { host.close() }
-        let agents = try FakeConsul.listen(host, AgentConfiguration.Simulation(), port: port)
-
-        for agent in world.cluster.agents where world.cluster.links[agent.machine] == .dead {
-            host.refuseConnections(to: agent.number, because: .process)
-        }
-
-        for agent in world.refusingAgents.sorted() {
-            host.refuseConnections(to: agent, because: .wire)
-        }
+        let agents = try FakeConsul.listen(host, port: port)
+        host.closeListenersOfUnavailableAgents()
 
         let signals = SignalSource([SIGINT, SIGTERM], on: loop) { _ in loop.stop() }
         ready(agents, host.listeners.controlAddress)

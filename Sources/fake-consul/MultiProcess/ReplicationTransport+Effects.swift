@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsul
+
 /// Selects the commands and effects of a shared world that this process has to perform.
 extension ReplicationTransport {
     /// Executes a control command that affects every process of a shared world. Returns false for other commands.

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsul
+
 /// Manages the connections to peer processes.
 extension ReplicationTransport {
     struct OutgoingJoin {

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsul
+
 /// Appending events to the replicated log, and applying them.
 extension ProcessReplication {
     /// Proposes an event from this process. It takes effect once a majority of the processes have it.

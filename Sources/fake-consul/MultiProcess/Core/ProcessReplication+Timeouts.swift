@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsul
+
 /// Periodic checks for timeouts, lost events and failed peers.
 extension ProcessReplication {
     static let tickInterval = Duration.milliseconds(200)

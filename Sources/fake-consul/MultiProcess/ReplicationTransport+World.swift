@@ -1,12 +1,9 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsul
+
 /// Moves the host from one world to another.
 extension ReplicationTransport {
-    /// The number of Raft log entries that this process's servers have stored.
-    var storedEntries: LogIndex { host.ownAgents.reduce(0) { $0 + ($1.server?.raft.log.lastIndex ?? 0) } }
-
-    // MARK: Joining a shared world
-
     /// Replaces the current world with an empty one. Pending client requests get their responses from the new world.
     func enterWorld(seed: UInt64, at time: Instant) {
         if mode == .replaying {
@@ -49,13 +46,11 @@ extension ReplicationTransport {
 
     /// Restarts the shared world with the agents of the same processes and without any data.
     func resetShared(_ processes: [PeerHello], seed: UInt64, at time: Instant) {
-        let old = host.world
         let clock = host.clock.virtual
 
         // The agents of exited processes crash again as soon as their peers notice that they are missing.
         let all = processes.map { process in
-            let agents = (old.processes[process.name] ?? []).map { old.cluster.agents[$0] }
-            return (process, agents.map(AgentRecord.init(withoutDataOf:)))
+            (process, host.world.agents(of: process.name).map(AgentRecord.init(withoutDataOf:)))
         }
 
         host.cancelPendingWork()
@@ -69,7 +64,7 @@ extension ReplicationTransport {
         host.world.electLeaders()
         // `enterWorld` starts a new clock. Restore the old one, which may be paused.
         host.clock.replace(with: clock)
-        host.clock.skip(by: host.world.cluster.now - host.now)
+        host.clock.skip(by: host.world.now - host.now)
         serveOwnAgents()
     }
 
@@ -82,7 +77,7 @@ extension ReplicationTransport {
                     try host.directory(of: number)?.perform(.write(.serf, id: name, file))
                 }
 
-                if agent.server == nil {
+                if !agent.identity.isServer {
                     continue
                 }
 

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsul
 import FakeConsulLibC
 
 /// The process behind `fake-consul agent`, which runs a single agent or a whole simulated cluster.
-package final class AgentProcess {
+final class AgentProcess {
     let loop = EventLoop()
     let host: Host
     var configuration: AgentConfiguration
@@ -31,7 +32,7 @@ package final class AgentProcess {
     ///   - configurationPaths: the configuration files and directories.
     ///   - watchStarter: starts the configuration's watches.
     ///   - reload: reads the configuration again, for SIGHUP.
-    package init(
+    init(
         _ configuration: AgentConfiguration,
         warnings: [String] = [],
         scenarios: ScenarioLibrary? = nil,
@@ -176,7 +177,7 @@ package final class AgentProcess {
     /// Prints Consul's banner and serves requests until a signal or a client stops the agent.
     ///
     /// - Returns: the exit status for the process.
-    package func run() -> Int32 {
+    func run() -> Int32 {
         let banner = cluster.isSingleAgent ? configuration.banner(ending: host.bannerFooter) : host.banner(seed: seed)
         _ = try? Files.write(STDOUT_FILENO, Array((banner + "\n").utf8), "stdout")
 
@@ -299,7 +300,7 @@ package final class AgentProcess {
     }
 
     /// Stops the loop, so that `run` returns the status.
-    package func stop(with status: Int32) {
+    func stop(with status: Int32) {
         if isReady {
             notifier?.notify(.stopping)
         }

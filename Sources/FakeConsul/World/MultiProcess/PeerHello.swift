@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: MIT
+
+/// The handshake message in which a process describes itself to a peer.
+package struct PeerHello: BinaryRecord, Equatable {
+    /// Identifies the process across restarts, by its agent's node name, datacenter and address. The node name alone is
+    /// not unique: it can be reused in another datacenter, or by mistake.
+    package var name = ""
+    package var nodeName = ""
+    /// The address at which peers reach the process, as `ip:port`.
+    package var address = ""
+    /// The wall-clock time at which the process last started joining a world.
+    package var joinStartedAt = Instant(nanoseconds: 0)
+    /// The wall-clock time at which the operating system launched the process.
+    package var launchedAt = Instant(nanoseconds: 0)
+    package var version = ProjectVersion.number
+    package var datacenter = ""
+    /// Any datacenter in the same federation as the process's own.
+    package var federation = ""
+    package var purpose = JoinPurpose.lan
+    /// A hash of the gossip key, so that the key itself never leaves the process.
+    package var gossipKeyHash: [UInt8] = []
+    /// The number of processes in the sender's world, and the start time of that world's first process, which
+    /// identifies the world. The count is zero while the sender is joining or partitioned.
+    package var memberCount = 1
+    package var worldStartedAt = Instant(nanoseconds: 0)
+
+    mutating func fields(_ io: inout some BinaryFields) {
+        io(&name, &address, &joinStartedAt)
+        io(&version, &datacenter, &federation)
+        io(&purpose, &nodeName, &launchedAt)
+        io(&gossipKeyHash, &memberCount, &worldStartedAt)
+    }
+
+    /// Returns true if the other process should join this one's world, rather than the reverse.
+    package func outranks(_ other: PeerHello) -> Bool {
+        memberCount > 0
+            && (memberCount, -worldStartedAt.nanoseconds, other.name) > (
+                other.memberCount, -other.worldStartedAt.nanoseconds, name
+            )
+    }
+}
+
+extension PeerHello {
+    /// Describes a new process, which has a world of its own.
+    package init(_ identity: AgentIdentity, startingAt now: Instant) {
+        nodeName = identity.nodeName
+        address = "\(identity.address):\(identity.serfLANPort)"
+        name = "\(nodeName).\(identity.datacenter)@\(address)"
+        datacenter = identity.datacenter
+        federation = identity.datacenter
+        joinStartedAt = now
+        launchedAt = now
+        worldStartedAt = now
+    }
+}
+
+extension JoinPurpose: BinaryCodable {}
+extension AgentIdentity.NameClaim: BinaryCodable {}
+
+/// An agent that a process adds to a shared world, with the data from its previous run.
+package struct AgentRecord: BinaryRecord {
+    var configuration = ConfigurationRecord()
+    private(set) var nodeID = ""
+    private var httpAddress = ""
+    private var listeners = ListenerAddresses()
+    private var nameClaim = AgentIdentity.NameClaim.holds
+    var data = AgentData()
+
+    mutating func fields(_ io: inout some BinaryFields) {
+        io(&configuration, &nodeID, &httpAddress)
+        io(&listeners, &nameClaim, &data)
+    }
+
+    /// The agent's plan, as on the first start of its process.
+    func plan() throws(FormatError) -> AgentPlan {
+        let configuration = try configuration.load()
+        var plan = AgentPlan(configuration, drawnNodeID: nodeID)
+        plan.name = plan.identity.nodeName
+        plan.identity.httpAddress = httpAddress
+        plan.identity.listeners = listeners
+        plan.identity.nameClaim = nameClaim
+        plan.registrations = data.files
+
+        if plan.identity.isServer {
+            plan.durable = try data.durable()
+        }
+
+        return plan
+    }
+}
+
+extension AgentRecord {
+    package init(withoutDataOf agent: Agent) {
+        configuration = ConfigurationRecord(agent.configuration)
+        nodeID = agent.identity.nodeID
+        httpAddress = agent.identity.httpAddress
+        listeners = agent.identity.listeners
+        nameClaim = agent.identity.nameClaim
+    }
+
+    /// Captures the state that the agent would find after a restart.
+    package init(_ agent: Agent) {
+        self.init(withoutDataOf: agent)
+        data = AgentData(agent)
+    }
+}
