@@ -26,12 +26,12 @@ package enum Platform {
     static var emptySpawnActions: posix_spawn_file_actions_t? { nil }
     static var emptySpawnAttributes: posix_spawnattr_t? { nil }
 
-    static func modificationTime(of status: stat) -> timespec {
+    package static func modificationTime(of status: stat) -> timespec {
         status.st_mtimespec
     }
 
     /// The ID that the system gives this machine, or nil.
-    static var machineID: String? {
+    package static var machineID: String? {
         var text = [CChar](repeating: 0, count: 64)
         var size = text.count - 1
         return sysctlbyname("kern.uuid", &text, &size, nil, 0) == 0
