@@ -50,9 +50,9 @@ public actor FakeConsul {
         knownAgents = Locked(agents)
         address = agents[0].address
         self.seed = seed
-        simAddress = host.simAddress
+        simAddress = host.listeners.controlAddress
         recording = host.plan.agents[0].configuration.simulation.recording
-        time = host.sharedClock
+        time = host.clock.shared
         self.host = host
     }
 
@@ -153,7 +153,7 @@ public actor FakeConsul {
         }
     }
 
-    static func checkMemory(for configuration: AgentConfiguration) throws(StartError) {
+    package static func checkMemory(for configuration: AgentConfiguration) throws(StartError) {
         let bytes = Memory.minimumBytes(agents: configuration.simulation.shape?.agentCount ?? 1)
         if let shortage = Memory.shortage(of: bytes) {
             throw StartError(shortage)
@@ -187,24 +187,24 @@ public actor FakeConsul {
     }
 
     /// Opens the ports of all agents and of the control API.
-    static func listen(
+    package static func listen(
         _ host: Host,
-        _ settings: AgentConfiguration.Simulation,
+        _ settings: AgentConfiguration.Simulation = AgentConfiguration.Simulation(),
         port: Int
     ) throws(IOError) -> [AgentInfo] {
-        try host.listen { [unowned host] (number) throws(IOError) in
-            let ports = host.plan.agents[number].configuration.ports
-            let port = UInt16(clamping: ClusterPlan.port(port, of: number))
-            let securePort = UInt16(clamping: ports.https)
-            let secure: [ListenAddress] = host.tls == nil ? [] : [.tcp(ip: "127.0.0.1", port: securePort)]
-            try host.listen(to: [.tcp(ip: "127.0.0.1", port: port)], secure: secure, of: number)
+        try host.listen(settings, httpPort: port) { number, configuration in
+            func loopback(_ port: Int) -> [ListenAddress] {
+                [.tcp(ip: "127.0.0.1", port: UInt16(clamping: port))]
+            }
 
-            // DNS gets any free port, because several simulations may have the same configuration.
-            try host.listenForDNS(at: ports.dns >= 0 ? [.tcp(ip: "127.0.0.1", port: 0)] : [], of: number)
+            return AgentListeners.Addresses(
+                http: loopback(ClusterPlan.port(port, of: number)),
+                https: host.listeners.tls == nil ? [] : loopback(configuration.ports.https),
+                // DNS gets any free port, because several simulations may have the same configuration.
+                dns: configuration.ports.dns >= 0 ? loopback(0) : []
+            )
         }
 
-        try host.listenForInstances()
-        try host.listenForControl(settings, httpPort: port)
         return host.plan.agents.indices.map { AgentInfo($0, of: host) }
     }
 
@@ -220,14 +220,14 @@ public actor FakeConsul {
         /// The error message. It matches Consul's if real Consul has the same error.
         public let description: String
 
-        init(_ description: String) {
+        package init(_ description: String) {
             self.description = description
         }
     }
 }
 
 extension SystemRandomNumberGenerator {
-    static func seed() -> UInt64 {
+    package static func seed() -> UInt64 {
         var generator = SystemRandomNumberGenerator()
         return generator.next()
     }

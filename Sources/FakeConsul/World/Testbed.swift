@@ -58,7 +58,7 @@ package final class Testbed {
     private var changedProcesses: Set<Int> = []
     var cluster: Cluster { driver.world.cluster }
 
-    init(_ driver: any WorldDriver) {
+    package init(_ driver: any WorldDriver) {
         self.driver = driver
         agents = driver.world.cluster.agents.map {
             Agent(name: $0.name, datacenter: $0.identity.datacenter, isServer: $0.identity.isServer)
@@ -338,7 +338,9 @@ extension Testbed {
         plan.recording = recording
         let embedded = EmbeddedWorld(plan, now: Self.start)
         self.init(embedded)
-        embedded.onEffect = { [unowned embedded] effect in
+        embedded.onEffect = { [weak embedded] effect in
+            guard let embedded else { return }
+
             // There is nothing outside the simulation: probes succeed, and external servers do not respond.
             switch effect {
             case .stop(let agent, _):

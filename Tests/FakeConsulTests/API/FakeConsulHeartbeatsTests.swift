@@ -105,7 +105,7 @@ struct FakeConsulHeartbeatsTests {
     // MARK: Over HTTP
 
     private func sleepers(of consul: isolated FakeConsul) -> Int {
-        consul.host?.sleepers.count ?? 0
+        consul.host?.clock.sleeperCount ?? 0
     }
 
     /// Returns a client that is sleeping for ten seconds of virtual time.

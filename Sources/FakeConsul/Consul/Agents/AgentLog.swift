@@ -6,7 +6,7 @@ package struct AgentLog: Sendable {
     package struct Line: Equatable, Sendable {
         /// The logger's name, such as `agent`, `agent.server` or `agent.anti_entropy`.
         var module: String
-        var message: String
+        package var message: String
         var values: [Value] = []
         /// True if empty values are printed without quotes, as hclog does with values of another type than `string`.
         var hasBareValues = false
@@ -35,13 +35,13 @@ package struct AgentLog: Sendable {
     }
 
     private var recent = RecentEntries<Entry>(capacity: 512)
-    var count: UInt64 { recent.count }
+    package var count: UInt64 { recent.count }
 
     mutating func append(_ entry: Entry) {
         recent.append(entry)
     }
 
-    func entries(from number: UInt64) -> [Entry] {
+    package func entries(from number: UInt64) -> [Entry] {
         recent.entries(from: number)
     }
 }

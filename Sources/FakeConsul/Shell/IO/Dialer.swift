@@ -140,7 +140,7 @@ package final class Resolver: @unchecked Sendable {
     }
 
     /// Resolves a host name or a numeric address. Reports the result on the loop, possibly before this returns.
-    func resolve(_ host: String, port: UInt16, _ completion: @escaping (Addresses) -> Void) {
+    package func resolve(_ host: String, port: UInt16, _ completion: @escaping (Addresses) -> Void) {
         // Without a host, Go dials the local machine.
         if let address = SocketAddress(ip: host.isEmpty ? "127.0.0.1" : host, port: port) {
             return completion(.success([address]))

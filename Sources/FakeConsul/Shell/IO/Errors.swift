@@ -50,7 +50,7 @@ package struct IOError: Error, Equatable, CustomStringConvertible {
     }
 
     /// Returns the error of the call that has just failed on this thread.
-    static func last(_ call: String, _ path: String) -> IOError {
+    package static func last(_ call: String, _ path: String) -> IOError {
         IOError("\(call) \(path): \(SystemError.last.message)")
     }
 }

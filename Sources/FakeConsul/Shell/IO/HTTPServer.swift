@@ -33,7 +33,7 @@ extension HTTPService {
 /// Manages HTTP listeners and their connections on one event loop.
 ///
 /// The loop, the listeners and the connections all keep the server alive until `closeAll` is called.
-final class HTTPServer {
+package final class HTTPServer {
     let loop: EventLoop
     /// The service owns the server, and must call `closeAll` before it is deallocated.
     unowned let service: any HTTPService
@@ -104,7 +104,7 @@ final class HTTPServer {
     }
 
     /// The requests to agents that are waiting for a response, oldest first.
-    var pendingRequests: [(request: Request, id: RequestID, listener: ListenerID)] {
+    package var pendingRequests: [(request: Request, id: RequestID, listener: ListenerID)] {
         connections
             .compactMap { connection in
                 guard let connection,
@@ -143,7 +143,7 @@ final class HTTPServer {
 
     /// Returns a pending request to an agent, if it may change the servers' state. An agent changes its own services
     /// and checks without a server.
-    func pendingWrite(_ id: RequestID) -> Request? {
+    package func pendingWrite(_ id: RequestID) -> Request? {
         guard let connection = self[id],
             connection.listener != .control,
             let request = connection.request,
@@ -226,7 +226,7 @@ final class HTTPServer {
 }
 
 extension HTTPServer: EventLoop.Participant {
-    func dispatchRequests() -> Bool {
+    package func dispatchRequests() -> Bool {
         let before = lastSerial
         // `proceed` may activate further connections. They are appended, so this loop reaches them too.
         var index = 0
@@ -238,7 +238,7 @@ extension HTTPServer: EventLoop.Participant {
         return lastSerial != before
     }
 
-    func flush() {
+    package func flush() {
         for connection in active.takeAll() {
             connection.isActive = false
             connection.flush()

@@ -105,7 +105,7 @@ package enum ListenAddress: Sendable {
     }
 
     /// Converts a configured address. Returns nil if its port is out of range, such as -1 for a disabled listener.
-    init?(_ configured: ConfiguredAddress, sockets permissions: UnixSocketPermissions) {
+    package init?(_ configured: ConfiguredAddress, sockets permissions: UnixSocketPermissions) {
         switch configured {
         case .ip(let ip, let port):
             guard let port = UInt16(exactly: port) else { return nil }
@@ -127,11 +127,17 @@ package enum ListenAddress: Sendable {
 /// The owner and the mode of a socket file (Consul's `unix_sockets`). Empty values change nothing.
 package struct UnixSocketPermissions: Sendable {
     /// A name or a number.
-    var user = ""
+    var user: String
     /// A number.
-    var group = ""
+    var group: String
     /// Octal digits.
-    var mode = ""
+    var mode: String
+
+    package init(user: String = "", group: String = "", mode: String = "") {
+        self.user = user
+        self.group = group
+        self.mode = mode
+    }
 
     /// Sets the owner and the mode like Consul (`agent/util.go setFilePermissions`).
     fileprivate func apply(to path: String) throws(IOError) {

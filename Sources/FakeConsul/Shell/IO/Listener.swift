@@ -76,7 +76,7 @@ package final class Listener: ReadinessHandler {
         filler = -1
     }
 
-    func close() {
+    package func close() {
         if isClosed {
             return
         }

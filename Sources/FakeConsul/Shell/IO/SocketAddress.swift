@@ -45,7 +45,7 @@ package struct SocketAddress: Sendable {
     }
 
     /// - Parameter name: a path, or, after an `@`, a name in Linux's abstract namespace.
-    init?(unixName name: String) {
+    package init?(unixName name: String) {
         guard name.hasPrefix("@") else {
             self.init(unixPath: name)
             return

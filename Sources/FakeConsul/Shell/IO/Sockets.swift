@@ -52,7 +52,7 @@ package enum Sockets {
 
     /// Sends as many bytes from `start` on as the socket accepts now. If the peer is gone, throws instead of raising
     /// SIGPIPE.
-    static func send(
+    package static func send(
         _ descriptor: Int32,
         _ bytes: [UInt8],
         from start: Int = 0
@@ -164,7 +164,7 @@ package enum Sockets {
     }
 
     /// Sends one datagram. Errors are ignored, because any datagram may get lost.
-    static func send(_ descriptor: Int32, _ bytes: [UInt8], to address: SocketAddress) {
+    package static func send(_ descriptor: Int32, _ bytes: [UInt8], to address: SocketAddress) {
         _ = bytes.withUnsafeBytes { all in
             address.withPointer { sendto(descriptor, all.baseAddress, all.count, 0, $0, $1) }
         }

@@ -17,11 +17,10 @@ struct HostListeningTests {
         init(_ flags: [String], port: Int = 0) throws {
             let configuration = try load(["-dev"] + flags).configuration
             host = Host(loop: EventLoop(), plan: WorldPlan(configuration, seed: 1))
-            try host.listen { [unowned host] (agent) throws(IOError) in
-                try host.listen(to: [.tcp(ip: "127.0.0.1", port: UInt16(port))], of: agent)
+            try host.listen(configuration.simulation, httpPort: configuration.ports.http) { _, _ in
+                AgentListeners.Addresses(http: [.tcp(ip: "127.0.0.1", port: UInt16(port))])
             }
-            ports = try host.plan.agents.indices.flatMap(host.addresses).map(TestClient.port)
-            try host.listenForControl(configuration.simulation, httpPort: configuration.ports.http)
+            ports = try host.plan.agents.indices.flatMap { host.listeners.addresses(of: $0) }.map(TestClient.port)
             host.loop.startThread()
         }
 
@@ -69,10 +68,10 @@ struct HostListeningTests {
 
         // A listener that was closed for two reasons reopens when both are gone.
         _ = served.onLoop { $0.refuseConnections(to: 1, because: .wire) }
-        _ = served.onLoop { $0.acceptConnections(to: 1, clearing: .process) }
+        _ = served.onLoop { $0.listeners.reopen(1, clearing: .process) }
         expect(isRefused(port))
 
-        _ = served.onLoop { $0.acceptConnections(to: 1, clearing: .wire) }
+        _ = served.onLoop { $0.listeners.reopen(1, clearing: .wire) }
         try expect(TestClient.exchange("GET /v1/agent/self", at: port), contains: #""NodeName": "s2""#)
 
         served.stop()
@@ -85,7 +84,7 @@ struct HostListeningTests {
         let client = try TestClient(port: served.ports[0])
         try client.send("PUT /v1/agent/leave HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\n\r\n")
         while served.onLoop({ $0.world.cluster.requests.open.isEmpty }) == true {}
-        _ = served.onLoop { $0.advanceClock(.by(.seconds(60))) { _ in } }
+        _ = served.onLoop { $0.clock.advance(.by(.seconds(60))) { _ in } }
         expect(client.readToEnd(), hasPrefix: "HTTP/1.1 200 OK")
 
         served.stop()
@@ -118,7 +117,7 @@ struct HostListeningTests {
         let served = try RunningHost(["-sim-servers=2"])
         _ = served.onLoop { $0.refuseConnections(to: 1, because: .process) }
         let thief = try TestHTTPServer(address: .tcp(ip: "127.0.0.1", port: served.ports[1]))
-        _ = served.onLoop { $0.acceptConnections(to: 1, clearing: .process) }
+        _ = served.onLoop { $0.listeners.reopen(1, clearing: .process) }
         let log = served.onLoop { $0.world.cluster.agents[1].log.entries(from: 0).map(\.text).joined() }
         expectEqual(log?.contains("failed to reopen listener"), true)
 
@@ -167,7 +166,7 @@ struct HostListeningTests {
 
     @Test func control_outlivesFaultsAndResets() throws {
         let served = try RunningHost(["-http-port=0"])
-        let address = try require(served.onLoop { $0.simAddress })
+        let address = try require(served.onLoop { $0.listeners.controlAddress })
         let client = try TestClient(port: UInt16(address.split(separator: ":")[1]) ?? 0)
         for (method, path) in [
             ("DELETE", "/sim/v1/faults"),
@@ -185,7 +184,7 @@ struct HostListeningTests {
 
     @Test func control_usesTheConfiguredAddress_orReportsAnError() throws {
         let first = try RunningHost(["-http-port=0", "-sim-addr=[::1]:0"])
-        let address = try require(first.onLoop { $0.simAddress })
+        let address = try require(first.onLoop { $0.listeners.controlAddress })
         expect(address, hasPrefix: "[::1]:")
         expectNotEqual(address, "[::1]:0")
         #expect { try RunningHost(["-http-port=0", "-sim-addr=\(address)"]) } throws: {
@@ -197,7 +196,7 @@ struct HostListeningTests {
 
     @Test func control_takesAFreePort_ifTheStandardOneIsTaken() throws {
         let served = try (0..<2).map { _ in try RunningHost([]) }
-        let addresses = served.compactMap { $0.onLoop { $0.simAddress } }
+        let addresses = served.compactMap { $0.onLoop { $0.listeners.controlAddress } }
         expectEqual(Set(addresses).count, 2)
         expect(!addresses.contains(""))
 
@@ -217,7 +216,7 @@ struct HostListeningTests {
     func runningSimulations_areDistinguishedFromOtherPrograms() throws {
         let open = try RunningHost(["-http-port=0", "-sim-servers=2"])
         let guarded = try RunningHost(["-http-port=0", "-sim-addr=0.0.0.0:0", "-sim-token=secret"])
-        let simulations = [open, guarded].compactMap { $0.onLoop { $0.simAddress } }
+        let simulations = [open, guarded].compactMap { $0.onLoop { $0.listeners.controlAddress } }
         let stranger = try TestHTTPServer()
 
         // A busy simulation accepts connections, but does not respond yet.
@@ -245,7 +244,7 @@ struct HostListeningTests {
         let served = try RunningHost(["-http-port=0", "-sim-clients=60"])
         expectEqual(served.ports.count, 51)
 
-        let control = try TestClient.port(of: try require(served.onLoop { $0.simAddress }))
+        let control = try TestClient.port(of: try require(served.onLoop { $0.listeners.controlAddress }))
         let ready = { served.onLoop { JSONValue.reading($0.readyFile)?.list("agents").count } }
         expectEqual(ready(), 51)
 
@@ -282,7 +281,7 @@ struct HostListeningTests {
         let text = served.onLoop { String(decoding: $0.readyFile, as: UTF8.self) }
         let banner = try require(served.onLoop { $0.banner(seed: 7) })
         let ports = served.ports
-        let control = try require(served.onLoop { $0.simAddress })
+        let control = try require(served.onLoop { $0.listeners.controlAddress })
         expectEqual(
             text,
             #"{"agents":[{"name":"s1","node":"s1","datacenter":"dc1","server":true,"address":"127.0.0.1","#

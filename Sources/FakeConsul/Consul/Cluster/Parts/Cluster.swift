@@ -7,7 +7,7 @@
 ///
 /// Scheduled events and stored completions receive the cluster as a parameter. They must not capture it or a component
 /// that stores them, because that would be a retain cycle.
-final class Cluster {
+package final class Cluster {
     /// The virtual time, the network between the agents, and the scheduled events.
     let machines: Machines<Cluster>
     /// The links between machines, and the state of each machine's process. After a change that affects agents, call

@@ -98,7 +98,7 @@ package final class SocketStream: ReadinessHandler {
         }
     }
 
-    func close() {
+    package func close() {
         loop.closeOnce(&descriptor)
     }
 

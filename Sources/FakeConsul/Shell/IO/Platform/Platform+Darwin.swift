@@ -4,7 +4,7 @@
 import FakeConsulLibC
 
 /// The calls and values that differ between Linux and macOS. `Platform+Linux.swift` has the same members.
-enum Platform {
+package enum Platform {
     /// The paths of the OpenSSL library, newest first: Homebrew's on Apple silicon and on Intel, then MacPorts'.
     static let openSSLNames = [
         "libssl.3.dylib",
@@ -26,12 +26,12 @@ enum Platform {
     static var emptySpawnActions: posix_spawn_file_actions_t? { nil }
     static var emptySpawnAttributes: posix_spawnattr_t? { nil }
 
-    static func modificationTime(of status: stat) -> timespec {
+    package static func modificationTime(of status: stat) -> timespec {
         status.st_mtimespec
     }
 
     /// The ID that the system gives this machine, or nil.
-    static var machineID: String? {
+    package static var machineID: String? {
         var text = [CChar](repeating: 0, count: 64)
         var size = text.count - 1
         return sysctlbyname("kern.uuid", &text, &size, nil, 0) == 0

@@ -4,6 +4,7 @@ import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
+@testable import fake_consul
 
 /// A host with a data directory, tested with in-process requests.
 @Suite(.live)
@@ -24,7 +25,7 @@ struct HostPersistenceTests {
         return Host(
             loop: EventLoop(),
             plan: WorldPlan(agents: [plan], seed: 1),
-            directories: [0: directory]
+            storage: [0: directory]
         )
     }
 
@@ -69,7 +70,7 @@ struct HostPersistenceTests {
         expect(counts(upgraded, "boltdb_txstats_write"))
         expect(!counts(upgraded, "wal_log_appends"))
 
-        try upgraded.directories[0]?.wipe()
+        try upgraded.directory(of: 0)?.wipe()
         upgraded.close()
         let new = try start()
         expect(!counts(new, "boltdb_txstats_write"))
@@ -80,7 +81,8 @@ struct HostPersistenceTests {
 
     @Test func responseOverASocket_isSentAfterTheWrite() throws {
         nonisolated(unsafe) let host = try start()
-        let address = try host.listen(to: [.tcp(ip: "127.0.0.1", port: 0)], of: 0)[0]
+        try host.listen(to: AgentListeners.Addresses(http: [.tcp(ip: "127.0.0.1", port: 0)]), of: 0)
+        let address = host.listeners.addresses(of: 0)[0]
         let port = try TestClient.port(of: address)
         host.loop.startThread()
         let client = try TestClient(port: port)

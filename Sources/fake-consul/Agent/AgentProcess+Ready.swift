@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsul
+
 /// Writes the ready file (`-sim-ready-file`), which lists the agents' addresses.
 extension AgentProcess {
     /// The interval between two checks for a leader.
@@ -7,19 +9,19 @@ extension AgentProcess {
 
     /// Calls the closure when every datacenter that can elect a leader has one. Does not wait if the simulation starts
     /// paused or cold.
-    func whenReady(_ body: @escaping () -> Void) {
+    func whenReady(_ body: @escaping (AgentProcess) -> Void) {
         let settings = configuration.simulation
         if settings.startsPaused || settings.startsCold || host.hasLeaders {
-            return body()
+            return body(self)
         }
-        loop.schedule(after: Self.pollInterval) { [weak self] in self?.whenReady(body) }
+        loop.schedule(after: Self.pollInterval, owner: self) { $0.whenReady(body) }
     }
 
     /// Notifies systemd that the agents are ready, and writes the ready file.
     func announceReady() {
         isReady = true
         // The startup log may have pushed the banner off the screen.
-        writeLog(.info, "Web UI started", ["url": "http://\(host.simAddress)"])
+        writeLog(.info, "Web UI started", ["url": "http://\(host.listeners.controlAddress)"])
         notifier?.notify(.ready)
         writeReadyFile()
     }
@@ -56,44 +58,8 @@ extension AgentProcess {
 }
 
 extension Host {
-    /// Returns the running leader of a datacenter. If several servers claim leadership, returns the leader with the
-    /// highest term.
-    func leader(of datacenter: String) -> Agent? {
-        let cluster = world.cluster
-        return cluster.agents
-            .filter { $0.isLeader && $0.identity.datacenter == datacenter && cluster.links[$0.machine] == .running }
-            .max { $0.server?.raft.term ?? 0 < $1.server?.raft.term ?? 0 }
-    }
-
     var hasLeaders: Bool {
         Set(plan.electableServers.map(\.identity.datacenter)).allSatisfy { leader(of: $0) != nil }
-    }
-
-    /// The names of the datacenters, in the order of their first agents.
-    var datacenters: [String] { plan.agents.map(\.identity.datacenter).unique }
-
-    var readyFile: [UInt8] {
-        let leaders = datacenters.map {
-            (name: $0, address: leader(of: $0)?.identity.serverAddress ?? "")
-        }
-        let file: JSONMembers = [
-            "agents": plan.agents.indices.filter { !agentsWithoutListeners.contains($0) }.map(describe),
-            "instances": world.cluster.instanceStates.map(describe),
-            "sim_addr": simAddress,
-            "leader": leaders.first?.address ?? "",
-            "leaders": JSONValue.object(leaders.map { ($0.name, .string($0.address)) }),
-        ]
-
-        return Array(file.document.orderedJSON.utf8)
-    }
-
-    private func describe(_ instance: InstanceState) -> JSONMembers {
-        [
-            "name": instance.name,
-            "service": instance.service,
-            "address": instance.address,
-            "agent": instance.agent,
-        ]
     }
 
     /// Returns the startup banner: one line per agent, without a trailing newline.
@@ -102,9 +68,9 @@ extension Host {
         let groups = world.cluster.overview.groups
         for (agent, plan) in plan.agents.enumerated() where groups.isEmpty || plan.identity.isServer {
             let identity = plan.identity
-            let http = addresses(of: agent).joined(separator: " ")
-            let https = secureAddresses(of: agent).joined(separator: " ")
-            let dns = dnsAddresses(of: agent).map { ", DNS: " + $0 }.joined()
+            let http = listeners.addresses(of: agent).joined(separator: " ")
+            let https = listeners.addresses(of: agent, for: .https).joined(separator: " ")
+            let dns = listeners.addresses(of: agent, for: .dns).map { ", DNS: " + $0 }.joined()
             let location =
                 "\(identity.isServer ? "server" : "client") in '\(identity.datacenter)' at \(identity.address)"
             let ports = "HTTP: \(http.isEmpty ? "none" : http)\(https.isEmpty ? "" : ", HTTPS: " + https)\(dns)"
@@ -128,10 +94,9 @@ extension Host {
 
     /// A line for each service that has instances: `web: 5 instances, 127.64.0.1:8080 to 127.64.0.5:8080`.
     private var instanceLines: String {
-        let instances = world.cluster.instances
-        return plan.agents[0].configuration.simulation.instances
+        plan.agents[0].configuration.simulation.instances
             .map { group in
-                let own = instances.of(group.service).map(\.location)
+                let own = world.instanceLocations(of: group.service)
                 let locations = own.count > 1 ? "\(own[0]) to \(own[own.count - 1])" : own[0]
                 let message = "\(counted(own.count, "instance")), \(locations)"
                 return "    " + AgentConfiguration.aligned(group.service) + ": " + message + "\n"
@@ -143,7 +108,7 @@ extension Host {
     private var timingLine: String {
         guard let server = plan.agents.first(where: \.identity.isServer) else { return "" }
         let multiplier = server.configuration.performance.raftMultiplier
-        let isDefault = multiplier == AgentConfiguration.Performance().raftMultiplier
+        let isDefault = multiplier == AgentConfiguration.Performance.defaultRaftMultiplier
         let timing = "raft_multiplier \(multiplier)" + (isDefault ? " (Consul's default)" : "")
         return "    " + AgentConfiguration.aligned("Timing") + ": " + timing + "\n"
     }
@@ -153,16 +118,16 @@ extension Host {
     var bannerFooter: String {
         let port = AgentConfiguration.controlPorts.lowerBound
         let shell =
-            isSimPortTaken
+            listeners.isControlPortTaken
             ? "Port \(port) is in use, possibly by another simulation. "
                 + "To use `fake-consul sim` with this one, set:"
             : "To use `fake-consul sim` from another shell, set:"
 
         return timingLine + instanceLines + """
             ==>\u{20}
-            ==> Web UI (inspect the cluster, inject faults): http://\(simAddress)
+            ==> Web UI (inspect the cluster, inject faults): http://\(listeners.controlAddress)
             ==> \(shell)
-            export CONSUL_SIM_ADDR=\(simAddress)
+            export CONSUL_SIM_ADDR=\(listeners.controlAddress)
             ==> Log data will now stream in as it occurs:
 
             """

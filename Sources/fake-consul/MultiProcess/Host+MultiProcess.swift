@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+
+/// Starts and ends the membership of an agent process in a cluster of several processes.
+extension Host {
+    /// Nil unless other processes can join this one.
+    var transport: ReplicationTransport? { replication as? ReplicationTransport }
+
+    /// Lets other processes join this one, and this one join others.
+    ///
+    /// Processes with several agents or with service instances always run standalone.
+    func startReplication(_ configuration: AgentConfiguration) throws(IOError) {
+        let identity = plan.agents[0].identity
+        let join = configuration.join
+        if plan.hasInstances, !join.lan.isEmpty || !join.wan.isEmpty {
+            throw IOError("an agent with instances cannot join other processes: add agents with -sim-clients instead")
+        }
+
+        guard plan.agents.count == 1, !plan.hasInstances else { return }
+
+        var own = PeerHello(identity, startingAt: loop.clock.now)
+        own.gossipKeyHash =
+            configuration.encryption.key.isEmpty ? [] : SHA256.hash(Array(configuration.encryption.key.utf8))
+        let replication = ReplicationTransport(self, own: own)
+        let addresses = configuration.addresses
+        var endpoints = [
+            (addresses.serfLAN, identity.serfLANPort, JoinPurpose.lan),
+            (addresses.serfWAN, identity.serfWANPort, .wan),
+        ]
+
+        for case .ip(let ip, let port) in identity.isServer ? addresses.grpcTLS : [] {
+            endpoints.append((ip, port, .peering))
+        }
+
+        for (ip, port, purpose) in endpoints where port > 0 {
+            let address = ListenAddress.tcp(ip: ip.description, port: UInt16(clamping: port))
+            do throws(IOError) {
+                try replication.listen(at: address, for: purpose)
+            } catch {
+                // Agents that don't join anything may be configured with the same port, so only fail if this one joins.
+                if purpose == .lan && !join.lan.isEmpty || purpose == .wan && !join.wan.isEmpty {
+                    throw error
+                }
+            }
+        }
+
+        self.replication = replication
+    }
+
+    /// Makes this process's agent leave the cluster before the process exits. Returns false if there are no peers.
+    func leaveCluster() -> Bool {
+        guard let transport, transport.usesReplicatedLog, !isJoiningWorld else {
+            world.persistLeave(of: ownAgents)
+            performEffects()
+            return false
+        }
+
+        transport.handle(.proposed(.input(.processLeaving(process: transport.core.localPeer.name))))
+        return true
+    }
+
+    /// Makes this process's agent respond to its blocking queries before the process exits. Returns false if the
+    /// process is standalone.
+    func terminateInCluster() -> Bool {
+        guard let transport, transport.usesReplicatedLog, !isJoiningWorld else { return false }
+        world.processTerminating(transport.core.localPeer.name)
+        return true
+    }
+
+    /// Makes the agents of a standalone process respond to their pending requests.
+    func shutDownOwnAgents() {
+        world.shutDown(ownAgents)
+        performEffects()
+        flushResponses()
+    }
+}
