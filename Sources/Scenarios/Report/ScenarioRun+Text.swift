@@ -58,7 +58,7 @@ extension ScenarioRun: CustomStringConvertible {
         let requestCount = requests.count { $0.response == nil }
         if requestCount > 0 {
             let errorCount = requests.count { $0.response?.isError ?? false }
-            parts += [counted(requestCount, "request"), pluralize(errorCount, "error")]
+            parts += [counted(requestCount, "request"), counted(errorCount, "error")]
         }
 
         let skippedCount = scenario.steps.count - Set(timeline.steps.map(\.step)).count

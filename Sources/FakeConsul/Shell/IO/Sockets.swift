@@ -118,7 +118,7 @@ package enum Sockets {
     }
 
     /// Opens a pipe. Child processes do not inherit it, and reading never blocks.
-    static func pipe(blocksWriter: Bool = false) throws(SystemError) -> (reader: Int32, writer: Int32) {
+    package static func pipe(blocksWriter: Bool = false) throws(SystemError) -> (reader: Int32, writer: Int32) {
         var ends: [Int32] = [-1, -1]
         guard FakeConsulLibC.pipe(&ends) == 0 else { throw .last }
 
