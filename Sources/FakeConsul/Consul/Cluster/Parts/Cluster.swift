@@ -117,7 +117,9 @@ package final class Cluster {
             parked: parked,
             random: random
         )
+    }
 
+    deinit {
         // The callbacks of a server's work in flight retain its agent, which retains the server.
         for agent in serverAgents {
             agent.server?.discardCallbacks()
