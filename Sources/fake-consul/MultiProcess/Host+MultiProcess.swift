@@ -2,14 +2,18 @@
 
 import FakeConsul
 
-/// Starts and ends the membership of an agent process in a cluster of several processes.
+/// Joins and leaves a cluster that consists of several `fake-consul agent` processes.
+///
+/// A `World` is the whole simulation: a deterministic state machine that contains every agent and does no I/O. The
+/// `Host` connects it to real sockets, files and time. Processes that join each other *share a world*: each one keeps a
+/// full replica of it, but only serves its own agents. See `ProcessReplication`.
 extension Host {
     /// Nil unless other processes can join this one.
     var transport: ReplicationTransport? { replication as? ReplicationTransport }
 
     /// Lets other processes join this one, and this one join others.
     ///
-    /// Processes with several agents or with service instances always run standalone.
+    /// Processes with several agents or with service instances (simulated backends) always run standalone.
     func startReplication(_ configuration: AgentConfiguration) throws(IOError) {
         let identity = plan.agents[0].identity
         let join = configuration.join
@@ -19,10 +23,10 @@ extension Host {
 
         guard plan.agents.count == 1, !plan.hasInstances else { return }
 
-        var own = PeerHello(identity, startingAt: loop.clock.now)
-        own.gossipKeyHash =
+        var hello = PeerHello(identity, startingAt: loop.clock.now)
+        hello.gossipKeyHash =
             configuration.encryption.key.isEmpty ? [] : SHA256.hash(Array(configuration.encryption.key.utf8))
-        let replication = ReplicationTransport(self, own: own)
+        let replication = ReplicationTransport(self, localPeer: hello)
         let addresses = configuration.addresses
         var endpoints = [
             (addresses.serfLAN, identity.serfLANPort, JoinPurpose.lan),

@@ -41,31 +41,31 @@ extension ReplicationTransport {
 
         switch effect {
         case .respond(let id, let response):
-            if let id = own(id) {
+            if let id = localRequestID(id) {
                 return .respond(id, response)
             }
             // Responses to reads have an index header.
             let isWrite = response.status == .ok && response.headers[.consulIndex] == nil
             if isWrite, host.ownAgents.first?.isLeader == true {
-                handle(.changedData(lastEvent))
+                handle(.dataChanged(lastEvent))
             }
             return nil
         case .begin(let id, let response):
-            return own(id).map { .begin($0, response) }
+            return localRequestID(id).map { .begin($0, response) }
         case .send(let id, let chunk):
-            return own(id).map { .send($0, chunk) }
+            return localRequestID(id).map { .send($0, chunk) }
         case .end(let id):
-            return own(id).map { .end($0) }
+            return localRequestID(id).map { .end($0) }
         case .hangUp(let id, let mode, let response):
-            return own(id).map { .hangUp($0, mode, response) }
+            return localRequestID(id).map { .hangUp($0, mode, response) }
         case .drop(let id):
-            return own(id).map { .drop($0) }
+            return localRequestID(id).map { .drop($0) }
         case .respondDNS(let id, let message):
-            return own(id).map { .respondDNS($0, message) }
+            return localRequestID(id).map { .respondDNS($0, message) }
         case .relay(let id, let request):
-            return own(id).map { .relay($0, request) }
+            return localRequestID(id).map { .relay($0, request) }
         case .control(let id, let command, let makeResponse):
-            if let id = own(id) {
+            if let id = localRequestID(id) {
                 return .control(id, command, makeResponse)
             }
             return command.affectsEveryProcess ? effect : nil
@@ -74,28 +74,28 @@ extension ReplicationTransport {
             if mode == .standalone {
                 return nil
             }
-            handle(.changedData(lastEvent))
-            return own(agent).map { .persist(agent: $0, change) }
+            handle(.dataChanged(lastEvent))
+            return localAgentNumber(agent).map { .persist(agent: $0, change) }
         case .file(let agent, let file):
-            return own(agent).map { .file(agent: $0, file) }
+            return localAgentNumber(agent).map { .file(agent: $0, file) }
         case .reload(let number, let agent):
-            return own(agent).map { .reload(number, agent: $0) }
+            return localAgentNumber(agent).map { .reload(number, agent: $0) }
         case .refuseConnections(let agent):
-            return own(agent).map { .refuseConnections(agent: $0) }
+            return localAgentNumber(agent).map { .refuseConnections(agent: $0) }
         case .acceptConnections(let agent):
-            return own(agent).map { .acceptConnections(agent: $0) }
+            return localAgentNumber(agent).map { .acceptConnections(agent: $0) }
         case .closePort(let agent):
-            return own(agent).map { .closePort(agent: $0) }
+            return localAgentNumber(agent).map { .closePort(agent: $0) }
         case .openPort(let agent):
-            return own(agent).map { .openPort(agent: $0) }
+            return localAgentNumber(agent).map { .openPort(agent: $0) }
         case .wipe(let agent):
-            return own(agent).map { .wipe(agent: $0) }
+            return localAgentNumber(agent).map { .wipe(agent: $0) }
         case .stop(let agent, let status):
-            return own(agent).map { .stop(agent: $0, status: status) }
+            return localAgentNumber(agent).map { .stop(agent: $0, status: status) }
         case .probe, .fetch, .command(_, .run):
-            return host.world.agent(running: effect).flatMap(own) == nil ? nil : effect
+            return host.world.agent(running: effect).flatMap(localAgentNumber) == nil ? nil : effect
         case .connectToProcess(_, let agent, _, _):
-            if own(agent) != nil {
+            if localAgentNumber(agent) != nil {
                 return effect
             }
             deferredJoins.append(effect)
@@ -107,12 +107,12 @@ extension ReplicationTransport {
 
     /// Returns a request's local ID, or nil if another process received the request. Read-only control API requests are
     /// not tagged with a process, because they are not replicated.
-    private func own(_ id: RequestID) -> RequestID? {
+    private func localRequestID(_ id: RequestID) -> RequestID? {
         id.joinID == 0 || id.isTagged(core.joinID) ? id.untagged : nil
     }
 
     /// Returns an agent's local number, or nil if the agent belongs to another process.
-    private func own(_ agent: Int) -> Int? {
+    private func localAgentNumber(_ agent: Int) -> Int? {
         let number = agent - firstAgent
         return host.plan.agents.indices.contains(number) ? number : nil
     }

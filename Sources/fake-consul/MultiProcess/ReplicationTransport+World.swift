@@ -2,7 +2,7 @@
 
 import FakeConsul
 
-/// Moves the host from one world to another.
+/// Replaces the host's world when this process joins other processes, resynchronizes with them or is reset.
 extension ReplicationTransport {
     /// Replaces the current world with an empty one. Pending client requests get their responses from the new world.
     func enterWorld(seed: UInt64, at time: Instant) {
@@ -45,7 +45,7 @@ extension ReplicationTransport {
     }
 
     /// Restarts the shared world with the agents of the same processes and without any data.
-    func resetShared(_ processes: [PeerHello], seed: UInt64, at time: Instant) {
+    func resetSharedWorld(_ processes: [PeerHello], seed: UInt64, at time: Instant) {
         let clock = host.clock.virtual
 
         // The agents of exited processes crash again as soon as their peers notice that they are missing.
@@ -98,7 +98,7 @@ extension ReplicationTransport {
         host.writeLog(.warn, "Lost contact with a majority of processes")
     }
 
-    /// Resumes the agents' work outside the simulation after this process has rejoined its peers.
+    /// Resumes real I/O (listeners, health probes, HTTP fetches and storage) after this process has rejoined its peers.
     func resumeExternalWork() {
         host.listeners.reopenAll()
         startDeferredProbes()

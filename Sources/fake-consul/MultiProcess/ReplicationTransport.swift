@@ -6,6 +6,7 @@ import FakeConsul
 final class ReplicationTransport: HostReplication {
     /// The relationship between the host's world and the replicated log.
     enum Mode {
+        /// The world applies events as they are committed to the log.
         case following
         /// The world is replaying events whose effects have already been performed.
         case replaying
@@ -17,7 +18,7 @@ final class ReplicationTransport: HostReplication {
     unowned let host: Host
     private(set) var core: ProcessReplication
     private(set) var mode = Mode.following
-    /// The number of this process's first agent in the world.
+    /// The index of this process's first agent among all agents in the world.
     var firstAgent = 0
     /// This process's agents in the previous world.
     var previousAgents: [Agent] = []
@@ -33,7 +34,7 @@ final class ReplicationTransport: HostReplication {
     var listeners: [Listener] = []
     var links: [PeerConnectionID: PeerLink] = [:]
     var lastLink: PeerConnectionID = 0
-    /// The joins that are waiting for a peer to be in the same world.
+    /// The join attempts in progress. Each succeeds once the peer and this process share a world.
     var outgoingJoins: [OutgoingJoin] = []
     private var heldResponses: [RequestID: Response] = [:]
     /// The log index of the last event that the world has applied.
@@ -42,21 +43,22 @@ final class ReplicationTransport: HostReplication {
     private var resetCompletions: [(Result<Void, FaultError>) -> Void] = []
 
     private var effects: [ReplicationEffect] = []
-    private var isBusy = false
+    /// True while effects are being performed. Reentrant calls to `handle` then only queue their effects.
+    private var isPerformingEffects = false
     private var timer: (id: EventID, deadline: Instant)?
     var isMonitoring = false
 
     private static let noLeader = Response.text("No cluster leader", .internalServerError)
 
-    init(_ host: Host, own: PeerHello) {
+    init(_ host: Host, localPeer: PeerHello) {
         self.host = host
         let random = SeededRandom(seed: .random(in: .min ... .max))
-        core = ProcessReplication(localPeer: own, seed: host.plan.seed, random: random)
+        core = ProcessReplication(localPeer: localPeer, seed: host.plan.seed, random: random)
     }
 
     func close() {
         // Closing the connections must not trigger any effects.
-        isBusy = true
+        isPerformingEffects = true
         mode = .standalone
 
         for listener in listeners {
@@ -80,11 +82,11 @@ final class ReplicationTransport: HostReplication {
 
     func handle(_ input: ReplicationInput) {
         effects += core.handle(input, at: host.loop.clock.now, worldTime: host.now)
-        if isBusy {
+        if isPerformingEffects {
             return
         }
 
-        isBusy = true
+        isPerformingEffects = true
         var next = 0
         while next < effects.count {
             perform(effects[next])
@@ -92,11 +94,11 @@ final class ReplicationTransport: HostReplication {
         }
 
         effects = []
-        isBusy = false
+        isPerformingEffects = false
 
-        if core.mustReportStorage {
+        if core.needsStorageFlush {
             host.flushStorage()
-            return handle(.storedData)
+            return handle(.dataPersisted)
         }
 
         checkOutgoingJoins()
@@ -114,7 +116,7 @@ final class ReplicationTransport: HostReplication {
         timer = deadline.map { deadline in
             let id = host.loop.schedule(at: deadline) { [weak self] in
                 self?.timer = nil
-                self?.handle(.timePassed)
+                self?.handle(.deadlineReached)
             }
             return (id, deadline)
         }
@@ -205,7 +207,7 @@ final class ReplicationTransport: HostReplication {
             enterWorld(seed: seed, at: time)
         case .reset(let processes, let seed, let time):
             heldResponses = [:]
-            resetShared(processes, seed: seed, at: time)
+            resetSharedWorld(processes, seed: seed, at: time)
             host.performEffects()
             for completion in resetCompletions.takeAll() {
                 completion(.success(()))
@@ -252,7 +254,7 @@ final class ReplicationTransport: HostReplication {
         case .endResync:
             mode = .following
             resumeExternalWork()
-            // If this server stored more entries while it was cut off, it contributes them, as it would after a
+            // If this server stored more entries during the partition, it rejoins with them, as it would after a
             // restart.
             if rejoinState?.entries ?? 0 > storedEntries {
                 handle(.hasNewerData)
@@ -272,7 +274,7 @@ final class ReplicationTransport: HostReplication {
             let calls = host.ownAgents.first?.identity.isServer == true ? 1 : 2
             let text = String(repeating: "rpc error making call: ", count: calls) + "EOF"
             host.respond(id, .text(text, .internalServerError))
-        case .failWaiting:
+        case .failPendingRequests:
             for waiting in host.listeners.http.pendingRequests {
                 host.respond(waiting.id, Self.noLeader)
             }

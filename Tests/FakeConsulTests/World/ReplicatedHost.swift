@@ -67,7 +67,7 @@ final class ReplicatedHost {
         for effect in world.cluster.effects.takeAll() {
             switch effect {
             case .persist:
-                facts.append(.changedData(index))
+                facts.append(.dataChanged(index))
             case .respond(let id, let response) where id.isTagged(mark):
                 let id = id.untagged
                 if response.status == .ok, clients[id.serial] != nil {
@@ -77,7 +77,7 @@ final class ReplicatedHost {
                     respond(id, response)
                 }
             case .respond(_, let response) where response.headers[.consulIndex] == nil && agent.isLeader:
-                facts.append(.changedData(index))
+                facts.append(.dataChanged(index))
             case .drop(let id) where id.isTagged(mark):
                 respond(id.untagged, nil)
             default:

@@ -21,7 +21,7 @@ extension ReplicationNetwork {
     func checkpoint(at number: Int) {
         processes[number].core.replicatedLog.raft.timings.trailingLogs = 4
         processes[number].core.append(.checkpoint)
-        deliver(number, .timePassed)
+        deliver(number, .deadlineReached)
     }
 
     func save(_ snapshot: ReplicationSnapshot, at number: Int) {

@@ -289,7 +289,7 @@ final class ReplicationNetwork {
             let process = processes[number]
             guard process.isRunning, process.wake == now else { return }
             process.wake = nil
-            deliver(number, .timePassed)
+            deliver(number, .deadlineReached)
             if let due = worldDeadline(of: process), due <= now {
                 deliver(number, .worldDeadlineReached)
             }
@@ -379,8 +379,8 @@ final class ReplicationNetwork {
         }
 
         process.isBusy = false
-        if process.core.mustReportStorage {
-            return deliver(number, .storedData)
+        if process.core.needsStorageFlush {
+            return deliver(number, .dataPersisted)
         }
 
         let deadlines = [process.core.nextDeadline, worldDeadline(of: process)].compactMap { $0 }
@@ -448,7 +448,7 @@ final class ReplicationNetwork {
             process.host?.respond(id, .text("EOF", .internalServerError))
         case .fail(let id):
             process.host?.respond(id, .text("No cluster leader", .internalServerError))
-        case .failWaiting:
+        case .failPendingRequests:
             break
         }
     }
@@ -494,7 +494,7 @@ final class ReplicationNetwork {
             let living = process.living.values.count { $0 }
             guard !process.isAlone, living > process.living.count / 2 else { return }
 
-            deliver(number, .changedData(index))
+            deliver(number, .dataChanged(index))
             if writers[count] == process.core.joinID {
                 deliver(number, .responseReady(RequestID(slot: 0, serial: count), at: index, leader: nil))
             }

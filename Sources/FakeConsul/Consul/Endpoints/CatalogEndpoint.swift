@@ -114,7 +114,7 @@ enum CatalogEndpoint: Endpoint {
             let catalog = view.store.catalog
             let needsNode = view.store.release.has(.readableNodesOnly)
             let listed = found.value.map { ListedService(record: $0, needsNode: needsNode) }
-            let visible = try view.visibleFromStart(listed) { services in
+            let visible = try view.filterByInitialACLs(listed) { services in
                 guard let filter else { return services }
 
                 return services.filter { service in

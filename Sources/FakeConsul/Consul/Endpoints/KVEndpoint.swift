@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: MIT
 
-/// The KV store (`consul agent/kvs_endpoint.go`, `agent/consul/kvs_endpoint.go`).
+/// The `/v1/kv` endpoints (`consul agent/kvs_endpoint.go`, `agent/consul/kvs_endpoint.go`).
 enum KVEndpoint: Endpoint {
     static let routes = [
-        Route("/v1/kv/", (.get, checked(read)), (.put, checked(put)), (.delete, checked(delete)))
+        Route("/v1/kv/", (.get, validatingKey(read)), (.put, validatingKey(put)), (.delete, validatingKey(delete)))
     ]
 
-    private static func checked(
+    /// Wraps a handler so that it receives the parsed query options and a validated key.
+    ///
+    /// `call.tail` is the path after the route's prefix. `release.has(_:)` tests whether the simulated Consul release
+    /// includes a change in behavior; `Tables/changes.txt` lists these changes.
+    private static func validatingKey(
         _ handle: @escaping @Sendable (Call, KVKey, QueryOptions) throws(ConsulError) -> Operation
     ) -> Route.Handler {
         { (call) throws(ConsulError) in
@@ -22,7 +26,7 @@ enum KVEndpoint: Endpoint {
             }
 
             let advice = "Consider enabling key validation for security."
-            return .warned("KV key validation bypassed: \(message). \(advice)") { () throws(ConsulError) in
+            return .withWarning("KV key validation bypassed: \(message). \(advice)") { () throws(ConsulError) in
                 try handle(call, KVKey(key), options)
             }
         }
@@ -37,7 +41,7 @@ enum KVEndpoint: Endpoint {
     ) throws(ConsulError) -> Operation {
         if call.query.has("keys") {
             try call.rejectNamespaces()
-            return .read(keys(below: key, separator: separator(call), options))
+            return .read(keys(withPrefix: key, separator: separator(call), options))
         }
 
         if call.query.has("recurse") {
@@ -77,15 +81,15 @@ enum KVEndpoint: Endpoint {
         return reply
     }
 
-    /// Lists pairs. The query itself only determines the index and whether there are any pairs. The pairs are read when
-    /// the response is written.
+    /// Lists the pairs with a prefix. Unless ACLs have to filter them, the query only determines the index and whether
+    /// any pair exists, and the pairs are read when the response is encoded.
     private static func list(_ prefix: KVKey, _ options: QueryOptions) -> Read {
         Read(options: options, hasStableBody: true) { (view) throws(ConsulError) in
-            let isAll = try listsAll(prefix, in: &view)
+            let isUnrestricted = try authorizeListing(prefix, in: &view)
             let index = view.store.kv.listIndex(prefix, watch: &view.watch)
             let pairs = view.store.kv.pairs
-            guard isAll else {
-                let found = try view.visibleFromStart(pairs.entries(withPrefix: prefix).map(\.value))
+            guard isUnrestricted else {
+                let found = try view.filterByInitialACLs(pairs.entries(withPrefix: prefix).map(\.value))
                 if found.elements.isEmpty {
                     return Reply(.notFound, index: index).filtered(found.isFiltered)
                 }
@@ -103,13 +107,13 @@ enum KVEndpoint: Endpoint {
         }
     }
 
-    private static func keys(below prefix: KVKey, separator: [UInt8], _ options: QueryOptions) -> Read {
+    private static func keys(withPrefix prefix: KVKey, separator: [UInt8], _ options: QueryOptions) -> Read {
         Read(options: options, hasStableBody: true) { (view) throws(ConsulError) in
-            let isAll = try listsAll(prefix, in: &view)
+            let isUnrestricted = try authorizeListing(prefix, in: &view)
             let index = view.store.kv.listIndex(prefix, watch: &view.watch)
             let kv = view.store.kv
-            guard isAll else {
-                let found = try view.visibleFromStart(kv.pairs.entries(withPrefix: prefix).map(\.value))
+            guard isUnrestricted else {
+                let found = try view.filterByInitialACLs(kv.pairs.entries(withPrefix: prefix).map(\.value))
                 if found.elements.isEmpty && !prefix.isEmpty {
                     return Reply(.notFound, index: index).filtered(found.isFiltered)
                 }
@@ -142,8 +146,10 @@ enum KVEndpoint: Endpoint {
         }
     }
 
-    /// Returns true if ACLs are disabled. Throws if the token may not list the keys (`acl.enable_key_list_policy`).
-    private static func listsAll(_ prefix: KVKey, in view: inout ReadView) throws(ConsulError) -> Bool {
+    /// Checks that the token may list the keys (`acl.enable_key_list_policy`).
+    ///
+    /// - Returns: true if ACLs are disabled, so that the results need no filtering.
+    private static func authorizeListing(_ prefix: KVKey, in view: inout ReadView) throws(ConsulError) -> Bool {
         let authorizer = try view.initialAuthorizer()
         if view.agent.configuration.acl.enableKeyListPolicy {
             try authorizer.require(.list, .keyPrefix(prefix))
@@ -166,7 +172,7 @@ enum KVEndpoint: Endpoint {
         try call.rejectNamespaces()
         guard !key.isEmpty else { throw .missingKeyName }
 
-        try rejectConflict(of: ["cas", "acquire", "release"], in: call)
+        try rejectConflictingFlags(["cas", "acquire", "release"], in: call)
         var pair = KVPair(key: key)
         pair.flags = try call.unsigned("flags") ?? 0
         let modifyIndex = try call.unsigned("cas")
@@ -195,7 +201,7 @@ enum KVEndpoint: Endpoint {
         _ options: QueryOptions
     ) throws(ConsulError) -> Operation {
         try call.rejectNamespaces()
-        try rejectConflict(of: ["recurse", "cas"], in: call)
+        try rejectConflictingFlags(["recurse", "cas"], in: call)
 
         if call.query.has("recurse") {
             return write("delete-tree", KVPair(key: key), call)
@@ -227,7 +233,7 @@ enum KVEndpoint: Endpoint {
 
     // MARK: Validation
 
-    private static func rejectConflict(of names: [String], in call: Call) throws(ConsulError) {
+    private static func rejectConflictingFlags(_ names: [String], in call: Call) throws(ConsulError) {
         guard names.filter(call.query.has).count > 1 else { return }
         let end = call.release.has(.newlineAfterConflict) ? "\n" : ""
         throw .badRequest("Conflicting flags: \(call.query.encoded)\(end)")
@@ -245,8 +251,8 @@ enum KVEndpoint: Endpoint {
         if call.request.body.count > limit + 1 && call.release.has(.chunkedLimits) {
             throw .bodyTooLarge(limit: limit)
         }
-        if let fault = call.request.bodyError {
-            throw .internal(fault.goMessage)
+        if let error = call.request.bodyError {
+            throw .internal(error.goMessage)
         }
     }
 }
@@ -267,7 +273,7 @@ extension ConsulError {
         )
     }
 
-    /// The error for a body without a declared length, or whose limit has no setting.
+    /// The error for a body without a declared length, or whose limit is not configurable.
     static func bodyTooLarge(limit: Int) -> ConsulError {
         ConsulError(.payloadTooLarge, "Request body too large. Max allowed is \(limit) bytes.")
     }
@@ -307,21 +313,21 @@ enum KVKeyRules {
         if key.first == space || key.last == space {
             return spaces
         }
-        if hasTwoDots(key), key.split(separator: slash).contains(where: { $0.elementsEqual("..".utf8) }) {
+        if containsDotDot(key), key.split(separator: slash).contains(where: { $0.elementsEqual("..".utf8) }) {
             return traversal
         }
 
-        // The key may be escaped twice.
+        // The key may be percent-encoded twice.
         guard key.contains(UInt8(ascii: "%")),
             let decoded = PercentEncoding.decodePath(key)
         else {
             return nil
         }
 
-        return hasTwoDots(decoded) ? traversal : decoded.contains(space) ? spaces : nil
+        return containsDotDot(decoded) ? traversal : decoded.contains(space) ? spaces : nil
     }
 
-    private static func hasTwoDots(_ text: [UInt8]) -> Bool {
+    private static func containsDotDot(_ text: [UInt8]) -> Bool {
         let dot = UInt8(ascii: ".")
         return zip(text, text.dropFirst()).contains { $0 == dot && $1 == dot }
     }

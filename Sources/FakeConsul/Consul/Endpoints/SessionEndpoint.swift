@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: MIT
 
-/// Sessions (`consul agent/session_endpoint.go`, `agent/consul/session_endpoint.go`).
+/// The `/v1/session` endpoints (`consul agent/session_endpoint.go`, `agent/consul/session_endpoint.go`).
+///
+/// Each handler parses a `Call`, the HTTP request at the agent that received it, and returns an `Operation` for the
+/// cluster to run. The operation's closure runs later, on a server, and `view` gives it access to that server's state.
 enum SessionEndpoint: Endpoint {
     static let routes = [
         Route("/v1/session/create", (.put, create)),
@@ -13,7 +16,7 @@ enum SessionEndpoint: Endpoint {
 
     private static func create(_ call: Call) throws(ConsulError) -> Operation {
         try call.rejectNamespaces()
-        let requested = try SessionRequest(call)
+        let request = try SessionRequest(call)
         let configuration = call.agent.configuration
         if call.datacenter != call.agent.identity.datacenter, !call.agent.identity.isServer {
             throw .internal("cross datacenter lock must be created at server agent")
@@ -21,14 +24,14 @@ enum SessionEndpoint: Endpoint {
 
         return call.write(.sessionApply) { (view) throws(ConsulError) in
             let minTTL = configuration.agent.sessionTTLMin
-            var session = try requested.checked(
+            var session = try request.validated(
                 by: { () throws(ConsulError) in try view.authorizer() },
                 minTTL: minTTL
             )
 
             session.id = view.newID { $0.sessions[$1] != nil }
             return .propose(.session(.set(session))) { (result) throws(ConsulError) in
-                .id(try applied(result))
+                .id(try sessionID(from: result))
             }
         }
     }
@@ -42,7 +45,7 @@ enum SessionEndpoint: Endpoint {
 
             try authorizer.require(.write, .session(session.node))
             return .propose(.session(.delete(id: id))) { (result) throws(ConsulError) in
-                _ = try applied(result)
+                _ = try sessionID(from: result)
                 return .bool(true)
             }
         }
@@ -65,7 +68,8 @@ enum SessionEndpoint: Endpoint {
         }
     }
 
-    private static func applied(_ result: CommandResult) throws(ConsulError) -> String {
+    /// Returns the session ID from the result of a Raft apply, or throws if the state machine rejected the command.
+    private static func sessionID(from result: CommandResult) throws(ConsulError) -> String {
         try result.throwIfRejected("apply failed: ")
         return if case .id(let id) = result { id } else { "" }
     }
@@ -77,7 +81,7 @@ enum SessionEndpoint: Endpoint {
         return .read(Read(options: options, addsMetadataToErrors: true)) { (view) throws(ConsulError) in
             let session = view.store.sessions.get(id, watch: &view.watch)
             return .json(
-                try view.visibleFromStart(session.map { [$0] } ?? []),
+                try view.filterByInitialACLs(session.map { [$0] } ?? []),
                 index: view.store.sessions.index,
                 changeStatus: session == nil ? .notFound : .changed
             )
@@ -89,7 +93,7 @@ enum SessionEndpoint: Endpoint {
         try call.rejectNamespaces()
         return .read(Read(options: options, addsMetadataToErrors: true)) { (view) throws(ConsulError) in
             let found = view.store.sessions.list(watch: &view.watch)
-            return .json(try view.visibleFromStart(found), index: view.store.sessions.index)
+            return .json(try view.filterByInitialACLs(found), index: view.store.sessions.index)
         }
     }
 
@@ -99,7 +103,7 @@ enum SessionEndpoint: Endpoint {
         let node = try call.name(orReject: "Missing node name")
         return .read(Read(options: options, addsMetadataToErrors: true)) { (view) throws(ConsulError) in
             let found = view.store.sessions.list(onNode: node, watch: &view.watch)
-            return .json(try view.visibleFromStart(found), index: view.store.sessions.index)
+            return .json(try view.filterByInitialACLs(found), index: view.store.sessions.index)
         }
     }
 }
@@ -119,8 +123,8 @@ struct SessionRequest: Sendable {
         )
 
         if call.request.contentLength > 0 {
-            if let fault = call.request.bodyError {
-                throw Call.undecodable(fault.goMessage)
+            if let error = call.request.bodyError {
+                throw Call.undecodable(error.goMessage)
             }
             try decode(call.request.body, call.release)
         }
@@ -130,8 +134,8 @@ struct SessionRequest: Sendable {
 
     private static let serfHealth = "serfHealth"
 
-    /// Returns the session if the leader accepts it (`consul agent/consul/session_endpoint.go Apply`).
-    func checked(
+    /// Authorizes and validates the session, as the leader does (`consul agent/consul/session_endpoint.go Apply`).
+    func validated(
         by authorizer: () throws(ConsulError) -> Authorizer,
         minTTL: Duration
     ) throws(ConsulError) -> Session {
@@ -169,8 +173,9 @@ struct SessionRequest: Sendable {
         }
     }
 
-    /// The shape of `structs.Session`. It decodes itself with an anonymous struct, which ignores unknown fields.
-    private static let shape = JSONStruct.aliased(
+    /// The JSON schema of Consul's `structs.Session`. Its `UnmarshalJSON` method decodes into an anonymous struct, and
+    /// ignores unknown fields.
+    private static let schema = JSONStruct.aliased(
         "structs.Session",
         adding: ["LockDelay interface {}"],
         unknownFields: .ignored
@@ -185,7 +190,7 @@ struct SessionRequest: Sendable {
         }
 
         self = try attempt(
-            JSONObjectReader.read(body, Self.shape, release: release, decoded),
+            JSONObjectReader.read(body, Self.schema, release: release, decoded),
             Call.undecodable
         )
     }
@@ -212,6 +217,7 @@ struct SessionRequest: Sendable {
             of: .plain("structs.ServiceCheck")
         ) { check in Session.ServiceCheck(id: check.string("ID"), namespace: check.string("Namespace")) }
 
+        // These values are unused, but a value of the wrong type must still fail the request.
         _ = object.string("ID")
         _ = object.uint64("CreateIndex")
         _ = object.uint64("ModifyIndex")
@@ -246,6 +252,7 @@ struct SessionRequest: Sendable {
 }
 
 extension JSONObjectReader {
+    /// Returns true if the field is present and not null.
     fileprivate func isSet(_ name: String) -> Bool {
         members.contains { !$0.value.isNull && $0.name.matchesGoField(name) }
     }

@@ -2,7 +2,7 @@
 
 import FakeConsul
 
-/// A message between processes that share a world, or want to.
+/// A message between peer processes: handshake, Raft traffic or storage acknowledgement.
 enum PeerMessage {
     /// The first message in each direction.
     case hello(PeerHello)

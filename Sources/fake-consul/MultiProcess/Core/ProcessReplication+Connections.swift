@@ -2,7 +2,7 @@
 
 import FakeConsul
 
-/// Managing connections to peers, and merging worlds.
+/// Manages the connections to peers, and decides which world survives when two groups of processes meet.
 extension ProcessReplication {
     /// Returns the latest connection to a process.
     func connection(_ name: String) -> PeerConnection? {
@@ -17,7 +17,7 @@ extension ProcessReplication {
     /// Opens a connection to a known process, unless one already exists.
     mutating func connect(to process: PeerHello) {
         let isKnown = connections.contains { ($0.hello?.name ?? $0.expectedPeer) == process.name }
-        let isPlanned = effects.contains {
+        let isPending = effects.contains {
             if case .connect(process) = $0 {
                 true
             } else {
@@ -25,7 +25,7 @@ extension ProcessReplication {
             }
         }
 
-        if !isKnown, !isPlanned, process.address != localPeer.address, !isReplaced(process) {
+        if !isKnown, !isPending, process.address != localPeer.address, !isReplaced(process) {
             emit(.connect(to: process))
         }
     }
@@ -184,7 +184,8 @@ extension ProcessReplication {
         }
 
         let isSameDatacenter = other.datacenter == localPeer.datacenter
-        // The other process knows the purpose, and compares the keys unless the clusters are only peered.
+        // Leave the checks to the peer, which knows the connection's purpose. It compares the gossip keys unless the
+        // connection is for cluster peering.
         if expected != nil, !isSameDatacenter {
             return nil
         }
@@ -213,10 +214,10 @@ extension ProcessReplication {
             current.memberCount = 0
         }
 
-        let better = connections.last { connection in
+        let preferred = connections.last { connection in
             connection.hello.map { $0.worldStartedAt != localPeer.worldStartedAt && $0.outranks(current) } ?? false
         }
-        guard let better, let other = better.hello else { return }
+        guard let preferred, let other = preferred.hello else { return }
 
         localPeer.memberCount = min(other.memberCount, 1 << 32) + 1
         localPeer.worldStartedAt = other.worldStartedAt
@@ -225,7 +226,7 @@ extension ProcessReplication {
             localPeer.federation = other.datacenter
         }
 
-        for old in connections where old.hello != nil && old.id != better.id {
+        for old in connections where old.hello != nil && old.id != preferred.id {
             close(old.id)
         }
 

@@ -2,7 +2,7 @@
 
 import FakeConsul
 
-/// Appending events to the replicated log, and applying them.
+/// Appends events to the replicated log, and applies them.
 extension ProcessReplication {
     /// Proposes an event from this process. It takes effect once a majority of the processes have it.
     mutating func propose(_ event: ReplicatedEvent) {
@@ -193,7 +193,7 @@ extension ProcessReplication {
         }
     }
 
-    /// Handles the case that the peers declared this process dead although it is still running.
+    /// Rejoins after the peers have wrongly declared this process dead. During a resync, the rejoin is deferred.
     private mutating func handleDeclaredDead() {
         if case .resyncing(let joinID, _) = phase {
             phase = .resyncing(joinID: joinID, wasDeclaredDead: true)
@@ -257,18 +257,18 @@ extension ProcessReplication {
     private mutating func resync(_ joinID: UInt64) {
         phase = .resyncing(joinID: joinID, wasDeclaredDead: false)
         emit(.beginResync)
-        let known = replicatedLog.applied
+        let lastApplied = replicatedLog.applied
         replicatedLog.applied = 0
         replicatedLog.bytesSinceSnapshot = 0
         loadSnapshot()
-        apply(upTo: known)
+        apply(upTo: lastApplied)
         emit(.endResync)
-        guard case .resyncing(let joinID, let isMissing) = phase else { return }
+        guard case .resyncing(let joinID, let wasDeclaredDead) = phase else { return }
 
         phase = .member(joinID: joinID)
         broadcastHello()
 
-        if isMissing {
+        if wasDeclaredDead {
             rejoin()
         }
     }
@@ -279,9 +279,11 @@ extension ProcessReplication {
     private static let entryOverhead = 200
     /// The total size of events that a process can replay without a noticeable delay: about 700 requests.
     private static let cheapReplayBytes = 256 << 10
-    /// The total size of events, and the time since the last checkpoint, after which the next checkpoint is due. A
-    /// checkpoint restarts some of the world's timers, so checkpoints must be less frequent than those timers.
-    private static let checkpointThreshold = 4 << 20, checkpointInterval = Duration.seconds(60)
+    /// The total size of events, in bytes, above which a checkpoint (a serialized copy of the world) is due.
+    private static let checkpointThreshold = 4 << 20
+    /// The minimum time between checkpoints, unless a follower is lagging. A checkpoint restarts some of the world's
+    /// timers, so checkpoints must be less frequent than those timers.
+    private static let checkpointInterval = Duration.seconds(60)
 
     /// Requests a checkpoint if the events use much more memory than a checkpoint would.
     mutating func checkLogSize() {
@@ -412,9 +414,9 @@ extension ProcessReplication {
             replicatedLog.set(timer, at: nil)
         case .apply(let range):
             if case .partitioned = phase {
-            } else {
-                apply(upTo: range.upperBound)
+                return
             }
+            apply(upTo: range.upperBound)
         case .restore(let snapshot) where replicatedLog.applied < snapshot.index:
             if let joinID {
                 resync(joinID)

@@ -99,7 +99,7 @@ extension ProcessReplication {
 
     private mutating func tick(_ attempt: JoinAttempt) {
         if now - attempt.since > Self.rpcHoldTimeout {
-            emit(.failWaiting)
+            emit(.failPendingRequests)
         }
         if now - attempt.lastRequest > Self.retryInterval {
             requestJoin()
@@ -224,9 +224,9 @@ extension ProcessReplication {
             state.isRunning,
             now - resumedAt >= Self.tickInterval
         {
-            let isSilent = now - replicatedLog.raft.followers[index].lastContact > Self.hangTimeout
-            if isSilent != state.isHung {
-                append(.input(.processHung(process: process.name, isOver: !isSilent)))
+            let isUnresponsive = now - replicatedLog.raft.followers[index].lastContact > Self.hangTimeout
+            if isUnresponsive != state.isHung {
+                append(.input(.processHung(process: process.name, isOver: !isUnresponsive)))
             }
         }
 
@@ -254,7 +254,7 @@ extension ProcessReplication {
             return mayVote ? .addVoter(id, address: process.name) : .addNonvoter(id, address: process.name)
         }
 
-        // Processes that leave give up their votes in time, so that the others keep a quorum.
+        // Demote a leaving process before it exits, so that the others keep a quorum.
         if member.suffrage == .voter {
             return state.isIneligibleToVote ? .demoteVoter(id) : nil
         }

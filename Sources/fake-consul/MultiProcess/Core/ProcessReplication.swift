@@ -2,12 +2,16 @@
 
 import FakeConsul
 
-/// The state machine that replicates a world across several processes. It takes inputs and returns effects.
+/// The state machine that replicates a `World`, the whole simulation, across several processes. It takes inputs and
+/// returns effects: descriptions of the I/O that its caller must perform.
 ///
 /// The processes form a Raft group that runs in real time, and whose log orders all events. Each process applies the
 /// events to its own copy of the world, and performs the effects that concern its own agents. This type decides which
 /// peers the process joins, what it appends to the log, and when it runs on its own. It has no sockets, clock or world:
-/// the shell passes in each `ReplicationInput` and performs the resulting `ReplicationEffect`s.
+/// `ReplicationTransport` passes in each `ReplicationInput` and performs the resulting `ReplicationEffect`s.
+///
+/// This Raft group is separate from the one that the simulated Consul servers form inside the world. Unless a comment
+/// says otherwise, "leader" means the process that leads this group.
 ///
 /// See `+Connections` for connecting to peers and merging worlds, `+Log` for appending, applying and compacting events,
 /// and `+Timeouts` for the periodic checks. `ReplicatedLog`, `Outbox` and `PendingResponses` hold parts of the state.
@@ -48,7 +52,7 @@ struct ProcessReplication {
         let expectedPeer: String?
         /// The peer's hello, once it has arrived.
         var hello: PeerHello?
-        /// The world that this process last announced to the peer.
+        /// The world that this process last announced to the peer. A world is identified by its start time.
         var announcedWorld: Instant?
         /// The index of the last snapshot sent to the peer since its latest hello.
         var sentSnapshot: LogIndex = 0
@@ -72,7 +76,7 @@ struct ProcessReplication {
     /// The time of the last tick, and of the last tick that was late because this process had hung.
     var lastTickAt = Instant(nanoseconds: 0), resumedAt = Instant(nanoseconds: 0)
     var effects: [ReplicationEffect] = []
-    /// True if this process or a peer has changed state, so that there may be a better world to join.
+    /// True if this process or a peer has changed state, so there may be a larger or older world to join.
     var mustCompareWorlds = false
     /// The inputs that have not been passed to Raft yet.
     var raftInputs: [RaftInput] = []
@@ -98,7 +102,7 @@ struct ProcessReplication {
             received(message, over: connectionID)
         case .closed(let connectionID):
             handleDisconnect(connectionID)
-        case .timePassed:
+        case .deadlineReached:
             fireTimers()
         case .tick(let processes):
             // Fire timers first: if this process was itself hung, it must step down before it marks silent peers as
@@ -113,13 +117,13 @@ struct ProcessReplication {
         case .hasNewerData:
             rejoin()
         // Later events come from a world that this process is about to leave.
-        case .changedData(let event):
+        case .dataChanged(let event):
             if event <= replicatedLog.applied {
                 responses.lastChange = event
             }
         case .saved(let snapshot):
             handleSavedSnapshot(snapshot)
-        case .storedData:
+        case .dataPersisted:
             responses.storedIndexes[localPeer.name] = replicatedLog.applied
             for connection in connections where connection.hello != nil {
                 emit(.send(.stored(replicatedLog.applied), over: connection.id))
@@ -156,7 +160,7 @@ struct ProcessReplication {
         effects.append(effect)
     }
 
-    // MARK: State for the shell
+    // MARK: State for the transport
 
     /// True if there is a replicated log, in which case events only take effect through it.
     var isShared: Bool {
@@ -187,8 +191,8 @@ struct ProcessReplication {
     /// True if this process is the Raft leader of the replicated log.
     var isLeader: Bool { isShared && replicatedLog.raft.isLeader }
 
-    /// True if the process must report that it has stored the latest changes of its agents' data.
-    var mustReportStorage: Bool {
+    /// True if the process must flush its agents' latest changes to disk, and then report that it has done so.
+    var needsStorageFlush: Bool {
         if case .member = phase {
             responses.lastChange > responses.storedIndexes[localPeer.name, default: 0]
         } else {
@@ -196,7 +200,7 @@ struct ProcessReplication {
         }
     }
 
-    /// The next time at which `timePassed` is due.
+    /// The next time at which `deadlineReached` is due.
     var nextDeadline: Instant? { isShared ? replicatedLog.timers.map(\.deadline).min() : nil }
 
     // MARK: Joining a shared world
@@ -230,7 +234,7 @@ struct ProcessReplication {
         requestJoin()
     }
 
-    /// Asks the shell to propose `Input.processJoined` with this process's agents.
+    /// Asks the transport to propose `Input.processJoined` with this process's agents.
     mutating func requestJoin() {
         guard case .joining(var attempt) = phase else { return }
         attempt.lastRequest = now

@@ -16,11 +16,12 @@ struct ReplicatedLog {
 
     var raft: RaftNode<ReplicatedEntry>
     var timers: [(timer: RaftTimer, deadline: Instant)] = []
-    /// The time since which there has been no leader; nil if there is one.
+    /// The time at which the leader was lost; nil while there is a leader.
     var leaderlessSince: Instant?
     /// The index of the last event that this process has applied.
     var applied: LogIndex = 0
     var lastTime = Instant(nanoseconds: 0)
+    /// True while a `.time` event, which only advances the world's clock, has been appended but not yet applied.
     var isTimeEventPending = false
     var seed: UInt64 = 0
     /// The members, by name.
@@ -72,7 +73,7 @@ struct ReplicationSnapshot {
     var time = Instant(nanoseconds: 0)
     var seed: UInt64 = 0, lastJoinID: UInt64 = 0
     var members: [String: ReplicatedLog.Member] = [:]
-    /// The world and its clock, encoded by the shell.
+    /// The world and its clock, encoded by `ReplicationTransport`.
     var world: [UInt8] = []
 }
 

@@ -13,8 +13,8 @@ enum ReplicationInput {
     /// A connection was closed, or could not be opened.
     case closed(PeerConnectionID)
     /// `ProcessReplication.nextDeadline` has been reached.
-    case timePassed
-    /// A periodic tick, with the state of each process's agents in this copy of the world. The shell sends it every
+    case deadlineReached
+    /// A periodic tick, with the state of each process's agents in this copy of the world. The transport sends it every
     /// `ProcessReplication.tickInterval`.
     case tick([String: ProcessState])
     /// This process proposes an event for the replicated log.
@@ -25,17 +25,17 @@ enum ReplicationInput {
     case hasNewerData
     /// The event at this index changed a server's persistent data, or this process's server acknowledged another
     /// server's write in it. The peers wait for this process to report it as stored.
-    case changedData(LogIndex)
+    case dataChanged(LogIndex)
     /// The world has taken the checkpoint requested by `ReplicationEffect.save`.
     case saved(ReplicationSnapshot)
     /// This process has persisted all of its agents' data.
-    case storedData
+    case dataPersisted
     /// The event at this index produced the response to a client's write, which may have to be held until the peers
     /// have the event. `leader` is the process of the current Consul leader, if any.
     case responseReady(RequestID, at: LogIndex, leader: String?)
 }
 
-/// An action that the shell performs for `ProcessReplication`.
+/// An action that `ReplicationTransport` performs for `ProcessReplication`.
 enum ReplicationEffect {
     /// Open a connection to a process of the same world, unless its agents have left.
     case connect(to: PeerHello)
@@ -66,7 +66,7 @@ enum ReplicationEffect {
     /// Send a tick immediately.
     case tickNow
 
-    /// Run on without the peers, like agents on the far side of a partition.
+    /// Continue standalone, as if a network partition separated this process's agents from the others.
     case detach
     /// All events are about to be replayed. Perform none of their effects until `endResync`.
     case beginResync
@@ -79,5 +79,5 @@ enum ReplicationEffect {
     /// Fail the request because the leader's process exited before it could respond.
     case failWithLeaderLost(RequestID)
     /// Respond with `No cluster leader` to all requests that are waiting for the next world.
-    case failWaiting
+    case failPendingRequests
 }

@@ -157,7 +157,7 @@ extension ReadView {
     }
 
     /// Returns the elements of a list that the token was allowed to see when the query started.
-    mutating func visibleFromStart<Element: ACLFilterable>(
+    mutating func filterByInitialACLs<Element: ACLFilterable>(
         _ all: [Element],
         filtered filter: ([Element]) -> [Element] = { $0 }
     ) throws(ConsulError) -> ACLFilterResult<Element> {

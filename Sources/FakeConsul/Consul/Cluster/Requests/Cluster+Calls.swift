@@ -40,7 +40,7 @@ extension Cluster {
                 }
             case .hangUp:
                 requests.hangUp(caller.id)
-            case .warned(let warning, let operation):
+            case .withWarning(let warning, let operation):
                 caller.keyWarning = warning
                 submit(try operation(), from: caller)
             }
@@ -63,7 +63,7 @@ extension Cluster {
             write.transport == .rpc
         case .agent, .local:
             !caller.usesMeshCache
-        case .reply, .work, .hangUp, .warned, .stream, .relay:
+        case .reply, .work, .hangUp, .withWarning, .stream, .relay:
             false
         }
     }

@@ -3,11 +3,12 @@
 /// Routes reads and writes to the agent itself, to one of its servers, to the leader or to another datacenter
 /// (`consul agent/consul/rpc.go forwardRPC`, `client.go RPC`).
 extension Cluster {
-    /// Handles a read or a write from a client or from another agent.
+    /// Handles a read or a write from a client or from another agent. The outcome goes to `replyTarget`, which
+    /// identifies that caller.
     func dispatch(_ operation: Operation, at agent: Agent, for replyTarget: ReplyTarget) {
         if replyTarget.caller.agent === agent {
             agent.metrics.count(.clientRPC, at: now)
-            // A client agent counts each attempt instead.
+            // Servers apply the RPC rate limit here. Client agents apply it to each attempt, in `forwardToServer`.
             if agent.server != nil, operation.transport != .grpc, !agent.limits.allowsCall(at: now) {
                 agent.metrics.count(.clientRPCExceeded, at: now)
                 return finish(.failure(.rpcRateExceeded), for: replyTarget)
@@ -25,6 +26,7 @@ extension Cluster {
         forwardRequest(ForwardedRequest(operation, at: agent, for: replyTarget, now: now))
     }
 
+    /// Returns true if a server can run the operation itself, instead of forwarding it.
     func canHandleLocally(_ operation: Operation, at agent: Agent, _ server: Server) -> Bool {
         guard operation.datacenter == agent.identity.datacenter else { return false }
 
@@ -77,28 +79,28 @@ extension Cluster {
         guard !agent.isLeaving,
             let leader = server.raft.leader
         else {
-            return failed(request, .noClusterLeader)
+            return handleFailure(request, .noClusterLeader)
         }
         guard let target = agentsByServerID[leader].map({ agents[$0] }),
             membership.canLookUp(target, from: agent)
         else {
-            return failed(request, .leaderNotTracked)
+            return handleFailure(request, .leaderNotTracked)
         }
 
-        forward(target, request) { cluster, error in cluster.failed(request, error) }
+        forward(request, to: target) { cluster, error in cluster.handleFailure(request, error) }
     }
 
     private func forwardToServer(_ request: ForwardedRequest) {
         let agent = request.agent
-        guard let target = nextServer(of: agent) else { return failed(request, .noKnownServers) }
+        guard let target = nextServer(of: agent) else { return handleFailure(request, .noKnownServers) }
         guard agent.limits.allowsCall(at: now) else {
             agent.metrics.count(.clientRPCExceeded, at: now)
             return finish(.failure(.rpcRateExceeded), for: request.replyTarget)
         }
 
-        forward(target, request) { cluster, error in
+        forward(request, to: target) { cluster, error in
             agent.servers.failed(target.number)
-            cluster.failed(request, error, at: target)
+            cluster.handleFailure(request, error, at: target)
         }
     }
 
@@ -112,22 +114,22 @@ extension Cluster {
         }
 
         agent.metrics.count(.rpcCrossDatacenter, [datacenter], at: now)
-        forward(agents[first], request) { cluster, error in
+        forward(request, to: agents[first]) { cluster, error in
             agent.remoteServers[datacenter]?.failed(first)
             cluster.finish(.failure(error), for: request.replyTarget)
         }
     }
 
     private func forward(
-        _ target: Agent,
         _ request: ForwardedRequest,
-        otherwise: @escaping (Cluster, ConsulError) -> Void
+        to target: Agent,
+        onFailure: @escaping (Cluster, ConsulError) -> Void
     ) {
-        // Consul responds from its cache immediately. If the server is able to respond, it has the same data, so we
-        // call the server instead.
+        // A real agent serves a cached read immediately. A healthy server has the same data as the cache, so the
+        // simulator only uses the cached reply if the server cannot respond.
         let canRespond = isReachable(target, by: request.agent) && target.server?.knowsLeader == true
-        if !canRespond, let known = cachedReply(to: request) {
-            return finish(.success(known), for: request.replyTarget)
+        if !canRespond, let cached = cachedReply(to: request) {
+            return finish(.success(cached), for: request.replyTarget)
         }
 
         let blocking = request.blockingTime
@@ -147,7 +149,7 @@ extension Cluster {
             guard request.isCurrent else { return }
             switch outcome {
             case .success: cluster.finish(outcome, for: request.replyTarget)
-            case .failure(let error): otherwise(cluster, request.operation.transport.reportedError(error))
+            case .failure(let error): onFailure(cluster, request.operation.transport.reportedError(error))
             }
         }
     }
@@ -198,16 +200,16 @@ extension Cluster {
     }
 
     /// Handles a failed attempt. The request is retried later, or it fails with the error.
-    private func failed(_ request: ForwardedRequest, _ error: ConsulError, at server: Agent? = nil) {
-        if let known = cachedReply(to: request) {
-            return finish(.success(known), for: request.replyTarget)
+    private func handleFailure(_ request: ForwardedRequest, _ error: ConsulError, at server: Agent? = nil) {
+        if let cached = cachedReply(to: request) {
+            return finish(.success(cached), for: request.replyTarget)
         }
         if request.agent.isTerminating {
             return failAtShutdown(request, error)
         }
 
         request.lastError = error
-        if hold(request, after: error) {
+        if retryIfAllowed(request, after: error) {
             return
         }
 
@@ -224,57 +226,57 @@ extension Cluster {
 
     /// Schedules a retry if Consul would retry. The backoff matches Consul's: after attempt n, the delay is a random
     /// time between the previous delay and hold timeout/16 × 2^(n-1) (`lib.RandomStaggerWithRange`, `getWaitTime`).
-    private func hold(_ request: ForwardedRequest, after error: ConsulError) -> Bool {
+    private func retryIfAllowed(_ request: ForwardedRequest, after error: ConsulError) -> Bool {
         let holdTimeout = request.agent.configuration.performance.rpcHoldTimeout
         guard now - request.startedAt <= holdTimeout + request.blockingTime,
             request.operation.transport != .ownConnection,
             !request.agent.isLeaving,
             error.isNoLeader || isRetriedRateLimit(request, error)
-                || (request.isRead && (error.isEndOfFile || isLostGRPC(request, error)))
+                || (request.isRead && (error.isEndOfFile || isGRPCConnectionError(request, error)))
         else {
             return false
         }
 
-        let ceiling = request.agent.firstRetryDelay.nanoseconds << Int64(min(request.attempts - 1, 16))
-        let least = min(request.previousWait.nanoseconds, ceiling)
-        request.previousWait = .nanoseconds(least + Int64(random.retries.below(UInt64(max(1, ceiling - least)))))
+        let maximum = request.agent.firstRetryDelay.nanoseconds << Int64(min(request.attempts - 1, 16))
+        let minimum = min(request.previousWait.nanoseconds, maximum)
+        request.previousWait = .nanoseconds(minimum + Int64(random.retries.below(UInt64(max(1, maximum - minimum)))))
         request.attempts += 1
-        scheduleRetry(request, for: request.previousWait)
+        scheduleRetry(request, after: request.previousWait)
         return true
     }
 
     /// Returns true for the rate limit error that an agent retries. A client agent tries the next server after a 429,
     /// and a follower tries the leader again after a 503. Each returns the other error to its caller.
     private func isRetriedRateLimit(_ request: ForwardedRequest, _ error: ConsulError) -> Bool {
-        let retried: ConsulError = request.agent.server == nil ? .tooManyRequests : .tooManyForTheLeader
+        let retried: ConsulError = request.agent.server == nil ? .tooManyRequests : .leaderRateLimitExceeded
         return error.status == retried.status && error.message.hasSuffix(retried.message)
     }
 
-    private func scheduleRetry(_ request: ForwardedRequest, for pause: Duration) {
+    private func scheduleRetry(_ request: ForwardedRequest, after delay: Duration) {
         requests.pause(request)
-        machines.schedule(at: now + pause) { cluster in cluster.retry(request) }
+        machines.schedule(at: now + delay) { cluster in cluster.retry(request) }
     }
 
     /// Retries a failed read, as an agent's gRPC client does after any error: five attempts in total, with random
-    /// delays of up to 1, 2, 4 and 5 seconds (`consul agent/grpc-internal/client.go`). Without a leader, the server
-    /// also holds each attempt, so it takes a minute until the client gets the error.
+    /// delays of up to 1, 2, 4 and 5 seconds (`consul agent/grpc-internal/client.go`). Without a leader, each attempt
+    /// also waits for `rpc_hold_timeout` on the server, so the client only gets the error after a minute.
     func retryOverGRPC(_ replyTarget: ReplyTarget) -> Bool {
-        guard let (read, tries) = replyTarget.grpcRead, tries < 5 else { return false }
+        guard let (read, attempts) = replyTarget.grpcRead, attempts < 5 else { return false }
 
         if replyTarget.caller.agent.isTerminating {
             return false
         }
 
         var replyTarget = replyTarget
-        replyTarget.grpcRead = (read, tries + 1)
-        let pause = random.retries.duration(upTo: .seconds(min(1 << (tries - 1), 5)))
+        replyTarget.grpcRead = (read, attempts + 1)
+        let delay = random.retries.duration(upTo: .seconds(min(1 << (attempts - 1), 5)))
         let agent = replyTarget.caller.agent
-        scheduleRetry(ForwardedRequest(read, at: agent, for: awaited(replyTarget), now: now + pause), for: pause)
+        scheduleRetry(ForwardedRequest(read, at: agent, for: awaited(replyTarget), now: now + delay), after: delay)
         return true
     }
 
     /// Returns true if a read over gRPC lost its connection to the leader. Such a read waits for the next leader.
-    private func isLostGRPC(_ request: ForwardedRequest, _ error: ConsulError) -> Bool {
+    private func isGRPCConnectionError(_ request: ForwardedRequest, _ error: ConsulError) -> Bool {
         request.operation.transport == .grpc && error.message.hasPrefix("rpc error getting client: ")
     }
 
@@ -368,7 +370,7 @@ extension Cluster {
         log(.debug, line, of: agent)
         agent.metrics.count(.rpcLimitExceeded, [limit, agent.limits.mode.rawValue, call.name], at: now)
         guard isEnforced else { return nil }
-        return agent.isLeader && call.kind == .write ? .tooManyForTheLeader : .tooManyRequests
+        return agent.isLeader && call.kind == .write ? .leaderRateLimitExceeded : .tooManyRequests
     }
 }
 
@@ -378,7 +380,7 @@ extension ConsulError {
         "rate limit exceeded, try again later or against a different server"
     )
 
-    static let tooManyForTheLeader = ConsulError(
+    static let leaderRateLimitExceeded = ConsulError(
         .serviceUnavailable,
         "rate limit exceeded for operation that can only be performed by the leader, try again later"
     )

@@ -20,7 +20,7 @@ indirect enum Operation {
     /// Closes the client's connection without a response, as Go does if a handler panics.
     case hangUp
     /// Performs another operation, and adds a warning about its key to the response.
-    case warned(String, () throws(ConsulError) -> Operation)
+    case withWarning(String, () throws(ConsulError) -> Operation)
     /// Streams the agent's log or metrics until the client hangs up.
     case stream(as: String, (AgentView) throws(ConsulError) -> StreamSource)
     /// Relays the request to a server outside the simulation, unless the closure returns a reply.

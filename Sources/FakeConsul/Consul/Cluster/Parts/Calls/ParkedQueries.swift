@@ -6,7 +6,7 @@ protocol ParkedQueriesDelegate: AnyObject {
 
     func view(for read: Read, at agent: Agent, on server: Server, earlierRuns: Int) -> ReadView
     func view(of agent: Agent, as token: String) -> AgentView
-    /// Counts a server's reply to callers that share a query, and adds the values for its index headers.
+    /// Records metrics for a server's reply to callers that share a query, and adds the query metadata.
     func share(
         _ reply: Reply,
         to read: Read,
@@ -24,6 +24,10 @@ protocol ParkedQueriesDelegate: AnyObject {
 typealias ParkedQueryID = UInt64
 
 /// Parks blocking queries until a change wakes them or their wait time expires.
+///
+/// A parked query is the equivalent of a goroutine that blocks on a watch set in Consul. Identical requests share one
+/// query, and each of their callers is a *waiter* with its own deadline. A `ReadView` or `AgentView` gives a query
+/// access to a server's or an agent's state. A `MaterializedView` is unrelated: it belongs to the streaming backend.
 final class ParkedQueries {
     unowned var delegate: (any ParkedQueriesDelegate)!
 
@@ -91,7 +95,7 @@ final class ParkedQueries {
 
         let query = query(matching: dedupKey, .read(read, on: view.agent, view.server)) { query in
             query.permissions = view.permissions
-            query.foundNothingBefore = reply.changeStatus == .notFound
+            query.wasNotFound = reply.changeStatus == .notFound
             watch(view.watch.keys, for: query)
         }
 
@@ -140,8 +144,8 @@ final class ParkedQueries {
         _ source: ParkedQuery.Source,
         prepare: (ParkedQuery) -> Void
     ) -> ParkedQuery {
-        if let known = byDedupKey[dedupKey].flatMap({ queries[$0] }) {
-            return known
+        if let existing = byDedupKey[dedupKey].flatMap({ queries[$0] }) {
+            return existing
         }
 
         let query = insert(dedupKey, source)
@@ -150,8 +154,8 @@ final class ParkedQueries {
         return query
     }
 
-    /// Adds a caller to a query. Its timer belongs to the process in which the query waits, and does not fire while
-    /// that is frozen.
+    /// Adds a caller to a query. The timeout runs on the agent that holds the query, so it does not fire while that
+    /// agent is frozen.
     private func add(_ replyTarget: ReplyTarget, to query: ParkedQuery, at holder: Agent, wait: Duration) {
         let id = query.id
         let waiter = replyTarget.caller.id
@@ -173,6 +177,7 @@ final class ParkedQueries {
         touched.append(key)
     }
 
+    /// Records that a server's state store has changed, so that its queries are checked at the next wake-up.
     func changed(server: Agent) {
         if !changedServers.contains(where: { $0 === server }) {
             changedServers.append(server)
@@ -206,7 +211,7 @@ final class ParkedQueries {
     /// - Parameter error: the error to respond with; nil for the view's content.
     func finishQueries(
         of view: MaterializedView,
-        _ wake: JournalWakeReason,
+        _ reason: JournalWakeReason,
         error: ConsulError? = nil,
         where isDue: (_ minIndex: UInt64) -> Bool = { _ in true }
     ) {
@@ -216,7 +221,7 @@ final class ParkedQueries {
             }
 
             view.lastUsed = now
-            finish(query, wake) { replyTarget in
+            finish(query, reason) { replyTarget in
                 if let error {
                     delegate.finish(.failure(error), for: replyTarget)
                 } else {
@@ -271,10 +276,10 @@ final class ParkedQueries {
     private func shouldWake(_ reply: Reply, for query: ParkedQuery) -> Bool {
         switch reply.changeStatus {
         case .notFound:
-            if query.foundNothingBefore {
+            if query.wasNotFound {
                 setMinIndex(max(1, reply.index), of: query)
             }
-            query.foundNothingBefore = true
+            query.wasNotFound = true
         case .unchanged:
             setMinIndex(max(1, reply.index), of: query)
         case .changed, .stateUnread:
@@ -307,7 +312,7 @@ final class ParkedQueries {
         }
     }
 
-    private func finish(_ query: ParkedQuery, _ wake: JournalWakeReason, with reply: Reply) {
+    private func finish(_ query: ParkedQuery, _ reason: JournalWakeReason, with reply: Reply) {
         guard !query.waiters.isEmpty else { return }
 
         let shared: SharedReply
@@ -317,14 +322,14 @@ final class ParkedQueries {
             shared = SharedReply(reply)
         }
 
-        finish(query, wake) { delegate.finish(.success(shared), for: $0) }
+        finish(query, reason) { delegate.finish(.success(shared), for: $0) }
     }
 
     /// Removes a query, and calls `respond` for each of its callers.
-    private func finish(_ query: ParkedQuery, _ wake: JournalWakeReason, respond: (ReplyTarget) -> Void) {
+    private func finish(_ query: ParkedQuery, _ reason: JournalWakeReason, respond: (ReplyTarget) -> Void) {
         remove(query)
         for waiter in query.waiters {
-            journal.recordWake(waiter.replyTarget.caller.id, wake, now: now)
+            journal.recordWake(waiter.replyTarget.caller.id, reason, now: now)
             machines.cancel(waiter.deadline)
             respond(waiter.replyTarget)
         }
@@ -450,18 +455,19 @@ final class ParkedQueries {
 
     // MARK: Checkpoints
 
-    /// The parked client requests with the events of their deadlines, in the order in which they parked.
+    /// The parked client requests with their timeout events, in the order in which they were parked.
     var clientDeadlines: [(id: RequestID, event: EventID)] {
         all.flatMap(\.waiters).filter(\.replyTarget.caller.isClient).map { ($0.replyTarget.caller.id, $0.deadline) }
     }
 
-    /// Makes a request keep its deadline when it parks again.
+    /// Restores a request's deadline from a checkpoint. It takes effect when the request is parked again.
     func restoreDeadline(_ deadline: Instant, of id: RequestID) {
         restoredDeadlines[id] = deadline
     }
 
-    // MARK: Indexes. Lists of queries are in the order in which they parked
+    // MARK: Lookup tables
 
+    /// All queries. Like the other lists of queries, it is in the order in which they were parked.
     private var all: [ParkedQuery] { queries.keys.sorted().compactMap { queries[$0] } }
 
     private func queries(receivedBy agent: Agent) -> [ParkedQuery] {

@@ -31,7 +31,7 @@ final class ParkedQuery {
     /// The index that a result must exceed. A run that again finds nothing, or finds nothing new, sets this to its own
     /// index.
     var minIndex: UInt64
-    var foundNothingBefore = false
+    var wasNotFound = false
 
     /// The work that runs again after a change.
     enum Source {
