@@ -53,7 +53,7 @@ let package = Package(
             dependencies: ["FakeConsulTestSupport", "FakeConsul", "FakeConsulLibC", "Scenarios", "fake-consul"]
         ),
         .testTarget(name: "FakeConsulTestingTests", dependencies: ["FakeConsulTestSupport", "FakeConsulTesting"]),
-        .testTarget(name: "ScenariosTests", dependencies: ["FakeConsulTestSupport", "Scenarios"]),
+        .testTarget(name: "ScenariosTests", dependencies: ["FakeConsulTestSupport", "Scenarios", "fake-consul"]),
         .testTarget(
             name: "CommandTests",
             dependencies: ["FakeConsulTestSupport", "fake-consul", "FakeConsul", "Scenarios"]

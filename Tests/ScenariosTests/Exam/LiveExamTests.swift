@@ -6,6 +6,8 @@ import Foundation
 import Scenarios
 import Testing
 
+@testable import fake_consul
+
 /// Exams of code in this process and of commands, in real time. An exam counts requests for about ten seconds.
 @Suite(.live, .retried(ifSlowerThan: .seconds(10)))
 struct LiveExamTests {

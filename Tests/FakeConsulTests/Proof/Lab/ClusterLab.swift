@@ -49,7 +49,7 @@ final class ClusterLab {
         }
 
         world = TestWorld(WorldPlan(configuration, seed: seed))
-        cluster.addObserver { [unowned self] cluster, observation, cluster in
+        cluster.addObserver { [unowned self] cluster, observation in
             self.invariants.observe(observation, in: cluster)
             for follow in onObservation {
                 follow(observation)
