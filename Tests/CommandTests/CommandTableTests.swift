@@ -25,7 +25,7 @@ struct CommandTableTests {
 
     @Test func helpForDeployments_hasTheirDefaults_andOffersNoAgents() {
         let usage = Subcommand.faultCommands.first { $0.name == "sim deploy" }?.usage() ?? ""
-        expect(usage, contains: "Default: 5s", usage)
+        expect(usage.split(whereSeparator: \.isWhitespace).joined(separator: " "), contains: "Default: 5s")
         expect(!usage.contains("followers"), usage)
     }
 

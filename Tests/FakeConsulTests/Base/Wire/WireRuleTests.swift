@@ -149,7 +149,7 @@ struct WireRuleTests {
         ),
         (
             #"{"actions": [{"respond": {"status": 200, "headers": {"A": "b\r\nC: d"}}}]}"#,
-            "actions[0].answer: the value of A is not a valid header value"
+            "actions[0].respond: the value of A is not a valid header value"
         ),
         (
             #"{"actions": [{"invalidate_token": {"as": "ghost"}}]}"#,
