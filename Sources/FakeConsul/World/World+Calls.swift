@@ -90,7 +90,7 @@ extension World {
 
     /// Handles the end of a tunneled connection to an instance.
     func tunnelClosed(_ id: RequestID, _ response: Response) {
-        guard cluster.requests.arrived(id) else { return }
+        guard cluster.requests.endWait(of: id) else { return }
         cluster.requests.close(id)
         cluster.effects.append(.respond(id, response))
     }
@@ -106,7 +106,7 @@ extension World {
         guard let time else { return }
 
         cluster.schedule(after: time, on: instance.machine, owner: self) { world in
-            if world.cluster.requests.arrived(id) {
+            if world.cluster.requests.endWait(of: id) {
                 work(world)
             }
         }

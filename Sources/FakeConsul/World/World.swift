@@ -165,7 +165,7 @@ package final class World {
         case .fetched(let agent, let request, let result):
             cluster.fetched(request, at: agent, result)
         case .effectCompleted(let number, let failure):
-            cluster.requests.reported(number)?(cluster, failure)
+            cluster.requests.takeEffectCompletion(number)?(cluster, failure)
         default:
             break
         }
@@ -194,8 +194,8 @@ package final class World {
             try processJoined(process, with: agents)
         case .processExited(let process):
             processExited(process)
-        case .processHung(let process, let isOver):
-            processHung(process, isOver: isOver)
+        case .processHung(let process, let hasRecovered):
+            processHung(process, hasRecovered: hasRecovered)
         case .processLeaving(let process):
             processLeaving(process)
         case .processTerminating(let process):

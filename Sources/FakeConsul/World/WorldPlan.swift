@@ -26,7 +26,7 @@ extension WorldPlan {
         let cluster = ClusterPlan(configuration, seed: seed)
         let agents = cluster.agents(
             configuration,
-            nodeIDs: nodeIDs ?? cluster.members.map(cluster.drawnNodeID)
+            nodeIDs: nodeIDs ?? cluster.members.map(cluster.generatedNodeID)
         )
 
         let settings = configuration.simulation
@@ -149,7 +149,7 @@ package struct ClusterPlan {
 
     /// Returns the node ID for a member whose configuration and data directory have none. In a cluster, it depends only
     /// on the seed and the member's name and datacenter, not on the other agents.
-    package func drawnNodeID(of member: Member) -> String {
+    package func generatedNodeID(of member: Member) -> String {
         var random = SeededRandom(seed: seed, name: "process")
         if !isSingleAgent {
             random = random.fork("\(member.nodeName).\(member.datacenter)")
@@ -168,7 +168,7 @@ package struct ClusterPlan {
                 own.addresses.replaceTakenPorts(&taken)
             }
 
-            var plan = AgentPlan(own, drawnNodeID: nodeIDs[member.number])
+            var plan = AgentPlan(own, generatedNodeID: nodeIDs[member.number])
             plan.name = member.name
             return plan
         }

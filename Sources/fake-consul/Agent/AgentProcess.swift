@@ -92,7 +92,7 @@ final class AgentProcess {
         var directories: [Int: DataDirectory] = [:]
         for member in cluster.members {
             let hostID = cluster.isSingleAgent && !configuration.identity.disableHostNodeID ? Machine.nodeID : nil
-            let newID = hostID ?? cluster.drawnNodeID(of: member)
+            let newID = hostID ?? cluster.generatedNodeID(of: member)
             let path = cluster.configuration(of: member, from: configuration).identity.dataDirectory
             guard !configuration.isDevMode, !path.isEmpty else {
                 nodeIDs.append(newID)

@@ -89,7 +89,7 @@ struct UpgradeReport {
         }
     }
 
-    /// Bisects the changes, in release order, to find the first one that causes each difference.
+    /// Bisects the changes, in release order, to find the first change that causes each difference.
     private mutating func explain(_ recording: Recording, _ before: Rerun) throws(SettingError) {
         let changes = (to.changes(since: from) + from.changes(since: to)).sorted {
             $0.span.lowerBound < $1.span.lowerBound

@@ -61,7 +61,7 @@ struct TenFactsTests {
         expectEqual(untracked.status, 500, "\(untracked.text)")
         expectLessThan(untracked.seconds, 0.05, "\(untracked.text)")
 
-        // C: Raft knows that there is no leader. The follower cannot elect one alone.
+        // C: Raft has detected the loss of the leader. The follower cannot win an election alone.
         for server in lab.servers where server != leader && server != follower {
             lab.crash(server)
         }

@@ -29,7 +29,7 @@ struct MultiProcessMembershipTests {
             """
 
         let configuration = try load([], json: [json], environment: .bareMachine).configuration
-        let plan = AgentPlan(configuration, drawnNodeID: network.random.uuid())
+        let plan = AgentPlan(configuration, generatedNodeID: network.random.uuid())
         let host = ReplicatedHost(plan, now: network.now)
         let number = network.start(name, isServer: plan.identity.isServer, joining: contact, host: host)
         network.run(for: .milliseconds(200))

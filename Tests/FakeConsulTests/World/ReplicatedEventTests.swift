@@ -86,11 +86,11 @@ struct ReplicatedEventTests {
             )
         )
 
-        let hung = ReplicatedEvent.input(.processHung(process: "one", isOver: false))
+        let hung = ReplicatedEvent.input(.processHung(process: "one", hasRecovered: false))
         let frozen = try apply([joined, hung, .time])[1].cluster
         expectEqual(frozen.links[frozen.agents[0].machine], .frozen)
 
-        let thawed = try apply([joined, hung, .input(.processHung(process: "one", isOver: true))])[1].cluster
+        let thawed = try apply([joined, hung, .input(.processHung(process: "one", hasRecovered: true))])[1].cluster
         expectEqual(thawed.links[thawed.agents[0].machine], .running)
     }
 

@@ -63,21 +63,21 @@ final class ReplicatedHost {
         mark: UInt64?
     ) throws -> [ReplicationInput] {
         try world.apply(event, at: time)
-        var facts: [ReplicationInput] = []
+        var inputs: [ReplicationInput] = []
         for effect in world.cluster.effects.takeAll() {
             switch effect {
             case .persist:
-                facts.append(.dataChanged(index))
+                inputs.append(.dataChanged(index))
             case .respond(let id, let response) where id.isTagged(mark):
                 let id = id.untagged
                 if response.status == .ok, clients[id.serial] != nil {
                     held[id.serial] = response
-                    facts.append(.responseReady(id, at: index, leader: leader))
+                    inputs.append(.responseReady(id, at: index, leader: leader))
                 } else {
                     respond(id, response)
                 }
             case .respond(_, let response) where response.headers[.consulIndex] == nil && agent.isLeader:
-                facts.append(.dataChanged(index))
+                inputs.append(.dataChanged(index))
             case .drop(let id) where id.isTagged(mark):
                 respond(id.untagged, nil)
             default:
@@ -85,7 +85,7 @@ final class ReplicatedHost {
             }
         }
 
-        return facts
+        return inputs
     }
 
     func release(_ id: RequestID) {

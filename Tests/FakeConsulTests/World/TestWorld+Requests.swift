@@ -62,8 +62,8 @@ extension TestWorld {
         in file: StaticString = #filePath,
         at line: Int = #line
     ) {
-        let answer = text("PUT", target, body)
-        expectEqual(answer.status, 200, "\(target): \(answer.text)", in: file, at: line)
+        let result = text("PUT", target, body)
+        expectEqual(result.status, 200, "\(target): \(result.text)", in: file, at: line)
     }
 
     /// Returns the index of the response to a GET.
@@ -108,9 +108,9 @@ extension TestWorld {
         in file: StaticString = #filePath,
         line: Int = #line
     ) throws -> JSONValue {
-        let answer = try require(send(method, target, body, at: name), in: file, at: line)
-        expectEqual(answer.status, 200, "\(method) \(target): \(answer.text)", in: file, at: line)
-        return JSONValue.reading(answer.response?.body ?? []) ?? .null
+        let result = try require(send(method, target, body, at: name), in: file, at: line)
+        expectEqual(result.status, 200, "\(method) \(target): \(result.text)", in: file, at: line)
+        return JSONValue.reading(result.response?.body ?? []) ?? .null
     }
 
     /// Sends a request to an agent, regardless of its path, and returns the response if it is immediate.
@@ -125,8 +125,8 @@ extension TestWorld {
 
     /// Returns the value of a key in a server's own state.
     func value(of key: String, at name: String) -> String? {
-        let answer = send("GET", "/v1/kv/\(key)?stale&raw", at: name)
-        return answer?.status == 200 ? answer?.text : nil
+        let result = send("GET", "/v1/kv/\(key)?stale&raw", at: name)
+        return result?.status == 200 ? result?.text : nil
     }
 
     // MARK: Sending without waiting

@@ -114,7 +114,7 @@ final class TestWorld {
         embedded.advance(by: duration)
     }
 
-    /// Moves the clock until the condition holds. Returns how long it took, or nil if it did not hold in time.
+    /// Advances the clock until the condition is true. Returns the elapsed time, or nil on timeout.
     func advance(upTo limit: Duration, until condition: () -> Bool) -> Duration? {
         let start = now
         return embedded.advance(within: limit, until: condition) ? now - start : nil

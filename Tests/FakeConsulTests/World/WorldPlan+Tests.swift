@@ -31,7 +31,7 @@ extension AgentPlan {
     ///
     /// - Parameter text: its configuration, in HCL or JSON.
     static func development(_ text: String = "") throws -> AgentPlan {
-        AgentPlan(try .development(text), drawnNodeID: inProcessNodeID)
+        AgentPlan(try .development(text), generatedNodeID: inProcessNodeID)
     }
 
     /// Plans a single agent with the ports of the recorded cases.
@@ -40,7 +40,7 @@ extension AgentPlan {
         configuration.ports.server = 28300
         configuration.ports.serfLAN = 28301
         configuration.ports.serfWAN = 28302
-        return AgentPlan(configuration, drawnNodeID: inProcessNodeID)
+        return AgentPlan(configuration, generatedNodeID: inProcessNodeID)
     }
 }
 

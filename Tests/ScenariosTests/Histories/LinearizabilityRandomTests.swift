@@ -5,7 +5,7 @@ import Testing
 
 @testable import Scenarios
 
-/// Compares the checker with a brute-force one that tries every order.
+/// Compares the checker with a brute-force search that tries every order.
 struct LinearizabilityRandomTests {
     @Test func verdict_matchesBruteForce() {
         var counts: [Bool: Int] = [:]

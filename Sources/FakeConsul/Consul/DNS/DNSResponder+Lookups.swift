@@ -172,7 +172,7 @@ extension DNSResponder {
             }
         }
 
-        cluster.dispatch(.read(read), at: agent, for: cluster.awaited(replyTarget))
+        cluster.dispatch(.read(read), at: agent, for: cluster.registerWait(for: replyTarget))
     }
 
     /// Consul counts a query as stale if the server's last contact with the leader is older than this.

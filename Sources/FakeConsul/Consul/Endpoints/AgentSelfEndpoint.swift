@@ -107,7 +107,7 @@ enum AgentMaintenanceEndpoint: Endpoint {
     @Sendable static func reload(_ call: Call) -> Operation {
         .work(as: call.token) { (view, done) throws(ConsulError) in
             _ = try view.authorizer(with: .agent(.write, of: call))
-            let number = view.cluster.requests.awaitReport(at: view.agent.number) { _, failure in
+            let number = view.cluster.requests.awaitEffectResult(at: view.agent.number) { _, failure in
                 done(failure.map { .failure(.internal($0)) } ?? .success(.empty))
             }
             view.cluster.effects.append(.reload(number, agent: view.agent.number))

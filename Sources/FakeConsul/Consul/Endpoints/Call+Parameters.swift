@@ -117,7 +117,7 @@ extension Call {
     private func seconds(of directive: String, named name: String) throws(ConsulError) -> Duration? {
         guard directive.hasPrefix(name) else { return nil }
         guard let seconds = Int64(directive.dropFirst(name.count)) else { throw .invalidCacheControl }
-        // As in Go, an overflow wraps around.
+        // An overflow wraps around, as in Go.
         return .nanoseconds(seconds &* 1_000_000_000)
     }
 
@@ -175,7 +175,7 @@ extension Call {
         return meta.pairs
     }
 
-    var namesSamenessGroup: Bool {
+    var hasSamenessGroup: Bool {
         nonEmpty(query["sg"]) != nil || nonEmpty(query["sameness-group"]) != nil
     }
 

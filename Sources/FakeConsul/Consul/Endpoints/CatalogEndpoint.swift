@@ -39,6 +39,7 @@ enum CatalogEndpoint: Endpoint {
         ),
     ]
 
+    /// Returns a read operation with the settings that all catalog queries share.
     private static func read(
         _ options: QueryOptions,
         cacheType: String? = nil,
@@ -63,12 +64,12 @@ enum CatalogEndpoint: Endpoint {
     // MARK: Lists
 
     private static func datacenters(_ call: Call) throws(ConsulError) -> Operation {
-        let (options, messages) = call.cacheOptionsAndErrors()
+        let (options, parameterErrors) = call.cacheOptionsAndErrors()
         guard options.useCache else {
-            let own = QueryOptions(datacenter: call.agent.identity.datacenter)
-            return .read(Read(options: own, needsNoLeader: true, omitsIndexHeaders: true)) { view in
+            let localOptions = QueryOptions(datacenter: call.agent.identity.datacenter)
+            return .read(Read(options: localOptions, needsNoLeader: true, omitsIndexHeaders: true)) { view in
                 let datacenters = view.datacenters
-                return Reply.json(datacenters).after(messages)
+                return Reply.json(datacenters).after(parameterErrors)
             }
         }
 
@@ -76,14 +77,18 @@ enum CatalogEndpoint: Endpoint {
             let server = try view.cluster.nearestServer(of: view.agent)
             let datacenters = view.cluster.datacenters(knownTo: server)
             var reply = Reply.json(datacenters)
-            let cacheStatus = view.agent.cache.touchUnrefreshed("catalog-datacenters", options: options, at: view.now)
+            let cacheStatus = view.agent.cache.touchWithoutRefresh(
+                "catalog-datacenters",
+                options: options,
+                at: view.now
+            )
             reply.headers.add(.cache, cacheStatus.isHit ? "HIT" : "MISS")
 
             if cacheStatus.isHit {
                 reply.headers.add(.age, String(cacheStatus.age.nanoseconds / 1_000_000_000))
             }
 
-            return reply.after(messages)
+            return reply.after(parameterErrors)
         }
     }
 
@@ -95,8 +100,8 @@ enum CatalogEndpoint: Endpoint {
         return read(options) { (view) throws(ConsulError) in
             let filter = try CompiledFilter.compile(options, for: Node.self)
             let found = view.store.catalog.listNodes(meta: meta, watch: &view.watch)
-            let seen = try view.visible(found.value) { filter.applied(to: $0) }
-            return .json(view.sorted(seen, byDistanceFrom: source) { $0.value.name }, index: found.index)
+            let allowed = try view.visible(found.value) { filter.applied(to: $0) }
+            return .json(view.sorted(allowed, byDistanceFrom: source) { $0.value.name }, index: found.index)
         }
     }
 
@@ -140,7 +145,7 @@ enum CatalogEndpoint: Endpoint {
         let meta = call.nodeMeta
         let options = try call.queryOptions()
         let tags = call.tags
-        let merges = call.query.has("merge-central-config")
+        let mergesCentralConfig = call.query.has("merge-central-config")
         let source = call.source
         let peer = call.release.has(.catalogOfPeers) ? call.query["peer"] ?? "" : ""
         let name = try call.name(orReject: "Missing service name")
@@ -158,30 +163,30 @@ enum CatalogEndpoint: Endpoint {
                 ? catalog.connectServiceNodes(name, watch: &view.watch)
                 : catalog.serviceNodes(name, tags: tags, watch: &view.watch)
 
-            var nodes = found.value.compactMap { catalog.serviceNode($0, mergingCentralConfig: merges) }
+            var nodes = found.value.compactMap { catalog.serviceNode($0, mergingCentralConfig: mergesCentralConfig) }
             var index = found.index
-            for position in nodes.indices where merges {
+            for position in nodes.indices where mergesCentralConfig {
                 nodes[position].service = try view.merged(nodes[position].service, &index)
             }
 
-            let finding = merges ? view.finding(ofMerged: nodes, after: previous) : .changed
+            let changeStatus = mergesCentralConfig ? view.changeStatus(ofMerged: nodes, after: previous) : .changed
             if !meta.isEmpty {
                 nodes = nodes.filter { $0.node.meta?.satisfies(meta) ?? false }
             }
 
-            let seen = try view.visible(nodes) { filter.applied(to: $0) }
+            let allowed = try view.visible(nodes) { filter.applied(to: $0) }
             var reply = Reply.json(
-                view.sorted(seen, byDistanceFrom: source) { $0.nodeName },
+                view.sorted(allowed, byDistanceFrom: source) { $0.nodeName },
                 index: index
             )
 
-            reply.changeStatus = finding
+            reply.changeStatus = changeStatus
             reply.lookup = ServiceLookup(
                 withHealth: false,
                 kind: connect ? .connect : .instances,
                 service: name,
                 tags: tags ?? [],
-                isFound: !seen.elements.isEmpty
+                isFound: !allowed.elements.isEmpty
             )
 
             return reply
@@ -199,7 +204,7 @@ enum CatalogEndpoint: Endpoint {
             _ = try view.initialAuthorizer()
             let found = view.store.catalog.nodeServices(name, watch: &view.watch)
             let services = found.value?.services.map(\.value.service) ?? []
-            let seen = try view.visible(
+            let allowed = try view.visible(
                 services: services,
                 of: found.value?.node.value,
                 named: \.id,
@@ -207,13 +212,13 @@ enum CatalogEndpoint: Endpoint {
             )
 
             return .json(index: found.index) { json in
-                guard let node = seen.node else { return json.null() }
+                guard let node = allowed.node else { return json.null() }
                 json.object { json in
                     json.member("Node", node)
                     json.key("Services")
-                    json.object(of: seen.services.sorted { $0.id.precedesInBytes($1.id) }, named: \.id)
+                    json.object(of: allowed.services.sorted { $0.id.precedesInBytes($1.id) }, named: \.id)
                 }
-            }.filtered(seen.isFiltered)
+            }.filtered(allowed.isFiltered)
         }
     }
 
@@ -222,7 +227,7 @@ enum CatalogEndpoint: Endpoint {
         try call.rejectNamespaces()
         let options = try call.queryOptions()
         let name = try call.name(orReject: "Missing node name")
-        let merges = call.query.has("merge-central-config")
+        let mergesCentralConfig = call.query.has("merge-central-config")
         let previous = PreviousResult<[UInt8]>([])
         return read(options) { (view) throws(ConsulError) in
             let filter = try CompiledFilter.compile(options, for: NodeService.self)
@@ -231,13 +236,13 @@ enum CatalogEndpoint: Endpoint {
             var index = found.index
             var services = found.value?.services.map(\.value.service)
 
-            if merges {
+            if mergesCentralConfig {
                 services = try services?.map { (service) throws(ConsulError) in
                     try view.merged(service, &index)
                 }
             }
 
-            let seen = try view.visible(
+            let allowed = try view.visible(
                 services: services ?? [],
                 of: found.value?.node.value,
                 named: \.name,
@@ -246,26 +251,26 @@ enum CatalogEndpoint: Endpoint {
 
             // The list is null if Consul has never appended to it. A filter creates an empty list, in newer releases
             // even without a node.
-            let isList =
+            let hasServiceList =
                 filter == nil
-                ? seen.node != nil && services?.isEmpty == false
-                : seen.node != nil || view.store.release.has(.filterAfterACL)
+                ? allowed.node != nil && services?.isEmpty == false
+                : allowed.node != nil || view.store.release.has(.filterAfterACL)
 
-            let finding =
-                merges
-                ? view.finding(
+            let changeStatus =
+                mergesCentralConfig
+                ? view.changeStatus(
                     ofMerged: services ?? [],
                     on: found.value?.node.value,
                     after: previous
                 )
                 : .changed
 
-            return .json(index: index, changeStatus: finding) { json in
+            return .json(index: index, changeStatus: changeStatus) { json in
                 json.object { json in
-                    json.member("Node", seen.node)
-                    json.member("Services", isList ? seen.services : nil)
+                    json.member("Node", allowed.node)
+                    json.member("Services", hasServiceList ? allowed.services : nil)
                 }
-            }.filtered(seen.isFiltered)
+            }.filtered(allowed.isFiltered)
         }
     }
 
@@ -283,6 +288,7 @@ enum CatalogEndpoint: Endpoint {
     }
 }
 
+/// A node and its services, without those that the token may not read.
 struct ACLFilteredNode {
     var node: Node?
     var services: [NodeService] = []
@@ -303,13 +309,13 @@ extension ReadView {
             return ACLFilteredNode(isFiltered: revealsFiltering)
         }
 
-        let seen = ACLFilterResult(services, store.release, filtered: { filter.applied(to: $0) }) { all in
+        let allowed = ACLFilterResult(services, store.release, filtered: { filter.applied(to: $0) }) { all in
             ACLFilterResult(all.filter { authorizer.mayRead(service: name($0)) }, of: all)
         }
         return ACLFilteredNode(
             node: node,
-            services: seen.elements,
-            isFiltered: revealsFiltering && seen.isFiltered
+            services: allowed.elements,
+            isFiltered: revealsFiltering && allowed.isFiltered
         )
     }
 }

@@ -66,8 +66,8 @@ enum ConfigEndpoint: Endpoint {
                 isFirst: view.earlierRuns == 0
             )
 
-            let finding: Reply.ChangeStatus = isSame ? .unchanged : shown.isEmpty ? .notFound : .changed
-            return .json(shown, index: view.store.configEntries.index, changeStatus: finding).filtered(
+            let changeStatus: Reply.ChangeStatus = isSame ? .unchanged : shown.isEmpty ? .notFound : .changed
+            return .json(shown, index: view.store.configEntries.index, changeStatus: changeStatus).filtered(
                 readable.count < all.count && view.revealsFiltering
             )
         }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-/// Checks, and service instances with their checks (`consul agent/health_endpoint.go`).
+/// The `/v1/health/` endpoints: health checks, and service instances with their checks
+/// (`consul agent/health_endpoint.go`).
 enum HealthEndpoint: Endpoint {
     static let routes = [
         Route("/v1/health/node/", (.get, nodeChecks)),
@@ -61,8 +62,8 @@ enum HealthEndpoint: Endpoint {
             let filter = try CompiledFilter.compile(options, for: HealthCheck.self)
             _ = try view.initialAuthorizer()
             let found = find(&view, name, meta)
-            let seen = try view.visible(found.value) { filter.applied(to: $0) }
-            return .json(view.sorted(seen, byDistanceFrom: source) { $0.value.node }, index: found.index)
+            let allowed = try view.visible(found.value) { filter.applied(to: $0) }
+            return .json(view.sorted(allowed, byDistanceFrom: source) { $0.value.node }, index: found.index)
         }
     }
 
@@ -79,9 +80,9 @@ enum HealthEndpoint: Endpoint {
         let passing = Passing(call.query["passing"])
         let source = call.source
         let peer = call.query["peer"] ?? ""
-        let namesGroup = call.release.has(.samenessGroups) && call.namesSamenessGroup
+        let usesSamenessGroup = call.release.has(.samenessGroups) && call.hasSamenessGroup
 
-        if namesGroup && !peer.isEmpty {
+        if usesSamenessGroup && !peer.isEmpty {
             throw .badRequest("peer-name and sameness-group are mutually exclusive")
         }
 
@@ -90,7 +91,7 @@ enum HealthEndpoint: Endpoint {
             throw .badRequest(invalidPassing)
         }
 
-        let merges = call.query.has("merge-central-config")
+        let mergesCentralConfig = call.query.has("merge-central-config")
         var read = Read(
             options: options,
             showsConsistency: true,
@@ -101,8 +102,8 @@ enum HealthEndpoint: Endpoint {
         if options.blocks || options.useCache,
             kind != .ingress,
             !call.isNearNode,
-            !merges,
-            !namesGroup,
+            !mergesCentralConfig,
+            !usesSamenessGroup,
             call.agent.configuration.agent.useStreamingBackend
         {
             read.streaming = streaming(call, kind, of: name, options, passing)
@@ -118,7 +119,7 @@ enum HealthEndpoint: Endpoint {
             }
 
             let filters = try filters(options, meta, isStreamed: view.isStreamed)
-            if namesGroup, view.supports(.samenessGroups) {
+            if usesSamenessGroup, view.supports(.samenessGroups) {
                 throw .internal("sameness groups are not supported in consul CE")
             }
 
@@ -138,23 +139,25 @@ enum HealthEndpoint: Endpoint {
                 found.value.removeAll { !($0.node.value.meta?.satisfies(meta) ?? false) }
             }
 
-            if merges {
+            if mergesCentralConfig {
                 found = try view.merged(found)
             }
 
             let isStreamed = view.isStreamed
-            let isFirst = passing == .passing && view.store.release.has(.passingAtServers)
+            // Newer releases apply `?passing` on the server, together with the other filters.
+            let filtersOnServer = passing == .passing && view.store.release.has(.passingAtServers)
             let visible = try view.visible(found.value) { instances in
-                let rest = filters.reduce(instances) { rest, filter in
-                    rest.filter { filter.matches($0.value) }
+                let matching = filters.reduce(instances) { matching, filter in
+                    matching.filter { filter.matches($0.value) }
                 }
-                return !isFirst ? rest : isStreamed ? rest.filter(\.isPassing) : passingOnly(rest)
+                guard filtersOnServer else { return matching }
+                return isStreamed ? matching.filter(\.isPassing) : passingOnly(matching)
             }
 
-            let seen = view.sorted(visible, byDistanceFrom: source) { $0.node.value.name }
-            var reply = Self.reply(seen, passing, index: found.index)
-            if merges {
-                reply.changeStatus = view.finding(ofMerged: found.value, after: previous)
+            let allowed = view.sorted(visible, byDistanceFrom: source) { $0.node.value.name }
+            var reply = Self.reply(allowed, passing, index: found.index)
+            if mergesCentralConfig {
+                reply.changeStatus = view.changeStatus(ofMerged: found.value, after: previous)
             }
 
             reply.lookup = ServiceLookup(
@@ -162,14 +165,14 @@ enum HealthEndpoint: Endpoint {
                 kind: kind,
                 service: name,
                 tags: tags ?? [],
-                isFound: !seen.elements.isEmpty
+                isFound: !allowed.elements.isEmpty
             )
 
             return reply
         }
     }
 
-    /// Returns the description of a lookup that the streaming backend serves.
+    /// Returns the settings with which the streaming backend serves this query from a materialized view.
     private static func streaming(
         _ call: Call,
         _ kind: ServiceLookup.Kind,
@@ -200,22 +203,26 @@ enum HealthEndpoint: Endpoint {
         }
 
         let schema = CheckServiceNode.filterSchema
-        let texts = [options.filter].filter { !$0.isEmpty } + meta.map { "\"\($0.value)\" in Node.Meta.\($0.key)" }
-        return try texts.map { (text) throws(ConsulError) in
+        let expressions =
+            [options.filter].filter { !$0.isEmpty } + meta.map { "\"\($0.value)\" in Node.Meta.\($0.key)" }
+        return try expressions.map { (text) throws(ConsulError) in
             try attempt(FilterExpression(parsing: text).bound(to: schema))
         }
     }
 
     private static func reply(
-        _ seen: ACLFilterResult<InstanceHealth>,
+        _ allowed: ACLFilterResult<InstanceHealth>,
         _ passing: Passing,
         index: UInt64
     ) -> Reply {
         switch passing {
         case .all:
-            .json(seen, index: index)
+            .json(allowed, index: index)
         case .passing:
-            .json(ACLFilterResult(elements: passingOnly(seen.elements), isFiltered: seen.isFiltered), index: index)
+            .json(
+                ACLFilterResult(elements: passingOnly(allowed.elements), isFiltered: allowed.isFiltered),
+                index: index
+            )
         case .invalid:
             Reply(.badRequest, body: .text(invalidPassing), index: index)
         }
@@ -228,8 +235,8 @@ enum HealthEndpoint: Endpoint {
         case all, passing, invalid
 
         init(_ text: String?) {
-            let isWanted = text == "" ? true : try? GoNumber.bool(text ?? "false")
-            self = isWanted == nil ? .invalid : isWanted == true ? .passing : .all
+            let flag = text == "" ? true : try? GoNumber.bool(text ?? "false")
+            self = flag == nil ? .invalid : flag == true ? .passing : .all
         }
     }
 
@@ -237,17 +244,17 @@ enum HealthEndpoint: Endpoint {
     private static func passingOnly(_ instances: [InstanceHealth]) -> [InstanceHealth] {
         guard !instances.allSatisfy(\.isPassing) else { return instances }
 
-        var left = instances
+        var remaining = instances
         var position = 0
-        while position < left.count {
-            if left[position].isPassing {
+        while position < remaining.count {
+            if remaining[position].isPassing {
                 position += 1
             } else {
-                left.swapAt(position, left.count - 1)
-                left.removeLast()
+                remaining.swapAt(position, remaining.count - 1)
+                remaining.removeLast()
             }
         }
 
-        return left
+        return remaining
     }
 }

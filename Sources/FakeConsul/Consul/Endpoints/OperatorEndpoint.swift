@@ -174,7 +174,7 @@ extension Cluster {
                 "Leader": member.address == leader,
                 "ProtocolVersion": peer == nil ? "unknown" : "3",
                 "Voter": member.suffrage == .voter,
-                // As of autopilot's last health check; 0 if it does not know the server yet.
+                // The index at autopilot's last health check; 0 if it does not know the server yet.
                 "LastIndex": state.server(member.id)?.statistics.lastIndex ?? 0,
             ]
         }

@@ -71,7 +71,7 @@ extension ReadView {
 
     /// Returns `.unchanged` if the merged instances equal those of the query's previous run. A blocking query then
     /// keeps waiting, even though the configuration entries changed.
-    func finding(
+    func changeStatus(
         ofMerged instances: [some JSONWritable],
         on node: Node? = nil,
         after previous: PreviousResult<[UInt8]>

@@ -151,6 +151,7 @@ struct Route: Sendable {
     }
 }
 
+/// An HTTP request as an endpoint sees it: its parameters and body, and the agent that received it.
 struct Call {
     let request: Request
     let agent: Agent

@@ -2,7 +2,7 @@
 
 /// Invalidates sessions that their clients do not renew in time (`consul agent/consul/session_ttl.go`).
 ///
-/// As in Consul, the timers run for twice the TTL, and restart with each new leader.
+/// The timers run for twice the TTL and restart with each new leader, as in Consul.
 final class SessionExpiry: LeaderRoutine {
     private unowned let leader: any Leader
     private(set) var timers: [String: EventID] = [:]

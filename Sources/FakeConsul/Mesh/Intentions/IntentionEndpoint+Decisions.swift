@@ -48,8 +48,8 @@ extension IntentionEndpoint {
             named.write(to: &json)
             let isSame = earlier.replace(by: json.bytes, isFirst: view.earlierRuns == 0)
             let isEmpty = found.allSatisfy(\.isEmpty)
-            let finding: Reply.ChangeStatus = isSame ? .unchanged : isEmpty ? .notFound : .changed
-            return .json(named, index: view.store.configEntries.index, changeStatus: finding)
+            let changeStatus: Reply.ChangeStatus = isSame ? .unchanged : isEmpty ? .notFound : .changed
+            return .json(named, index: view.store.configEntries.index, changeStatus: changeStatus)
         }
     }
 

@@ -155,7 +155,9 @@ extension Cluster {
         guard let target = peerServer(at: address, dialedBy: leader) else {
             guard isMultiProcess else { return complete(self, connectionRefused) }
             // Once the processes are connected, the next attempt finds the server.
-            let number = requests.awaitReport(at: leader.number) { cluster, _ in complete(cluster, connectionRefused) }
+            let number = requests.awaitEffectResult(at: leader.number) { cluster, _ in
+                complete(cluster, connectionRefused)
+            }
             return effects.append(.connectToProcess(number, agent: leader.number, address: address, .peering))
         }
         guard isReachable(target, by: leader) else { return complete(self, connectionRefused) }

@@ -8,7 +8,7 @@
 /// await failure.end()
 /// ```
 ///
-/// Where possible, the simulation reproduces the cause, such as a lost quorum. Otherwise, wire rules reproduce the
+/// The simulation reproduces the cause where possible, such as a lost quorum. Otherwise, wire rules reproduce the
 /// responses that clients would get.
 public struct Failure: Sendable {
     /// The failure's name, such as `index-goes-back`.

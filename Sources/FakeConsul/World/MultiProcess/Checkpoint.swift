@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-/// The serialized state of a quiescent world, which lets processes discard the events that led to it.
+/// The serialized state of a quiescent world, in which only blocking queries are in flight. It lets processes discard
+/// the events that led to it.
 ///
 /// It contains everything that determines future behavior, except for caches and timers that are safe to restart. Logs,
 /// metrics, the journal and the history don't affect behavior, so each process keeps its own.

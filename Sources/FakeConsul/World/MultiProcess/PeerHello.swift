@@ -14,7 +14,7 @@ package struct PeerHello: BinaryRecord, Equatable {
     package var launchedAt = Instant(nanoseconds: 0)
     package var version = ProjectVersion.number
     package var datacenter = ""
-    /// Any datacenter in the same federation as the process's own.
+    /// The name of any datacenter that is WAN-federated with this process's datacenter.
     package var federation = ""
     package var purpose = JoinPurpose.lan
     /// A hash of the gossip key, so that the key itself never leaves the process.
@@ -63,6 +63,7 @@ package struct AgentRecord: BinaryRecord {
     private(set) var nodeID = ""
     private var httpAddress = ""
     private var listeners = ListenerAddresses()
+    /// Records whether the agent owns its node name, or is in a name conflict with another agent.
     private var nameClaim = AgentIdentity.NameClaim.holds
     var data = AgentData()
 
@@ -71,10 +72,10 @@ package struct AgentRecord: BinaryRecord {
         io(&listeners, &nameClaim, &data)
     }
 
-    /// The agent's plan, as on the first start of its process.
+    /// Returns the settings and data to start the agent with, as on the first start of its process.
     func plan() throws(FormatError) -> AgentPlan {
         let configuration = try configuration.load()
-        var plan = AgentPlan(configuration, drawnNodeID: nodeID)
+        var plan = AgentPlan(configuration, generatedNodeID: nodeID)
         plan.name = plan.identity.nodeName
         plan.identity.httpAddress = httpAddress
         plan.identity.listeners = listeners

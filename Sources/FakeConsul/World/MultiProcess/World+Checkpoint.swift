@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-/// A cluster's scheduled events are closures, so it cannot be sent to another process. Instead, all processes replace
-/// it with a new one that they build from the same `Checkpoint`.
+/// Takes and restores checkpoints. A cluster cannot be sent to another process, because its scheduled events are
+/// closures. Instead, every process rebuilds its cluster from the same `Checkpoint`.
 extension World {
     /// How long a checkpoint waits for RPCs between agents to complete.
     private static let quiescenceTimeout = Duration.milliseconds(5)
@@ -128,7 +128,7 @@ extension Cluster {
     /// True if every datacenter has a leader, and only blocking queries are in flight.
     fileprivate var isQuiescent: Bool {
         guard requests.open.count == parked.waiterCount,
-            !requests.awaitsReports,
+            !requests.isAwaitingEffectResults,
             !membership.hasEventsInTransit
         else {
             return false

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// Applying the events of a world that several processes share.
+/// Applies the events of a world that several processes share.
 extension World {
     /// Creates a world without agents, for processes to join.
     package convenience init(sharedWithSeed seed: UInt64, recording: RecordingTarget?, now: Instant) {
@@ -8,8 +8,8 @@ extension World {
     }
 
     package func apply(_ event: ReplicatedEvent, at time: Instant) throws(FormatError) {
-        let share = replicate.take()
-        defer { self.replicate = share }
+        let savedReplicate = replicate.take()
+        defer { self.replicate = savedReplicate }
         cluster.advance(to: max(time, cluster.now))
 
         switch event {
@@ -25,7 +25,7 @@ extension World {
             try apply(input)
         }
 
-        // As with a single process, clients don't wait in real time for RPCs between agents.
+        // Clients don't wait in real time for RPCs between agents, just as in a single-process cluster.
         cluster.settleRequests(upTo: time + Cluster.maxClockLead)
     }
 
@@ -112,7 +112,7 @@ extension World {
     /// agent that is waiting for its process to finish some work must restart, or it would wait forever.
     private func canContinue(_ agent: Agent, in process: PeerHello) -> Bool {
         agent.server == nil && cluster.links[agent.machine] != .dead && launchTimes[process.name] == process.launchedAt
-            && agent.streams.isEmpty && !cluster.requests.awaitsReports
+            && agent.streams.isEmpty && !cluster.requests.isAwaitingEffectResults
     }
 
     private func readmit(_ agent: Agent, as plan: AgentPlan, in process: PeerHello) {
@@ -168,13 +168,13 @@ extension World {
     }
 
     /// Freezes the agents of a hung process, or resumes them when it responds again.
-    func processHung(_ process: String, isOver: Bool) {
-        if replicateOrRecord(.processHung(process: process, isOver: isOver)) {
+    func processHung(_ process: String, hasRecovered: Bool) {
+        if replicateOrRecord(.processHung(process: process, hasRecovered: hasRecovered)) {
             return
         }
 
         for agent in (processes[process] ?? []).map({ cluster.agents[$0] }) where !agent.faults.isFrozen {
-            if isOver {
+            if hasRecovered {
                 cluster.thaw(agent)
             } else {
                 cluster.freeze(agent)
@@ -249,7 +249,7 @@ extension World {
     }
 }
 
-/// What an agent process needs from its copy of the world. The command cannot reach the cluster's parts.
+/// Accessors for the `fake-consul` executable, which cannot use the cluster's internal components.
 extension World {
     package var now: Instant { cluster.now }
 
@@ -258,7 +258,7 @@ extension World {
 
     package var hasInstances: Bool { cluster.instances.all.contains(where: \.exists) }
 
-    /// The effects that start the fetches without a result again.
+    /// The effects that restart all unfinished fetches.
     package var pendingFetches: [Effect] { cluster.requests.fetches.all.map { .fetch(agent: $0.agent, $0.request) } }
 
     package func agents(of process: String) -> [Agent] {

@@ -27,7 +27,7 @@ package indirect enum Input {
     /// A process has exited, and its agents with it.
     case processExited(process: String)
     /// A process has stopped responding to its peers without exiting, or is responding again.
-    case processHung(process: String, isOver: Bool)
+    case processHung(process: String, hasRecovered: Bool)
     /// A process is shutting down gracefully. Its agents leave the cluster first.
     case processLeaving(process: String)
     /// A process is shutting down without leaving. Its agents respond to their blocking queries first.
@@ -108,8 +108,8 @@ extension Input: BinaryCodable {
             writer.enumCase(18, process)
         case .processLeaving(let process):
             writer.enumCase(19, process)
-        case .processHung(let process, let isOver):
-            writer.enumCase(20, process, isOver)
+        case .processHung(let process, let hasRecovered):
+            writer.enumCase(20, process, hasRecovered)
         case .missedCall(let location, let client):
             writer.enumCase(21, location, client)
         case .checkpoint(let saved):
@@ -177,7 +177,7 @@ extension Input: BinaryCodable {
         case 19:
             self = .processLeaving(process: try reader.value())
         case 20:
-            self = .processHung(process: try reader.value(), isOver: try reader.value())
+            self = .processHung(process: try reader.value(), hasRecovered: try reader.value())
         case 21:
             self = .missedCall(try reader.value(), client: try reader.value())
         case 22:

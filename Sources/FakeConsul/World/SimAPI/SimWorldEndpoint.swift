@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// The endpoints for the simulation as a whole: its state, history, scenario runs, agents and exporter.
+/// The endpoints for the entire simulation: its state, history, scenario runs, agents and exporter.
 enum SimWorldEndpoint {
     static let operations: [SimAPI.Operation] = [
         (.get, "/sim/v1/cluster", cluster),

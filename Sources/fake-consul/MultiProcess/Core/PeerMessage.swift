@@ -22,9 +22,9 @@ extension PeerMessage: BinaryCodable {
         switch self {
         case .hello(let hello): writer.enumCase(0, hello)
         case .rejection(let reason): writer.enumCase(1, reason)
-        case .proposal(let event): writer.enumCase(2, event)
+        case .proposal(let entry): writer.enumCase(2, entry)
         case .raft(let message): writer.enumCase(3, message)
-        case .stored(let event): writer.enumCase(4, event)
+        case .stored(let index): writer.enumCase(4, index)
         case .snapshot(let snapshot): writer.enumCase(5, snapshot)
         }
     }

@@ -79,7 +79,7 @@ extension ProcessReplication {
 
     // MARK: Handshake
 
-    mutating func sendHello(_ index: Int) {
+    mutating func sendHello(connectionAt index: Int) {
         connections[index].announcedWorld = localPeer.worldStartedAt
         var hello = localPeer
 
@@ -95,7 +95,7 @@ extension ProcessReplication {
     /// Announces this process's current world to all peers, so that they agree on which world to join.
     mutating func broadcastHello() {
         for index in connections.indices where connections[index].hello != nil {
-            sendHello(index)
+            sendHello(connectionAt: index)
         }
     }
 
@@ -104,7 +104,7 @@ extension ProcessReplication {
 
         switch (message, connections[index].hello) {
         case (.hello(let hello), _):
-            handleHello(hello, index)
+            handleHello(hello, connectionAt: index)
         case (.rejection(let reason), _):
             emit(.rejected(nil, reason, over: connectionID))
             close(connectionID)
@@ -120,14 +120,14 @@ extension ProcessReplication {
             if sender.worldStartedAt == localPeer.worldStartedAt {
                 replicatedLog.store(snapshot)
             }
-        case (.stored(let event), let sender?):
+        case (.stored(let storedIndex), let sender?):
             guard sender.worldStartedAt == localPeer.worldStartedAt else { return }
-            responses.storedIndexes[sender.name] = event
+            responses.storedIndexes[sender.name] = storedIndex
             releaseResponses()
         }
     }
 
-    private mutating func handleHello(_ other: PeerHello, _ index: Int) {
+    private mutating func handleHello(_ other: PeerHello, connectionAt index: Int) {
         let connectionID = connections[index].id
         if let reason = rejectionReason(of: other, expecting: connections[index].expectedPeer) {
             emit(.send(.rejection(reason), over: connectionID))
@@ -141,7 +141,7 @@ extension ProcessReplication {
 
         // This process may have moved to another world since it sent its hello.
         if connections[index].announcedWorld != localPeer.worldStartedAt {
-            sendHello(index)
+            sendHello(connectionAt: index)
         }
 
         if case .joining(let attempt) = phase, attempt.seedPeer?.name == other.name, other.memberCount > 0 {
@@ -164,12 +164,12 @@ extension ProcessReplication {
             stepRaft { $0.restartReplication(to: ServerID(other.name)) }
         }
 
-        // Storage reports are lost while there is no connection, and clients may be waiting for them.
-        if let event = responses.storedIndexes[localPeer.name] {
-            emit(.send(.stored(event), over: connectionID))
+        // Storage acknowledgements are lost while there is no connection, and clients may be waiting for them.
+        if let storedIndex = responses.storedIndexes[localPeer.name] {
+            emit(.send(.stored(storedIndex), over: connectionID))
         }
 
-        mustCompareWorlds = true
+        needsWorldComparison = true
     }
 
     /// Returns the reason why this process cannot share a world with another one, or nil if it can.
@@ -208,7 +208,7 @@ extension ProcessReplication {
     /// Leaves the current world for a larger or older one, if there is one. The other processes of the old world then
     /// reconnect to this process and follow it.
     mutating func compareWorlds() {
-        mustCompareWorlds = false
+        needsWorldComparison = false
         var current = localPeer
         if case .partitioned = phase {
             current.memberCount = 0

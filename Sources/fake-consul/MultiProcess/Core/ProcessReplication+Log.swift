@@ -12,7 +12,12 @@ extension ProcessReplication {
         }
 
         guard let joinID else { return }
-        guard outbox.items.count < Outbox.limit else { return event.clientRequestID.map { emit(.fail($0)) } ?? () }
+        guard outbox.items.count < Outbox.limit else {
+            if let id = event.clientRequestID {
+                emit(.fail(id))
+            }
+            return
+        }
 
         let last = outbox.items.last?.sequenceNumber ?? lastSequenceNumber
         outbox.add(event.tagged(joinID), at: now)
@@ -213,7 +218,7 @@ extension ProcessReplication {
         localPeer.worldStartedAt = since
         responses.takeoverIndex = replicatedLog.applied
         broadcastHello()
-        mustCompareWorlds = true
+        needsWorldComparison = true
     }
 
     private mutating func handleJoin(_ process: PeerHello) {
@@ -232,7 +237,7 @@ extension ProcessReplication {
             for pendingJoin in attempt.pendingJoins {
                 submit(pendingJoin)
             }
-            mustCompareWorlds = true
+            needsWorldComparison = true
         case .resyncing where isLocal:
             phase = .resyncing(joinID: joinID, wasDeclaredDead: false)
             emit(.serve)

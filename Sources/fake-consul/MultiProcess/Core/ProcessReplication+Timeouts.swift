@@ -50,7 +50,9 @@ extension ProcessReplication {
         guard case .member = phase else { return }
         // An election must not wait for new connections.
         for name in replicatedLog.voters where name != localPeer.name {
-            replicatedLog.members[name].map { connect(to: $0.hello) }
+            if let member = replicatedLog.members[name] {
+                connect(to: member.hello)
+            }
         }
 
         guard isLeader else { return }
@@ -58,7 +60,7 @@ extension ProcessReplication {
         checkLogSize()
         // The previous leader may have marked this process as hung.
         if processes[localPeer.name]?.isHung == true {
-            append(.input(.processHung(process: localPeer.name, isOver: true)))
+            append(.input(.processHung(process: localPeer.name, hasRecovered: true)))
         }
 
         for process in replicatedLog.processes where process.name != localPeer.name {
@@ -87,7 +89,9 @@ extension ProcessReplication {
         let limit = now - Self.rpcHoldTimeout
         let timedOut = outbox.items.filter { $0.since < limit && $0.event.clientRequestID != nil }.map(\.sequenceNumber)
         for item in outbox.items where timedOut.contains(item.sequenceNumber) {
-            item.event.clientRequestID.map { emit(.fail($0)) }
+            if let id = item.event.clientRequestID {
+                emit(.fail(id))
+            }
         }
 
         outbox.items.removeAll { timedOut.contains($0.sequenceNumber) }
@@ -149,14 +153,14 @@ extension ProcessReplication {
             emit(.detach)
 
             // The peers may have marked this process as hung.
-            let events = [.input(.processHung(process: localPeer.name, isOver: true))] + outbox.items.map(\.event)
+            let events = [.input(.processHung(process: localPeer.name, hasRecovered: true))] + outbox.items.map(\.event)
             for event in events {
                 emit(.apply(event, at: worldTime, index: replicatedLog.applied))
             }
 
             outbox.items = []
             broadcastHello()
-            mustCompareWorlds = true
+            needsWorldComparison = true
         }
     }
 
@@ -226,7 +230,7 @@ extension ProcessReplication {
         {
             let isUnresponsive = now - replicatedLog.raft.followers[index].lastContact > Self.hangTimeout
             if isUnresponsive != state.isHung {
-                append(.input(.processHung(process: process.name, isOver: !isUnresponsive)))
+                append(.input(.processHung(process: process.name, hasRecovered: !isUnresponsive)))
             }
         }
 

@@ -10,7 +10,7 @@ import FakeConsul
 /// peers the process joins, what it appends to the log, and when it runs on its own. It has no sockets, clock or world:
 /// `ReplicationTransport` passes in each `ReplicationInput` and performs the resulting `ReplicationEffect`s.
 ///
-/// This Raft group is separate from the one that the simulated Consul servers form inside the world. Unless a comment
+/// This Raft group is separate from the group that the simulated Consul servers form inside the world. Unless a comment
 /// says otherwise, "leader" means the process that leads this group.
 ///
 /// See `+Connections` for connecting to peers and merging worlds, `+Log` for appending, applying and compacting events,
@@ -58,7 +58,7 @@ struct ProcessReplication {
         var sentSnapshot: LogIndex = 0
     }
 
-    /// The hello that describes this process.
+    /// The handshake message that describes this process to its peers.
     var localPeer: PeerHello
     let seed: UInt64
     var phase = Phase.standalone
@@ -73,11 +73,12 @@ struct ProcessReplication {
     var now = Instant(nanoseconds: 0)
     /// The virtual time in this process's copy of the world.
     var worldTime = Instant(nanoseconds: 0)
-    /// The time of the last tick, and of the last tick that was late because this process had hung.
-    var lastTickAt = Instant(nanoseconds: 0), resumedAt = Instant(nanoseconds: 0)
+    var lastTickAt = Instant(nanoseconds: 0)
+    /// The time of the last tick that was late because this process had hung.
+    var resumedAt = Instant(nanoseconds: 0)
     var effects: [ReplicationEffect] = []
     /// True if this process or a peer has changed state, so there may be a larger or older world to join.
-    var mustCompareWorlds = false
+    var needsWorldComparison = false
     /// The inputs that have not been passed to Raft yet.
     var raftInputs: [RaftInput] = []
     private var random: SeededRandom
@@ -97,7 +98,7 @@ struct ProcessReplication {
         switch input {
         case .opened(let connectionID, let expectedPeer):
             connections.append(PeerConnection(id: connectionID, openedAt: now, expectedPeer: expectedPeer))
-            sendHello(connections.count - 1)
+            sendHello(connectionAt: connections.count - 1)
         case .received(let message, let connectionID):
             received(message, over: connectionID)
         case .closed(let connectionID):
@@ -116,10 +117,10 @@ struct ProcessReplication {
             append(.time)
         case .hasNewerData:
             rejoin()
-        // Later events come from a world that this process is about to leave.
-        case .dataChanged(let event):
-            if event <= replicatedLog.applied {
-                responses.lastChange = event
+        case .dataChanged(let index):
+            // A higher index comes from a world that this process is about to leave.
+            if index <= replicatedLog.applied {
+                responses.lastChange = index
             }
         case .saved(let snapshot):
             handleSavedSnapshot(snapshot)
@@ -149,7 +150,7 @@ struct ProcessReplication {
             releaseResponses()
         }
 
-        if mustCompareWorlds {
+        if needsWorldComparison {
             compareWorlds()
         }
 

@@ -71,7 +71,8 @@ struct ReplicatedLog {
 struct ReplicationSnapshot {
     var index: LogIndex = 0
     var time = Instant(nanoseconds: 0)
-    var seed: UInt64 = 0, lastJoinID: UInt64 = 0
+    var seed: UInt64 = 0
+    var lastJoinID: UInt64 = 0
     var members: [String: ReplicatedLog.Member] = [:]
     /// The world and its clock, encoded by `ReplicationTransport`.
     var world: [UInt8] = []
@@ -90,6 +91,7 @@ struct ReplicatedEntry {
     var sender = ""
     var joinID: UInt64 = 0
     var sequenceNumber: UInt64 = 0
+    /// The sequence number of the sender's previous event.
     var previous: UInt64 = 0
     /// The binary form of a `ReplicatedEvent`.
     var event: [UInt8] = []
@@ -125,8 +127,8 @@ struct Outbox {
 struct PendingResponses {
     struct Item {
         let id: RequestID
-        /// The event that produced the response. The leader's process must have it too, because a dead leader cannot
-        /// acknowledge a write.
+        /// The event that produced the response. The Consul leader's process must have it too, because a dead leader
+        /// cannot acknowledge a write.
         let event: LogIndex
         /// The last event that a majority of the servers' processes must have stored.
         let change: LogIndex
@@ -139,7 +141,7 @@ struct PendingResponses {
     var storedIndexes: [String: LogIndex] = [:]
     /// The last event that changed a server's persistent data.
     var lastChange: LogIndex = 0
-    /// The process of the last known leader.
+    /// The process that runs the last known Consul leader.
     var lastLeader: String?
     /// The event at which this process took over the world. Pending writes before it never reached the peers.
     var takeoverIndex: LogIndex = 0

@@ -199,7 +199,7 @@ struct JSONObjectReaderTests {
         expectEqual(errorMessage { () throws(JSONError) in _ = try service(text) }, message)
     }
 
-    /// As in agent/register-service-refusals: the auxiliary struct has no name.
+    /// The auxiliary struct has no name, as in agent/register-service-refusals.
     @Test func aliasedStruct_hasNoName() {
         let message = errorMessage { () throws(JSONError) in
             _ = try JSONObjectReader.read(

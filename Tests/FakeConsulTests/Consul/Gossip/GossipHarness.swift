@@ -116,8 +116,8 @@ struct Sample {
     var most: Double { values.max() ?? .nan }
     var median: Double { values.isEmpty ? .nan : values.sorted()[values.count / 2] }
 
-    /// Whether the median is within a quarter of a measured one and all values within the measured range, widened by a
-    /// quarter.
+    /// Checks that the median is within a quarter of a measured one and all values within the measured range, widened
+    /// by a quarter.
     func agrees(with measured: (least: Double, median: Double, most: Double)) -> Bool {
         median >= measured.median * 0.75 && median <= measured.median * 1.25 && least >= measured.least * 0.75
             && most <= measured.most * 1.25

@@ -72,7 +72,7 @@ struct KeyringTests {
         expectEqual(installed?.status, 200)
         expectEqual(harness["n2"].keyrings[.lan]?.keys, [first, second])
 
-        // What was kept is there again after a restart.
+        // Persisted keys survive a restart.
         harness.cluster.crash(harness["n2"])
         harness.cluster.restart(harness["n2"])
         expectEqual(harness["n2"].keyrings[.lan]?.keys, [first, second])

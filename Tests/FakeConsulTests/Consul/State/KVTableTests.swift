@@ -123,7 +123,7 @@ struct KVTableTests {
         expectEqual(test.listWatch(""), [.kvPrefix("")])
     }
 
-    /// As in Consul's radix tree, if no key has the prefix, the deepest node on the path to it is watched.
+    /// If no key has the prefix, the deepest node on the path to it is watched, as in Consul's radix tree.
     @Test func list_watchesItsNeighbourhood_whenItHasNone() {
         let test = TestStore()
         expectEqual(test.listWatch("p/"), [.kvPrefix("")])

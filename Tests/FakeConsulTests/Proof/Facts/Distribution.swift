@@ -73,7 +73,7 @@ struct TimeComparison {
 
     private var isShort: Bool { sample.values.count < 100 }
 
-    /// Whether the measured values are among the simulated ones.
+    /// True if the measured values are among the simulated ones.
     var containsMeasured: Bool {
         measured.least >= sample.least * 0.75 - Self.resolution
             && measured.greatest <= sample.greatest * 1.25 + Self.resolution

@@ -22,7 +22,7 @@ struct EndpointMatrix {
         let status: Int
         /// The names of the acceptable bodies; empty if the body is not compared.
         let texts: [String]
-        /// The bodies that apply if the dead server is the one that the target client agent uses.
+        /// The bodies that apply if the target client agent uses the dead server.
         let otherTexts: [String]
         let knownLeader: String?
         /// `zero`, or `some`.

@@ -39,7 +39,7 @@ extension ClusterLab {
         cluster.membership.status(of: cluster.agents[member], seenBy: cluster.agents[observer])
     }
 
-    /// Whether a member counts as failed or gone for an observer.
+    /// Returns true if a member counts as failed or gone for an observer.
     func isLost(_ member: Int, for observer: Int) -> Bool {
         [.failed, .left].contains(status(of: member, seenBy: observer))
     }
@@ -62,7 +62,7 @@ extension ClusterLab {
         return cluster.agents[server].server?.store.catalog.service(id, onNode: name) != nil
     }
 
-    /// Whether a server votes, by the leader's latest configuration.
+    /// Returns true if a server is a voter in the leader's latest configuration.
     func isVoter(_ server: Int) -> Bool {
         guard let leader,
             let raft = cluster.agents[leader].server?.raft,

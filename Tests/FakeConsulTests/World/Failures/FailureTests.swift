@@ -224,7 +224,7 @@ struct FailureTests {
         expect(written, isIn: 3...17)
     }
 
-    /// As after a real restore, only one query blocks needlessly, and then everything is back to normal.
+    /// Only one query blocks needlessly, as after a real restore. Later queries behave normally.
     @Test(arguments: ["/v1/kv/a", "/v1/kv/?recurse", "/v1/catalog/service/web", "/v1/health/service/web"])
     func index_goesBackOnce(_ path: String) throws {
         let world = try world()

@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// What diagrams show about service instances.
+/// Tests the diagram data for service instances.
 struct InstanceHistoryTests {
     private let world: TestWorld
 

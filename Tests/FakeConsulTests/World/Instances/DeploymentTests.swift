@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// What an orchestrator does with instances.
+/// Tests how an orchestrator deploys instances.
 struct DeploymentTests {
     @Test func scale_startsInstances_andRemovesTheLastOnes() throws {
         let world = try InstanceTests.world()

@@ -52,7 +52,7 @@ extension [CertificateExtension] {
         }
     }
 
-    /// Whether the subject is a CA, and the maximum number of intermediate CAs below it.
+    /// The subject's CA flag, and the maximum number of intermediate CAs below it.
     var basicConstraints: (isCA: Bool, pathLength: Int?) {
         get throws(CryptoError) {
             guard let value = self[.basicConstraints] else { return (false, nil) }

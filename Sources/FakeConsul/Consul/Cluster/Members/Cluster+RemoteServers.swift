@@ -13,8 +13,8 @@ extension Cluster {
         }
     }
 
-    /// Restarts the timers of a cluster that converged in the simulated past, so that it behaves like one that has just
-    /// formed.
+    /// Restarts the timers of a cluster that converged in the simulated past, so that it behaves like a newly formed
+    /// cluster.
     func restartRebalancing() {
         // A real cluster needs about this long to elect a leader and become healthy.
         let age = Duration.seconds(10)

@@ -87,7 +87,7 @@ extension Cluster {
             durable.state = server.snapshotState
         }
 
-        var plan = AgentPlan(agent.configuration, drawnNodeID: agent.identity.nodeID)
+        var plan = AgentPlan(agent.configuration, generatedNodeID: agent.identity.nodeID)
         plan.identity = agent.identity
         plan.durable = durable
         plan.registrations = agent.disk

@@ -21,7 +21,7 @@ extension Cluster {
             case .local(let token, let isRead, let check):
                 try start(check(view(of: caller.agent, as: token)), isRead: isRead, as: token, from: caller)
             case .work(let token, let run):
-                let replyTarget = awaited(ReplyTarget(caller: caller))
+                let replyTarget = registerWait(for: ReplyTarget(caller: caller))
                 do {
                     let done = endpointCompletion { cluster, result in
                         cluster.finish(result.map { SharedReply($0) }, for: replyTarget)
@@ -36,7 +36,7 @@ extension Cluster {
             case .relay(let token, let prepare):
                 switch try prepare(view(of: caller.agent, as: token)) {
                 case .reply(let reply): respond(with: reply, to: caller)
-                case .pass(let request): requests.relay(request, for: awaited(ReplyTarget(caller: caller)))
+                case .pass(let request): requests.relay(request, for: registerWait(for: ReplyTarget(caller: caller)))
                 }
             case .hangUp:
                 requests.hangUp(caller.id)
@@ -90,10 +90,10 @@ extension Cluster {
         }
 
         if let type = read.cacheType,
-            let known = caller.agent.cache.agedReply(to: read, by: caller, at: now)
+            let cached = caller.agent.cache.agedReply(to: read, by: caller, at: now)
         {
             countCached(type, isHit: true, at: caller.agent)
-            return finish(.success(known), for: replyTarget)
+            return finish(.success(cached), for: replyTarget)
         }
 
         dispatch(.read(read), at: caller.agent, for: replyTarget)
@@ -132,18 +132,18 @@ extension Cluster {
 
     /// Registers a caller that waits for another agent. The returned target ignores the outcome if the caller no longer
     /// waits.
-    func awaited(_ replyTarget: ReplyTarget) -> ReplyTarget {
+    func registerWait(for replyTarget: ReplyTarget) -> ReplyTarget {
         let caller = replyTarget.caller
         requests.await(caller.id, at: caller.agent.number)
-        var awaited = replyTarget
-        awaited.completion = { cluster, outcome in
-            guard cluster.requests.arrived(caller.id) else { return }
+        var target = replyTarget
+        target.completion = { cluster, outcome in
+            guard cluster.requests.endWait(of: caller.id) else { return }
             // A server may still hold the caller's parked query, for example after a timeout.
             cluster.parked.cancel(caller.id)
             cluster.finish(outcome, for: replyTarget)
         }
 
-        return awaited
+        return target
     }
 
     /// Delivers the outcome of a request to the client or agent that sent it. A failed read may instead be retried, or
@@ -159,9 +159,9 @@ extension Cluster {
         }
 
         if case .failure(let error) = outcome, error.isNoLeader, let fallback = replyTarget.fallback {
-            var last = replyTarget
-            last.fallback = nil
-            return dispatch(fallback, at: caller.agent, for: last)
+            var fallbackTarget = replyTarget
+            fallbackTarget.fallback = nil
+            return dispatch(fallback, at: caller.agent, for: fallbackTarget)
         }
 
         switch outcome {
@@ -270,7 +270,7 @@ extension Cluster {
             guard let time else { return }
             runAfter(time, at: agent) { cluster in
                 cluster.requests.resume(id)
-                if cluster.requests.arrived(id) {
+                if cluster.requests.endWait(of: id) {
                     completion()
                 }
             }
@@ -297,9 +297,8 @@ extension Cluster {
         parked.park(run, in: view, for: caller, wait: maxWait)
     }
 
-    // Runs work on an agent's services and checks. Consul locks them while it syncs them to the catalog, so all
-    // requests for them have to wait. During an outage, that takes seconds.
-
+    /// Runs work on an agent's services and checks. Consul locks them while it syncs them to the catalog, so all
+    /// requests for them have to wait. During an outage, that takes seconds.
     func start(
         _ work: @escaping LocalWork,
         isRead: Bool,

@@ -10,7 +10,7 @@ extension Cluster {
         _ server: Server,
         _ replyTarget: ReplyTarget
     ) {
-        let replyTarget = replyTarget.completion == nil ? awaited(replyTarget) : replyTarget
+        let replyTarget = replyTarget.completion == nil ? registerWait(for: replyTarget) : replyTarget
         let completion = { (cluster: Cluster, result: FetchResult) in
             var write = write
             write.fetched[request] = result

@@ -22,7 +22,7 @@ extension Cluster {
             return run(operation, at: agent, server, for: replyTarget)
         }
 
-        let replyTarget = replyTarget.completion == nil ? awaited(replyTarget) : replyTarget
+        let replyTarget = replyTarget.completion == nil ? registerWait(for: replyTarget) : replyTarget
         forwardRequest(ForwardedRequest(operation, at: agent, for: replyTarget, now: now))
     }
 
@@ -253,7 +253,7 @@ extension Cluster {
     }
 
     private func scheduleRetry(_ request: ForwardedRequest, after delay: Duration) {
-        requests.pause(request)
+        requests.addPendingRetry(request)
         machines.schedule(at: now + delay) { cluster in cluster.retry(request) }
     }
 
@@ -271,7 +271,10 @@ extension Cluster {
         replyTarget.grpcRead = (read, attempts + 1)
         let delay = random.retries.duration(upTo: .seconds(min(1 << (attempts - 1), 5)))
         let agent = replyTarget.caller.agent
-        scheduleRetry(ForwardedRequest(read, at: agent, for: awaited(replyTarget), now: now + delay), after: delay)
+        scheduleRetry(
+            ForwardedRequest(read, at: agent, for: registerWait(for: replyTarget), now: now + delay),
+            after: delay
+        )
         return true
     }
 
@@ -281,7 +284,7 @@ extension Cluster {
     }
 
     private func retry(_ request: ForwardedRequest) {
-        requests.retry(request)
+        requests.removePendingRetry(request)
         let machine = request.agent.machine
         switch links[machine] {
         case .running: break

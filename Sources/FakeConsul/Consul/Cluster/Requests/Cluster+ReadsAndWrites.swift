@@ -13,7 +13,7 @@ extension Cluster: ParkedQueriesDelegate {
             return try runRead(read, on: agent, server, for: replyTarget)
         }
 
-        confirm(
+        runConsistentRead(
             read,
             on: agent,
             server,
@@ -23,26 +23,26 @@ extension Cluster: ParkedQueriesDelegate {
     }
 
     /// Runs a read once a quorum has confirmed the leader and all entries of earlier terms are applied.
-    private func confirm(
+    private func runConsistentRead(
         _ read: Read,
         on agent: Agent,
         _ server: Server,
         for replyTarget: ReplyTarget,
-        until limit: Instant
+        until deadline: Instant
     ) {
         verifyLeader(agent) { cluster, outcome in
             do throws(ConsulError) {
                 try outcome.get()
                 if server.leadership?.isEstablished == true {
-                    let start = limit - agent.configuration.performance.rpcHoldTimeout
+                    let start = deadline - agent.configuration.performance.rpcHoldTimeout
                     agent.metrics.measure(.rpcConsistentRead, since: start, at: cluster.now)
                     return try cluster.runRead(read, on: agent, server, for: replyTarget)
                 }
 
-                guard cluster.now < limit else { throw .notReadyForConsistentReads }
+                guard cluster.now < deadline else { throw .notReadyForConsistentReads }
 
                 cluster.machines.resumeRequest(after: agent.firstRetryDelay, at: agent) { cluster in
-                    cluster.confirm(read, on: agent, server, for: replyTarget, until: limit)
+                    cluster.runConsistentRead(read, on: agent, server, for: replyTarget, until: deadline)
                 }
             } catch {
                 cluster.finish(.failure(error), for: replyTarget)
@@ -50,7 +50,8 @@ extension Cluster: ParkedQueriesDelegate {
         }
     }
 
-    /// Runs a read for the first time. Parks a blocking query if nothing has changed since its index.
+    /// Runs a read for the first time. If nothing has changed since the index of a blocking query, the query is parked:
+    /// it waits in `ParkedQueries` for a change or a timeout.
     private func runRead(
         _ read: Read,
         on agent: Agent,
@@ -91,7 +92,7 @@ extension Cluster: ParkedQueriesDelegate {
         for read: Read,
         _ replyTarget: ReplyTarget
     ) {
-        let replyTarget = replyTarget.completion == nil ? awaited(replyTarget) : replyTarget
+        let replyTarget = replyTarget.completion == nil ? registerWait(for: replyTarget) : replyTarget
         let done = endpointCompletion { [agent = view.agent, server = view.server] cluster, outcome in
             switch outcome {
             case .success(let reply):
@@ -146,12 +147,12 @@ extension Cluster: ParkedQueriesDelegate {
         // With ACLs, the body also depends on the token, whose permissions can expire.
         let isRestricted = agent.requests.acl.isEnabled || read.options.token.first == Authorizer.denyReadsPrefix
         // Servers of other releases may return a different response at the same index.
-        let hasOwnRelease = server.store.release == replyTarget.caller.agent.identity.release
-        if read.hasStableBody, !isRestricted, hasOwnRelease {
+        let isSameRelease = server.store.release == replyTarget.caller.agent.identity.release
+        if read.hasStableBody, !isRestricted, isSameRelease {
             reply.version = server.store.appliedIndex
         }
 
-        if isTooOld(read, server) {
+        if exceedsMaxStale(read, server) {
             var read = read
             read.options.consistency = .default
             read.options.maxStale = .zero
@@ -174,6 +175,7 @@ extension Cluster: ParkedQueriesDelegate {
         finish(.success(shared), for: replyTarget)
     }
 
+    /// Returns one reply for several callers of the same query, and records the read for each of them.
     func share(
         _ reply: Reply,
         to read: Read,
@@ -190,7 +192,7 @@ extension Cluster: ParkedQueriesDelegate {
         return SharedReply(reply, readInfo: readInfo(of: read, from: agent, server, requestedBy: first))
     }
 
-    /// Records in the journal how stale the data is that a request reads. A single server's data is never stale.
+    /// Records the staleness of a read in the journal (the request log). A single server's data is never stale.
     private func recordStaleness(of server: Server, at agent: Agent, for id: RequestID) {
         guard serverAgents.count > 1 else { return }
         journal.recordRead(id, upTo: server.lastApplied, in: agent.identity.datacenter, now: now)
@@ -198,7 +200,7 @@ extension Cluster: ParkedQueriesDelegate {
 
     /// Returns true if a stale response is older than the client allows, so that the leader must handle the read
     /// (`MaxStaleDuration`).
-    private func isTooOld(_ read: Read, _ server: Server) -> Bool {
+    private func exceedsMaxStale(_ read: Read, _ server: Server) -> Bool {
         guard read.options.consistency == .stale,
             read.showsConsistency,
             read.options.maxStale > .zero
@@ -209,6 +211,7 @@ extension Cluster: ParkedQueriesDelegate {
         return server.lastContact(at: now) > read.options.maxStale
     }
 
+    /// Returns the query metadata for the response headers: leader contact, consistency mode and cache status.
     private func readInfo(of read: Read, from agent: Agent, _ server: Server, requestedBy caller: Caller) -> ReadInfo {
         var readInfo = ReadInfo(
             knownLeader: server.knowsLeader || now < server.replayEnd,
@@ -228,26 +231,27 @@ extension Cluster: ParkedQueriesDelegate {
         return readInfo
     }
 
-    /// Returns the agent's cached reply for a request that no server can handle. Replies that age in the cache are only
-    /// used until they expire.
+    /// Returns the agent's cached reply for a request that no server can handle. Replies without background refresh are
+    /// only used until they expire.
     func cachedReply(to request: ForwardedRequest) -> SharedReply? {
         guard case .read(let read) = request.operation,
             read.usesCache,
             !read.agesInCache,
             !read.options.blocks,
             request.replyTarget.caller.agent === request.agent,
-            let known = request.agent.cache.reply(to: read, by: request.replyTarget.caller)
+            let cached = request.agent.cache.reply(to: read, by: request.replyTarget.caller)
         else {
             return nil
         }
 
-        var readInfo = known.readInfo
+        var readInfo = cached.readInfo
         readInfo?.cache = request.agent.cache.touch(read, by: request.replyTarget.caller, at: now)
-        return SharedReply(known.reply, readInfo: readInfo)
+        return SharedReply(cached.reply, readInfo: readInfo)
     }
 
-    // MARK: Writes: the leader prepares them, appends them to the log, and responds once they are applied
+    // MARK: Writes
 
+    /// Prepares a write on the leader, appends it to the Raft log, and responds once it is applied.
     func startWrite(
         _ write: Write,
         on leader: Agent,
@@ -255,7 +259,7 @@ extension Cluster: ParkedQueriesDelegate {
         for replyTarget: ReplyTarget
     ) throws(ConsulError) {
         let startedAt = now
-        let finished = { (now: Instant) in
+        let recordLatency = { (now: Instant) in
             if let metric = write.metric {
                 leader.metrics.measure(metric, since: startedAt, at: now)
             }
@@ -275,7 +279,7 @@ extension Cluster: ParkedQueriesDelegate {
         do {
             prepared = try write.prepare(&view)
         } catch {
-            finished(now)
+            recordLatency(now)
             throw error
         }
 
@@ -287,19 +291,19 @@ extension Cluster: ParkedQueriesDelegate {
 
         switch prepared {
         case .reply(let reply):
-            finished(now)
+            recordLatency(now)
             finish(reply, for: replyTarget)
         case .fetch(let request):
             fetch(request, for: write, on: leader, server, replyTarget)
         case .perform(let work):
             let done = endpointCompletion { cluster, outcome in
-                finished(cluster.now)
+                recordLatency(cluster.now)
                 cluster.finish(outcome.map { SharedReply($0) }, for: replyTarget)
             }
             work(self, leader, done)
         case .propose(let command, let render):
             propose(command, on: leader) { cluster, outcome in
-                finished(cluster.now)
+                recordLatency(cluster.now)
                 do throws(ConsulError) {
                     cluster.finish(try render(outcome.get()), for: replyTarget)
                 } catch {

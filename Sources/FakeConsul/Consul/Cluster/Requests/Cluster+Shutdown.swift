@@ -14,7 +14,7 @@ extension Cluster {
             parked.abandonQueries(on: agent)
         }
 
-        for request in requests.takePaused(at: agent) {
+        for request in requests.takePendingRetries(at: agent) {
             request.isCancelled = true
             failAtShutdown(request, request.lastError ?? .connectionPoolClosed)
         }

@@ -333,7 +333,7 @@ extension StateSnapshot {
 }
 
 extension UInt64 {
-    /// Half the index, rounded up, because 0 means that there is no index.
+    /// Half the index, rounded up because 0 stands for a missing index.
     fileprivate var halved: UInt64 { self / 2 + self % 2 }
 }
 

@@ -37,7 +37,7 @@ struct PendingRequestsTests {
 
     @Test func response_arrivesOnce() {
         requests.await(id(1), at: 0)
-        let arrived = [requests.arrived(id(1)), requests.arrived(id(1))]
+        let arrived = [requests.endWait(of: id(1)), requests.endWait(of: id(1))]
         expectEqual(arrived, [true, false])
     }
 

@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// What the HTTP server of each release does with a handler's response.
+/// Tests how the HTTP server of each release formats a handler's response.
 struct ResponseFormatTests {
     private func world(_ release: String, _ settings: String = "") throws -> TestWorld {
         try TestWorld(json: #"{"simulation":{"consul_version":"\#(release)"}\#(settings)}"#)

@@ -2,7 +2,7 @@
 
 @testable import FakeConsul
 
-/// What a data directory would hold.
+/// An in-memory data directory.
 struct MemoryDisk {
     var snapshot: [UInt8]?
     var records: [[UInt8]] = []

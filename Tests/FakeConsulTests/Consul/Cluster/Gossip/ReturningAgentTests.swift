@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// What others see of a service when its agent's process or machine dies without a word and returns. The times are
+/// Tests a service's health when its agent's process or machine crashes and then restarts. The times are
 /// those of a real Consul 1.22.
 struct ReturningAgentTests {
     /// A service at `c1` with an HTTP check, as another client agent sees it.

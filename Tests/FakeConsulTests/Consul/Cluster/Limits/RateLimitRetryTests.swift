@@ -132,7 +132,7 @@ struct RateLimitRetryTests {
 
         let id = world.submit("PUT", "/v1/kv/a", "late", at: follower.name)
         world.advance(by: .milliseconds(5))
-        expectEqual(world.cluster.requests.pausedClients, 1)
+        expectEqual(world.cluster.requests.clientRetryCount, 1)
 
         try world.inject(.pause(.named(follower.name)), for: .seconds(3))
         world.change { world in
@@ -150,7 +150,7 @@ struct RateLimitRetryTests {
         let world = try cluster(servers: 1, #""read_rate":0"#)
         _ = try require(
             world.advance(upTo: .seconds(60)) {
-                world.cluster.requests.hasPaused(of: world["c1"])
+                world.cluster.requests.hasInternalRetry(at: world["c1"])
             }
         )
 

@@ -23,7 +23,7 @@ struct RequestLimitsTests {
         expectEqual(refused.text, "rate limit exceeded, try again later or against a different server")
         expectEqual(world.send("PUT", "/v1/kv/a", body: [0x61]).status, .ok)
 
-        // What operators need is not limited.
+        // The endpoints that operators need are not rate limited.
         expectEqual(world.send("GET", "/v1/status/leader").status, .ok)
         expectEqual(world.send("GET", "/v1/operator/raft/configuration").status, .ok)
 

@@ -8,7 +8,7 @@ import Testing
 struct TokenBucketTests {
     private let start = TestWorld.startTime
 
-    /// Whether each of the events at these times passes.
+    /// Returns, for each time, whether the bucket allows an event.
     private func passes(_ bucket: inout TokenBucket, at times: [Duration]) -> [Bool] {
         times.map { bucket.allows(at: start + $0) }
     }

@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// What an agent does for `consul exec`. The test plays the client and the shell.
+/// Tests how an agent handles `consul exec`. The test plays the client and the shell.
 struct RemoteExecTests {
     private let world: TestWorld
     private let session: String

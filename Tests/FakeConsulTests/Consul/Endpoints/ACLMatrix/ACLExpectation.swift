@@ -9,7 +9,7 @@ enum ACLExpectation {
     case denial(status: Int, text: String)
     /// The error of a transaction.
     case transactionError(String)
-    /// Whether the body contains the text, and whether the header reports filtered results.
+    /// A list response, checked for a text in its body and for the header that reports filtered results.
     case list(status: Int, text: String, isPresent: Bool, reportsFiltered: Bool)
 
     static func ofUnknownToken(_ row: ACLRow) -> ACLExpectation {

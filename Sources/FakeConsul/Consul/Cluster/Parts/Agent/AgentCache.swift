@@ -118,7 +118,7 @@ struct AgentCache {
     }
 
     /// Like `touch`, but for responses that age until the next fetch.
-    mutating func touchUnrefreshed(
+    mutating func touchWithoutRefresh(
         _ target: String,
         options: QueryOptions,
         at now: Instant

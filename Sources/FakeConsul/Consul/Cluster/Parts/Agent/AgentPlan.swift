@@ -29,9 +29,9 @@ package struct AgentPlan {
 extension AgentPlan {
     /// Creates the plan for a configuration whose ports are already chosen.
     ///
-    /// - Parameter drawnNodeID: the node ID to use if the configuration has none.
-    init(_ configuration: AgentConfiguration, drawnNodeID: String) {
-        let identity = AgentIdentity(configuration, drawnNodeID: drawnNodeID)
+    /// - Parameter generatedNodeID: the node ID to use if the configuration has none.
+    init(_ configuration: AgentConfiguration, generatedNodeID: String) {
+        let identity = AgentIdentity(configuration, generatedNodeID: generatedNodeID)
         self.init(name: identity.nodeName, configuration: configuration, identity: identity)
     }
 
@@ -93,11 +93,11 @@ extension AgentConfiguration {
 }
 
 extension AgentIdentity {
-    init(_ configuration: AgentConfiguration, drawnNodeID: String) {
+    init(_ configuration: AgentConfiguration, generatedNodeID: String) {
         let identity = configuration.identity
         self.init(
             nodeName: identity.nodeName,
-            nodeID: identity.nodeID.isEmpty ? drawnNodeID : identity.nodeID,
+            nodeID: identity.nodeID.isEmpty ? generatedNodeID : identity.nodeID,
             datacenter: identity.datacenter,
             isServer: configuration.server.isEnabled,
             address: configuration.addresses.advertiseLAN.description,

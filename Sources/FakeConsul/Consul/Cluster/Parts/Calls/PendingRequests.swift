@@ -14,25 +14,27 @@ final class PendingRequests {
     private(set) var open: Set<RequestID> = []
     /// Requests that wait for another agent's response. The value is the agent that received the request first.
     private var awaiting: [RequestID: Int] = [:]
-    /// Client requests that are stalled by an agent with a gray failure.
+    /// Client requests that are stalled by a gray failure, in which an agent looks healthy but does not serve requests.
     private var stalled: Set<RequestID> = []
     /// Callers that wait for a server outside the simulation.
     private var relayed: [RequestID: ReplyTarget] = [:]
-    /// Writes that wait for a document from outside the simulation.
+    /// Writes that wait for an HTTP fetch from outside the simulation, such as an auth method's key set.
     private(set) var fetches = PendingFetches()
     /// Requests that wait until an agent has written its services and checks to the catalog.
     private var localWaits = LocalWaits()
-    private var paused: [ObjectIdentifier: ForwardedRequest] = [:]
+    /// Forwarded requests that wait for their next retry.
+    private var pendingRetries: [ObjectIdentifier: ForwardedRequest] = [:]
     /// Callers that wait for the shell to perform an effect, such as connecting to another process.
-    private var reports: [UInt64: (agent: Int, proceed: (Cluster, String?) -> Void)] = [:]
-    private var lastReport: UInt64 = 0
+    private var effectCompletions: [UInt64: (agent: Int, completion: (Cluster, String?) -> Void)] = [:]
+    private var lastEffectNumber: UInt64 = 0
+    /// The number of requests that agents have made on their own behalf.
     private(set) var internalCount: UInt64 = 0
     /// The agents that have streamed a response, by number.
     private var streamingAgents: [Int: Agent] = [:]
     /// Open requests that continue if their clients hang up, and those whose clients have done so.
     private var ignoringHangUps: Set<RequestID> = []
     private(set) var abandoned: Set<RequestID> = []
-    /// The arrival time of the last message of a subscription for which a paused clock advances.
+    /// The arrival time of the last streaming backend message in flight. A paused clock auto-advances until then.
     private var lastStreamArrival: Instant?
 
     init(on machines: Machines<Cluster>, effects: EffectQueue, journal: Journal, parked: ParkedQueries, rpc: RPCNetwork)
@@ -85,7 +87,7 @@ final class PendingRequests {
     func dropWaiting(at number: Int) {
         localWaits.removeAll(at: number)
         fetches.removeAll(at: number)
-        reports = reports.filter { $0.value.agent != number }
+        effectCompletions = effectCompletions.filter { $0.value.agent != number }
 
         for id in awaiting.filter({ $0.value == number }).keys.sorted(by: { $0.serial < $1.serial }) {
             awaiting[id] = nil
@@ -168,7 +170,7 @@ final class PendingRequests {
     }
 
     /// Ends a request's wait. Returns false if it was no longer waiting.
-    func arrived(_ id: RequestID) -> Bool {
+    func endWait(of id: RequestID) -> Bool {
         awaiting.removeValue(forKey: id) != nil
     }
 
@@ -182,19 +184,19 @@ final class PendingRequests {
 
     // MARK: Waiting for a retry
 
-    func pause(_ request: ForwardedRequest) {
-        paused[ObjectIdentifier(request)] = request
+    func addPendingRetry(_ request: ForwardedRequest) {
+        pendingRetries[ObjectIdentifier(request)] = request
     }
 
-    func retry(_ request: ForwardedRequest) {
-        paused[ObjectIdentifier(request)] = nil
+    func removePendingRetry(_ request: ForwardedRequest) {
+        pendingRetries[ObjectIdentifier(request)] = nil
     }
 
     /// Removes and returns the requests that wait for a retry at an agent, oldest first.
-    func takePaused(at agent: Agent) -> [ForwardedRequest] {
-        let taken = paused.values.filter { $0.agent === agent && $0.isCurrent }
+    func takePendingRetries(at agent: Agent) -> [ForwardedRequest] {
+        let taken = pendingRetries.values.filter { $0.agent === agent && $0.isCurrent }
         for request in taken {
-            retry(request)
+            removePendingRetry(request)
         }
 
         return taken.sorted { first, second in
@@ -204,13 +206,13 @@ final class PendingRequests {
         }
     }
 
-    var pausedClients: Int { paused.values.count { $0.replyTarget.caller.isClient } }
+    var clientRetryCount: Int { pendingRetries.values.count { $0.replyTarget.caller.isClient } }
 
     /// Returns true if a client is waiting for a retry at an agent that satisfies `condition`. The retry is either for
     /// the client's own request, or for the sync that the request depends on.
     func hasClientAwaitingRetry(where condition: (Agent) -> Bool) -> Bool {
-        guard !open.isEmpty, !paused.isEmpty else { return false }
-        return paused.values.contains { request in
+        guard !open.isEmpty, !pendingRetries.isEmpty else { return false }
+        return pendingRetries.values.contains { request in
             let caller = request.replyTarget.caller
             let isAwaited = caller.isClient ? open.contains(caller.id) : localWaits.byAgent[caller.agent.number] != nil
             return isAwaited && condition(request.agent)
@@ -218,8 +220,8 @@ final class PendingRequests {
     }
 
     /// Returns true if one of the agent's internal requests is waiting for a retry.
-    func hasPaused(of agent: Agent) -> Bool {
-        paused.values.contains { $0.agent === agent && !$0.replyTarget.caller.isClient }
+    func hasInternalRetry(at agent: Agent) -> Bool {
+        pendingRetries.values.contains { $0.agent === agent && !$0.replyTarget.caller.isClient }
     }
 
     // MARK: Waiting for an agent's sync
@@ -232,7 +234,7 @@ final class PendingRequests {
         journal.recordParked(caller.id, now: caller.startedAt)
     }
 
-    /// Records that an agent's syncs may have advanced.
+    /// Records that an agent's anti-entropy sync may have made progress.
     func localStateChanged(at agent: Agent) {
         localWaits.changed(agent.number)
     }
@@ -251,16 +253,17 @@ final class PendingRequests {
     /// error, or with nil.
     ///
     /// - Returns: the number that identifies the effect.
-    func awaitReport(at agent: Int, then completion: @escaping (Cluster, String?) -> Void) -> UInt64 {
-        lastReport += 1
-        reports[lastReport] = (agent, completion)
-        return lastReport
+    func awaitEffectResult(at agent: Int, then completion: @escaping (Cluster, String?) -> Void) -> UInt64 {
+        lastEffectNumber += 1
+        effectCompletions[lastEffectNumber] = (agent, completion)
+        return lastEffectNumber
     }
 
-    var awaitsReports: Bool { !reports.isEmpty || !fetches.isEmpty }
+    var isAwaitingEffectResults: Bool { !effectCompletions.isEmpty || !fetches.isEmpty }
 
-    func reported(_ number: UInt64) -> ((Cluster, String?) -> Void)? {
-        reports.removeValue(forKey: number)?.proceed
+    /// Removes and returns the completion for an effect whose result the shell has reported.
+    func takeEffectCompletion(_ number: UInt64) -> ((Cluster, String?) -> Void)? {
+        effectCompletions.removeValue(forKey: number)?.completion
     }
 
     /// Relays a request to a server outside the simulation.
@@ -341,7 +344,7 @@ final class PendingRequests {
     }
 
     /// Returns true if any client request can make progress. A request cannot make progress while it waits for a
-    /// blocking query, a cut link or a server outside the simulation.
+    /// blocking query, a network partition or a server outside the simulation.
     ///
     /// - Parameter includingDelays: true to count requests that wait for a retry or a network timeout, too.
     func canProgress(includingDelays: Bool) -> Bool {
@@ -352,16 +355,16 @@ final class PendingRequests {
             return true
         }
 
-        var moving = open.count - parked.waiterCount
+        var runnableCount = open.count - parked.waiterCount
         if !includingDelays {
-            moving -= pausedClients + rpc.stuckClientCalls
+            runnableCount -= clientRetryCount + rpc.stuckClientCalls
             for waits in localWaits.byAgent.values where isSyncStuck(of: waits[0].caller.agent) {
-                moving -= waits.count
+                runnableCount -= waits.count
             }
         }
 
-        moving -= stuckCount + machines.heldCount
-        return moving > 0
+        runnableCount -= stuckCount + machines.heldCount
+        return runnableCount > 0
     }
 
     /// The number of client requests that cannot make progress by themselves.
@@ -370,8 +373,8 @@ final class PendingRequests {
         return stalled.count + fetching + relayed.keys.count { open.contains($0) }
     }
 
-    /// Returns true if an agent's write to the catalog waits for a timer or for a cut link.
+    /// Returns true if an agent's write to the catalog waits for a retry or is blocked by a partition.
     private func isSyncStuck(of agent: Agent) -> Bool {
-        hasPaused(of: agent) || rpc.hasStuckCall(of: agent)
+        hasInternalRetry(at: agent) || rpc.hasStuckCall(of: agent)
     }
 }

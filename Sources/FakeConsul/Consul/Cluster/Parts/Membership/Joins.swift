@@ -155,7 +155,7 @@ final class Joins {
 
         // A new process may be listening on the address of a process that has exited.
         if isMultiProcess, contact.map(links.hasProcessEnded) ?? true {
-            let number = requests.awaitReport(at: agent.number) { cluster, reason in
+            let number = requests.awaitEffectResult(at: agent.number) { cluster, reason in
                 guard let reason else { return completion(cluster.joins, nil) }
 
                 let isUnknown = reason.hasPrefix("lookup ")
