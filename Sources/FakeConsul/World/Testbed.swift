@@ -4,12 +4,17 @@
 /// the cluster.
 package final class Testbed {
     package struct Agent: Sendable {
-        package let name, datacenter: String
+        package let name: String
+        package let datacenter: String
         package let isServer: Bool
     }
 
     package struct ServiceInstance: Sendable {
-        package let name, service, agent, datacenter, address: String
+        package let name: String
+        package let service: String
+        package let agent: String
+        package let datacenter: String
+        package let address: String
         /// The term is 1 when Consul no longer lists a dead instance.
         package let states: [(since: Instant, phase: AgentPhase, term: UInt64)]
     }

@@ -91,7 +91,8 @@ package struct ClusterPlan {
         package let number: Int
         /// The agent's unique name in the cluster: `s1` or `c2`, and `s1.dc2` outside the first datacenter.
         let name: String
-        let nodeName, datacenter: String
+        let nodeName: String
+        let datacenter: String
         let isServer: Bool
         /// The number of servers in the agent's datacenter.
         let servers: Int

@@ -349,7 +349,8 @@ public struct ExamRule: Sendable {
 extension ExamRule {
     private struct Override: CodecRepresentable {
         let name: String
-        let weakThreshold, badThreshold: Double?
+        let weakThreshold: Double?
+        let badThreshold: Double?
         let isDisabled: Bool
 
         private static func limit(_ name: String, _ summary: String) -> Field<Double?> {

@@ -17,7 +17,8 @@ struct LocatedDocument: Sendable {
 
     /// An error with its source position.
     struct Failure: Error, Equatable, CustomStringConvertible {
-        let line, column: Int
+        let line: Int
+        let column: Int
         let reason: String
 
         var description: String { "\(line):\(column): \(reason)" }

@@ -361,7 +361,8 @@ struct RequestStats {
     private(set) var peakRate = 0
 
     private struct Client: Hashable {
-        let load, number: Int
+        let load: Int
+        let number: Int
     }
 
     private var next: Int

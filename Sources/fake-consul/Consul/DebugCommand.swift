@@ -26,7 +26,8 @@ private final class DebugRecording {
 
     private let call: CommandCall
     private let consul: ConsulClient
-    private let duration, interval: Duration
+    private let duration: Duration
+    private let interval: Duration
     private let output: String
     private let captured: [String]
     private var files: [(name: String, content: [UInt8])] = []

@@ -219,7 +219,9 @@ extension Subcommand {
 
 /// The source or the destination of an intention: `SERVICE`, `NAMESPACE/SERVICE` or `PARTITION/NAMESPACE/SERVICE`.
 struct IntentionSide {
-    let name, namespace, partition: String
+    let name: String
+    let namespace: String
+    let partition: String
 
     init(_ text: String) throws(CommandError) {
         let parts = text.split(separator: "/", omittingEmptySubsequences: false).map(String.init)

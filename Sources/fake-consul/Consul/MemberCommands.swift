@@ -270,7 +270,8 @@ extension Subcommand {
 }
 
 private struct Member {
-    let name, status: String
+    let name: String
+    let status: String
     private let address: String
     private let tags: [String: String]
 

@@ -70,7 +70,9 @@ extension ConnectProxy {
     }
 
     struct Instance {
-        let address, service, datacenter: String
+        let address: String
+        let service: String
+        let datacenter: String
 
         fileprivate init(_ entry: JSONValue) throws {
             let node = entry["Node"] ?? .null
@@ -179,7 +181,9 @@ extension ConnectProxy {
 
     /// Another service or a prepared query, which applications reach at a local address.
     struct Upstream {
-        let name, datacenter, host: String
+        let name: String
+        let datacenter: String
+        let host: String
         let port: UInt16
         let isQuery: Bool
 

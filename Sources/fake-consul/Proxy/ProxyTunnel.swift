@@ -11,7 +11,8 @@ final class ProxyTunnel {
     private let dialer: Dialer
     /// The listener's name in the log: `inbound` or `upstream`.
     private let component: String
-    private var application, peer: SocketStream?
+    private var application: SocketStream?
+    private var peer: SocketStream?
     private var isOpen = false
     private var hasEnded = false
     /// Bytes from the other proxy that arrived before the application was connected.

@@ -23,7 +23,8 @@ struct UpgradeReport {
         var isHarmful: Bool { difference.kind <= .changed && change?.effect != .adds }
     }
 
-    let from, to: ConsulRelease
+    let from: ConsulRelease
+    let to: ConsulRelease
     /// The release of the agents that get the requests, if only the leader changes its own.
     private let agents: ConsulRelease?
     /// The same comparison for agents of each release, while the leader has the other one.

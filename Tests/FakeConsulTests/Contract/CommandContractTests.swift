@@ -62,7 +62,8 @@ struct CommandContractTests {
 
 /// A running case, with the values that its steps have saved.
 private struct CommandRun {
-    let address, release: String
+    let address: String
+    let release: String
     let folder: URL
     var comparer: ContractComparer
     private var saved: [String: String] = [:]

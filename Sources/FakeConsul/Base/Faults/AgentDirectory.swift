@@ -16,7 +16,8 @@ struct AgentDirectory: Sendable {
     /// A simulated service instance.
     struct ServiceInstance: Sendable {
         let number: Int
-        let name, service: String
+        let name: String
+        let service: String
         /// The agent on the same machine.
         let agent: Int
     }

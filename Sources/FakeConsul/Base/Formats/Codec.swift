@@ -11,7 +11,8 @@
 ///         if case .slow(let link, let latency) = $0 { (link, latency) } else { nil }
 ///     }
 package struct Codec<Value: Sendable>: Sendable {
-    package let name, summary: String
+    package let name: String
+    package let summary: String
     package let members: [Schema.Member]
     fileprivate let read: @Sendable (inout StrictObject) throws -> Value
     fileprivate let matches: @Sendable (Value) -> Bool

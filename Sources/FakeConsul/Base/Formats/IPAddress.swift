@@ -2,7 +2,8 @@
 
 /// An IP address like Go's `net.IP`: 128 bits. An IPv4 address is in the last 32 bits, after `::ffff:`.
 package struct IPAddress: Hashable, Sendable, Comparable {
-    let high, low: UInt64
+    let high: UInt64
+    let low: UInt64
 }
 
 extension IPAddress {

@@ -62,7 +62,10 @@ package struct CivilTime {
     var year = 1970
     package var month = 1
     package var day = 1
-    var hour = 0, minute = 0, second = 0, nanosecond = 0
+    var hour = 0
+    var minute = 0
+    var second = 0
+    var nanosecond = 0
     /// 0 is Sunday.
     var weekday = 4
 

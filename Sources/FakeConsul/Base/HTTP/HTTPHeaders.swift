@@ -6,7 +6,8 @@
 /// `String` for each would cost more than the rest of the parsing.
 package struct HTTPHeaders: Sendable {
     struct Span: Sendable {
-        let name, value: Range<Int32>
+        let name: Range<Int32>
+        let value: Range<Int32>
     }
 
     private var bytes: [UInt8] = []

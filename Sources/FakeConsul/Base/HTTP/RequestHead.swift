@@ -108,7 +108,8 @@ extension MessageFraming {
 struct RequestLine {
     let method: HTTPMethod
     let target: RequestTarget
-    let majorVersion, minorVersion: UInt8
+    let majorVersion: UInt8
+    let minorVersion: UInt8
 
     /// Parses the line without its line feed. Like Go, requires exactly one space between the parts.
     init(_ bytes: UnsafeBufferPointer<UInt8>) throws(HTTPProtocolError) {

@@ -3,7 +3,8 @@
 /// Searches and verifies a journal. Create a new reader for each call.
 struct JournalReader {
     struct AgentName {
-        let name, datacenter: String
+        let name: String
+        let datacenter: String
     }
 
     let journal: Journal

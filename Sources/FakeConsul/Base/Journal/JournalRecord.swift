@@ -26,7 +26,10 @@ struct JournalRecord {
     let at: Instant
     let agent: Int
     let method: HTTPMethod
-    let path, query, client, userAgent: String
+    let path: String
+    let query: String
+    let client: String
+    let userAgent: String
     let token: TokenFingerprint
     /// The index in the request; zero without one.
     let requestIndex: UInt64

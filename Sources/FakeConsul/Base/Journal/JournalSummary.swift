@@ -18,13 +18,17 @@ public struct JournalGroup: Sendable, Hashable {
     public let pauses: Pauses?
 
     public struct Pauses: Sendable, Hashable {
-        public let shortest, median, longest: Duration
+        public let shortest: Duration
+        public let median: Duration
+        public let longest: Duration
     }
 }
 
 extension JournalReader {
     private struct GroupKey: Hashable {
-        let client, method, path: String
+        let client: String
+        let method: String
+        let path: String
     }
 
     /// Returns the groups of the matching requests, those with the most requests first.

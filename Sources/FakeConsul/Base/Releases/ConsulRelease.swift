@@ -96,7 +96,9 @@ public struct ConsulRelease: Sendable, Hashable, Comparable, LosslessStringConve
     }
 
     package struct Number: Sendable, Hashable, Comparable, CustomStringConvertible {
-        let major, minor, patch: UInt8
+        let major: UInt8
+        let minor: UInt8
+        let patch: UInt8
 
         init(_ major: UInt8, _ minor: UInt8, _ patch: UInt8) {
             self.major = major

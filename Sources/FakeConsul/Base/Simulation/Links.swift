@@ -20,7 +20,8 @@ struct MachineID: FastHashable, Comparable, Sendable, CustomStringConvertible {
 
 /// One direction between two machines.
 struct LinkEnds: FastHashable, Comparable, Sendable {
-    let source, target: MachineID
+    let source: MachineID
+    let target: MachineID
 
     var digest: UInt64 { source.digest << 32 ^ target.digest }
 

@@ -12,7 +12,8 @@ package struct AgentLog: Sendable {
         var hasBareValues = false
 
         struct Value: Equatable, Sendable {
-            let name, text: String
+            let name: String
+            let text: String
         }
 
         package init(_ module: String, _ message: String, _ values: KeyValuePairs<String, String> = [:]) {

@@ -89,9 +89,12 @@ struct ACLSettings: Sendable {
     let extendsCache: Bool
     /// True if expired cache entries stay valid while the agent asks the servers in the background.
     let isAsynchronous: Bool
-    let tokenTTL, policyTTL, roleTTL: Duration
+    let tokenTTL: Duration
+    let policyTTL: Duration
+    let roleTTL: Duration
     let primaryDatacenter: String
-    let isPrimary, replicatesTokens: Bool
+    let isPrimary: Bool
+    let replicatesTokens: Bool
     let release: ConsulRelease
 
     init(_ configuration: AgentConfiguration) {

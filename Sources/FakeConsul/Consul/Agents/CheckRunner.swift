@@ -99,8 +99,11 @@ struct CheckRunners: Sendable {
 /// Counts consecutive results, so that a check changes its status only after enough of them (`success_before_passing`,
 /// `failures_before_warning`, `failures_before_critical`; `consul agent/checks StatusHandler`).
 struct CheckThreshold: Equatable, Sendable {
-    let successBeforePassing, failuresBeforeWarning, failuresBeforeCritical: Int
-    var successes, failures: Int
+    let successBeforePassing: Int
+    let failuresBeforeWarning: Int
+    let failuresBeforeCritical: Int
+    var successes: Int
+    var failures: Int
 
     /// Both counters start at their thresholds, so that the first result takes effect immediately.
     init(_ type: CheckType) {

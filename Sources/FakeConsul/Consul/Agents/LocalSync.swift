@@ -28,7 +28,8 @@ struct LocalWrite: Sendable {
 /// agent/local SyncChanges`).
 struct LocalSyncRun: Sendable {
     private var isNodePending = true
-    private var services, checks: ArraySlice<String>
+    private var services: ArraySlice<String>
+    private var checks: ArraySlice<String>
     private var errors: [String] = []
     private var didNodeFail = false
 

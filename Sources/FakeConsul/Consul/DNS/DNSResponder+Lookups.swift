@@ -312,7 +312,8 @@ enum DNSLookupResult {
 }
 
 struct DNSQueryResult {
-    var service, datacenter: String
+    var service: String
+    var datacenter: String
     var ttl: String
     var instances: [InstanceHealth]
 }

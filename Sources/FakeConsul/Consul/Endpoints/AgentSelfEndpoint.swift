@@ -120,7 +120,8 @@ enum AgentMaintenanceEndpoint: Endpoint {
 /// All machines report the same hardware, so that runs are reproducible. They differ only in name and ID.
 struct AgentHostView: JSONWritable {
     let identity: AgentIdentity
-    let bootedAt, now: Instant
+    let bootedAt: Instant
+    let now: Instant
 
     func write(to json: inout JSONWriter) {
         json.members([

@@ -123,13 +123,7 @@ enum HealthEndpoint: Endpoint {
                 throw .internal("sameness groups are not supported in consul CE")
             }
 
-            var found = view.store.instances(
-                kind,
-                of: name,
-                ofPeer: peer,
-                tags: tags,
-                watch: &view.watch
-            )
+            var found = view.store.instances(kind, of: name, ofPeer: peer, tags: tags, watch: &view.watch)
 
             if view.isStreamed {
                 let catalog = view.store.catalog(ofPeer: peer, watch: &view.watch)

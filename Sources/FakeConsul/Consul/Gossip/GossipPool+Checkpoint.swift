@@ -4,7 +4,8 @@
 struct MemberCheckpoint: BinaryRecord {
     /// The member's view of a suspect, failed or departed peer.
     struct View: BinaryRecord {
-        var status = Member.Status.alive, next = Member.Status.failed
+        var status = Member.Status.alive
+        var next = Member.Status.failed
         var since = Instant(nanoseconds: 0), suspectedFrom = Instant(nanoseconds: 0)
         /// The time at which the suspicion expires and the status changes to `next`; nil if there is no suspicion.
         var due: Instant?

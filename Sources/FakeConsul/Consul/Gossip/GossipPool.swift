@@ -9,7 +9,8 @@
 /// that the caller assigns.
 struct GossipPool: Sendable {
     struct MemberEvent: Equatable, Sendable {
-        let observer, subject: Int
+        let observer: Int
+        let subject: Int
         let status: Member.Status
         /// True if the subject stayed alive in the observer's view, and only its tags have changed.
         var isUpdate = false
@@ -235,7 +236,8 @@ extension GossipPool {
 }
 
 struct MemberPair: Hashable, Sendable {
-    let low, high: Int
+    let low: Int
+    let high: Int
 
     init(_ a: Int, _ b: Int) {
         low = min(a, b)

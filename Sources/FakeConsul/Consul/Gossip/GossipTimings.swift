@@ -124,7 +124,9 @@ func naturalLogarithm(_ value: Double) -> Double {
 
 /// The measured duration of a step in gossip: minimum, median and maximum.
 struct GossipDelay: Equatable, Sendable {
-    let minimum, median, maximum: Duration
+    let minimum: Duration
+    let median: Duration
+    let maximum: Duration
 
     /// Creates a delay from values in milliseconds.
     init(_ minimum: Int, _ median: Int, _ maximum: Int) {

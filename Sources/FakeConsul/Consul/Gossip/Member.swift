@@ -6,7 +6,8 @@ struct Member: Equatable, Sendable, JSONWritable {
         case none, alive, leaving, left, failed
     }
 
-    var name, address: String
+    var name: String
+    var address: String
     var port: Int
     var tags: StringMap
     var status = Status.alive

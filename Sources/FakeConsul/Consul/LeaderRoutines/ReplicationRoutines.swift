@@ -143,7 +143,8 @@ struct ACLReplicationStatus: Sendable, JSONWritable {
     var policyIndex: UInt64 = 0
     var roleIndex: UInt64 = 0
     var tokenIndex: UInt64 = 0
-    var lastSuccess, lastError: Instant?
+    var lastSuccess: Instant?
+    var lastError: Instant?
     var lastErrorMessage = ""
 
     func write(to json: inout JSONWriter) {

@@ -106,7 +106,8 @@ struct ExpiryGauge {
 struct RuntimeGauges {
     let objects: Int
     let openRequests: Int
-    let startedAt, now: Instant
+    let startedAt: Instant
+    let now: Instant
 
     /// The bytes used by an agent that has just started, and by one object of the state with its indexes.
     private static let baseSize = 24 << 20

@@ -10,7 +10,9 @@
     var notes = ""
     /// The probe target and timing. `type.http` is short for `type.probe.http`.
     var probe = HealthCheckDefinition()
-    var successBeforePassing = 0, failuresBeforeWarning = 0, failuresBeforeCritical = 0
+    var successBeforePassing = 0
+    var failuresBeforeWarning = 0
+    var failuresBeforeCritical = 0
     /// The maximum number of output bytes to keep; zero for the agent's limit.
     var outputMaxSize = 0
 

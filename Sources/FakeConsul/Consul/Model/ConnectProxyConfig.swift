@@ -3,7 +3,8 @@
 /// The proxy settings of a `connect-proxy` or gateway service (`consul agent/structs ConnectProxyConfig`).
 struct ConnectProxyConfig: PlainGoStruct, Equatable, Sendable {
     var envoyExtensions: [EnvoyExtension] = []
-    var destinationServiceName = "", destinationServiceID = ""
+    var destinationServiceName = ""
+    var destinationServiceID = ""
     var localServiceAddress = ""
     var localServicePort = 0
     /// Named ports of the service. Only the catalog accepts them; agents require Consul Enterprise.
@@ -111,7 +112,8 @@ struct AccessLogsConfig: PlainGoStruct, Equatable, Sendable {
     /// `file`, `stderr`, `stdout` or empty.
     var type = ""
     var path = ""
-    var jsonFormat = "", textFormat = ""
+    var jsonFormat = ""
+    var textFormat = ""
 
     static let shape = JSONStruct.plain("structs.AccessLogsConfig")
     var isOmitted: Bool { self == Self() }
@@ -130,7 +132,8 @@ struct EnvoyExtension: PlainGoStruct, Equatable, Sendable {
     var name = ""
     var required = false
     var arguments: JSONValue?
-    var consulVersion = "", envoyVersion = ""
+    var consulVersion = ""
+    var envoyVersion = ""
 
     static let shape = JSONStruct.plain("structs.EnvoyExtension")
 
@@ -199,14 +202,17 @@ struct ExposePath: PlainGoStruct, Equatable, Sendable {
 struct Upstream: PlainGoStruct, Equatable, Sendable {
     /// `service`, `prepared_query` or empty.
     var destinationType = ""
-    var destinationNamespace = "", destinationPartition = "", destinationPeer = ""
+    var destinationNamespace = ""
+    var destinationPartition = ""
+    var destinationPeer = ""
     var destinationName = ""
     /// The name of a port of the destination. Only the catalog accepts it.
     var destinationPort = ""
     var datacenter = ""
     var localBindAddress = ""
     var localBindPort = 0
-    var localBindSocketPath = "", localBindSocketMode = ""
+    var localBindSocketPath = ""
+    var localBindSocketMode = ""
     /// Opaque settings for the proxy: an object, or nil.
     var config: JSONValue?
     var meshGateway = MeshGatewayConfig()

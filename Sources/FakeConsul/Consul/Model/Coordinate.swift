@@ -74,7 +74,8 @@ struct NodeCoordinate: GoStruct, Hashable, Sendable {
 
 /// The origin for sorting results by distance (`consul agent/structs QuerySource`).
 struct QuerySource: Sendable {
-    var datacenter = "", segment = ""
+    var datacenter = ""
+    var segment = ""
     /// Empty to leave results unsorted.
     var node = ""
     /// The client's address; empty if unknown.

@@ -94,7 +94,8 @@ struct HealthCheckDefinition: PlainGoStruct, Equatable, Sendable {
     var tlsServerName = ""
     var tlsSkipsVerify = false
     var header = SortedMap<[String]>()
-    var method = "", body = ""
+    var method = ""
+    var body = ""
     var disablesRedirects = false
     var tcp = ""
     var tcpUsesTLS = false
@@ -111,7 +112,8 @@ struct HealthCheckDefinition: PlainGoStruct, Equatable, Sendable {
     var shell = ""
     var grpc = ""
     var grpcUsesTLS = false
-    var aliasNode = "", aliasService = ""
+    var aliasNode = ""
+    var aliasService = ""
     /// For `session` checks, the name of the sessions that the check tracks.
     var sessionName = ""
     var ttl = Duration.zero

@@ -10,7 +10,9 @@ struct ServiceSummary: JSONWritable, Sendable {
     /// The external systems that registered the instances.
     var externalSources: [String] = []
     var instanceCount = 0
-    var passing = 0, warning = 0, critical = 0
+    var passing = 0
+    var warning = 0
+    var critical = 0
     /// The number of services behind the gateway.
     var associatedServiceCount = 0
     var addresses: [String] = []
@@ -68,7 +70,9 @@ struct CatalogSummary: JSONWritable, Sendable {
     struct Health: JSONWritable, Sendable {
         var name = ""
         var total = 0
-        var passing = 0, warning = 0, critical = 0
+        var passing = 0
+        var warning = 0
+        var critical = 0
 
         mutating func add(_ status: HealthStatus) {
             total += 1

@@ -23,7 +23,9 @@ struct RegisterCommand: BinaryRecord, Sendable {
 
 /// Deletes a service with its checks if `serviceID` is set, a check if `checkID` is set, and otherwise the whole node.
 struct DeregisterCommand: BinaryRecord, Sendable {
-    var node = "", serviceID = "", checkID = ""
+    var node = ""
+    var serviceID = ""
+    var checkID = ""
     /// The peering that the object was imported through. Empty for the cluster's own catalog.
     var peer = ""
 

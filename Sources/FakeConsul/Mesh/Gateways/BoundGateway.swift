@@ -10,7 +10,9 @@ struct BoundGateway {
     private var services: SortedMap<[ConfigRecord]>
 
     fileprivate struct Listener {
-        let name, protocolName, hostname: String
+        let name: String
+        let protocolName: String
+        let hostname: String
         var certificates: [ConfigRecord] = []
         var routes: [ConfigRecord] = []
     }

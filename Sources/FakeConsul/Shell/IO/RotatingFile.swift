@@ -31,7 +31,9 @@ package final class RotatingFile {
         }
     }
 
-    private let folder, stem, suffix: String
+    private let folder: String
+    private let stem: String
+    private let suffix: String
     private let limits: Limits
     private let now: () -> Instant
     private var descriptor: Int32 = -1

@@ -128,7 +128,9 @@ struct AuditEvent {
     var method: String
     /// The path and the query, without the token.
     var endpoint: String
-    var client, userAgent, host: String
+    var client: String
+    var userAgent: String
+    var host: String
 
     /// Returns one line of JSON, with the response status if there is one.
     func line(_ stage: Stage, at now: Instant, status: Int? = nil) -> [UInt8] {

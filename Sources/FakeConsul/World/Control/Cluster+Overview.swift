@@ -25,7 +25,8 @@ package struct AgentGroup: Hashable, JSONConvertible, JSONWritable {
 private struct GroupKey: Hashable {
     let datacenter: String
     let process: MachineCondition
-    let hasFault, listens: Bool
+    let hasFault: Bool
+    let listens: Bool
 }
 
 extension Cluster {

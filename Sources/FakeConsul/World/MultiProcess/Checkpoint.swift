@@ -41,9 +41,14 @@ package struct Checkpoint: BinaryRecord {
 struct AgentCheckpoint: BinaryRecord {
     /// A health check with the state of its runner.
     struct Check: BinaryRecord {
-        var id = "", status = "", output = "", lastOutput = ""
-        var criticalSince, due: Instant?
-        var successes = 0, failures = 0
+        var id = ""
+        var status = ""
+        var output = ""
+        var lastOutput = ""
+        var criticalSince: Instant?
+        var due: Instant?
+        var successes = 0
+        var failures = 0
 
         mutating func fields(_ io: inout some BinaryFields) {
             io(&id, &status, &output)

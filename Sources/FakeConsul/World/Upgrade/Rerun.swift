@@ -8,7 +8,8 @@
 /// any difference in the response is caused by the request itself.
 package final class Rerun {
     private struct OpenRequest {
-        let number, agent: Int
+        let number: Int
+        let agent: Int
     }
 
     private let replay: Replay

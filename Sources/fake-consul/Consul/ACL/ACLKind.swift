@@ -6,7 +6,8 @@ import FakeConsul
 struct ACLKind {
     /// A flag for the value of one member.
     struct Field {
-        let flag, member: String
+        let flag: String
+        let member: String
         var type = "string"
         /// The flag's default value.
         var defaultValue = ""

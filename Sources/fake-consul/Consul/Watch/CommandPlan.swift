@@ -38,7 +38,8 @@ enum CommandAction: Sendable {
 
 /// A request to the agent.
 struct PlanRequest: Sendable {
-    let method, path: String
+    let method: String
+    let path: String
     let query: ConsulClient.Query
     let body: JSONValue?
     /// The read timeout.

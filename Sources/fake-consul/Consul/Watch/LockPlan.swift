@@ -12,7 +12,8 @@ struct LockPlan: CommandPlan {
         case waiting, holding, stopping, releasing
     }
 
-    let prefix, sessionName: String
+    let prefix: String
+    let sessionName: String
     /// The maximum number of holders. A limit above 1 makes the lock a semaphore.
     var limit = 1
     /// How often a failed read is retried while the lock is held. Other requests are not retried.

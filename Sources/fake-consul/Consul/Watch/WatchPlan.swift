@@ -83,7 +83,8 @@ struct WatchPlan: CommandPlan {
 
 /// The subject of `consul watch`: a type with its parameters.
 struct WatchSubject {
-    let type, path: String
+    let type: String
+    let path: String
     let query: ConsulClient.Query
     /// The type of the state in Consul's Go client, which handlers get.
     private let shape: JSONValue

@@ -8,7 +8,8 @@ import Testing
 /// The expected messages are those of mapstructure 1.5.0, which Consul 1.16.4 uses.
 struct LooseObjectReaderTests {
     private struct Entry: Equatable {
-        var name = "", protocolName = ""
+        var name = ""
+        var protocolName = ""
         var port = 0
         var isOn = false
         var timeout: Duration?

@@ -9,7 +9,8 @@ package enum MessagePack: Sendable {
 
     /// An entry of a map whose Go keys are structs.
     package struct KeyedEntry: Equatable, Sendable {
-        let key, value: MessagePack
+        let key: MessagePack
+        let value: MessagePack
     }
 
     case null

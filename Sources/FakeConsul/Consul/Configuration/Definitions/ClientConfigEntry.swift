@@ -3,7 +3,8 @@
 /// A configuration entry as Consul's CLI reads and prints it. The structs of Consul's Go client differ from the
 /// server's in some fields and in field order.
 package struct ClientConfigEntry {
-    package let kind, name: String
+    package let kind: String
+    package let name: String
     /// All fields, in the client's order.
     package let json: JSONValue
 

@@ -116,7 +116,9 @@ extension AgentConfiguration {
         struct Certificates: Sendable, Equatable, ConfigurationPart {
             var isEnabled = true
             var cacheDuration = Duration.seconds(300)
-            var criticalDays = 7, warningDays = 30, infoDays = 90
+            var criticalDays = 7
+            var warningDays = 30
+            var infoDays = 90
             var excludesRenewable = false
 
             private static let noWarnings = IgnoreReason.notSimulated(

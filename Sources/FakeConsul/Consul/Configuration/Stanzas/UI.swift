@@ -32,7 +32,8 @@ extension AgentConfiguration {
         }
 
         struct Header: Sendable, Equatable {
-            var name, value: String
+            var name: String
+            var value: String
         }
 
         static let keys: [ConfigurationKey<Self>] = [

@@ -106,7 +106,8 @@ extension DNSAnswerer {
         into reply: inout DNSMessage
     ) throws(DNSLookupError) {
         struct Target: Hashable {
-            let node, address: String
+            let node: String
+            let address: String
             let port: Int
         }
 

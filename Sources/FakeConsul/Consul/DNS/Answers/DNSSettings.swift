@@ -2,7 +2,8 @@
 
 /// An agent's DNS settings, computed once for all questions (`consul agent/dns.go GetDNSConfig`).
 struct DNSSettings: Sendable {
-    let nodeName, datacenter: String
+    let nodeName: String
+    let datacenter: String
     /// Both domains are in lower case and end with a dot. The alternate one is `.` if there is none.
     let domain: String
     let alternateDomain: String
@@ -15,7 +16,8 @@ struct DNSSettings: Sendable {
     let release: ConsulRelease
     /// Two regressions of the DNS server that Consul 1.19.0 uses unless `experiments` contains `v1dns`.
     let ignoresTags, sharesSRVTargets: Bool
-    let domainQueryMetric, reverseQueryMetric: MetricsKey
+    let domainQueryMetric: MetricsKey
+    let reverseQueryMetric: MetricsKey
     private let strictTTLs: [String: UInt32]
     /// Sorted by length, the longest prefix first.
     private let prefixTTLs: [(prefix: String, ttl: UInt32)]

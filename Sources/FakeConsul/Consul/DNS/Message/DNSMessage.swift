@@ -137,16 +137,20 @@ struct DNSRecord: Hashable, Sendable {
 /// The data of an SRV record (RFC 2782).
 struct DNSService: Hashable, Sendable {
     var priority: UInt16 = 1
-    var weight, port: UInt16
+    var weight: UInt16
+    var port: UInt16
     var target: DNSName
 }
 
 struct DNSAuthority: Hashable, Sendable {
-    var server, mailbox: DNSName
+    var server: DNSName
+    var mailbox: DNSName
     var serial: UInt32
     /// All four durations are in seconds.
     var refresh: UInt32
-    var retry, expire, minTTL: UInt32
+    var retry: UInt32
+    var expire: UInt32
+    var minTTL: UInt32
 }
 
 /// An option in an OPT record (RFC 6891).
@@ -161,7 +165,8 @@ struct DNSClientSubnet: Hashable, Sendable {
 
     /// 1 for IPv4, 2 for IPv6, 0 if the resolver does not specify one.
     var family: UInt16
-    var sourceLength, scopeLength: UInt8
+    var sourceLength: UInt8
+    var scopeLength: UInt8
     var address: IPAddress
 }
 

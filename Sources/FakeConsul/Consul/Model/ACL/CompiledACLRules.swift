@@ -3,8 +3,14 @@
 /// The rules of all policies of a token, compiled for fast checks (`consul acl/policy_authorizer.go`).
 struct CompiledACLRules: Sendable {
     private let globals: [ACLRules.GlobalKind: ACLLevel]
-    private let agents, events, intentions, keys: ACLRuleTable
-    private let nodes, queries, services, sessions: ACLRuleTable
+    private let agents: ACLRuleTable
+    private let events: ACLRuleTable
+    private let intentions: ACLRuleTable
+    private let keys: ACLRuleTable
+    private let nodes: ACLRuleTable
+    private let queries: ACLRuleTable
+    private let services: ACLRuleTable
+    private let sessions: ACLRuleTable
 
     init(_ policies: [ACLRules]) {
         func table(

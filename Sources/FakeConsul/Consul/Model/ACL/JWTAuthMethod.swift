@@ -26,8 +26,10 @@ struct JWTAuthMethod: Sendable {
     }
 
     private struct Settings {
-        var discoveryURL = "", discoveryCACert = ""
-        var jwksURL = "", jwksCACert = ""
+        var discoveryURL = ""
+        var discoveryCACert = ""
+        var jwksURL = ""
+        var jwksCACert = ""
         var publicKeys: [String] = []
     }
 

@@ -130,7 +130,8 @@ struct TrustedRoots: JSONWritable, Sendable {
 struct CAProviderState: GoStruct, Equatable, Sendable {
     /// A hash of the settings that determine the key and the root certificate.
     var id = ""
-    var privateKey = "", rootCert = ""
+    var privateKey = ""
+    var rootCert = ""
     /// Signed by the primary datacenter's root; empty in the primary itself.
     var intermediateCert = ""
     var createIndex: UInt64 = 0, modifyIndex: UInt64 = 0

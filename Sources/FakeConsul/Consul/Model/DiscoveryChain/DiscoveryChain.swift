@@ -184,7 +184,10 @@ struct DiscoveryNode: JSONWritable, Equatable, Sendable {
 /// one or at a peer (`consul agent/structs DiscoveryTarget`).
 struct DiscoveryTarget: JSONWritable, Equatable, Sendable {
     struct Options: Equatable, Sendable {
-        var service = "", subset = "", datacenter = "", peer = ""
+        var service = ""
+        var subset = ""
+        var datacenter = ""
+        var peer = ""
 
         /// `ChainID`.
         var id: String {

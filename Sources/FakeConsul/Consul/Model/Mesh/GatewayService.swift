@@ -11,7 +11,10 @@ struct GatewayService: BinaryRecord, JSONWritable, Sendable {
     var port = 0
     var protocolName = ""
     var hosts: [String] = []
-    var caFile = "", certFile = "", keyFile = "", sni = ""
+    var caFile = ""
+    var certFile = ""
+    var keyFile = ""
+    var sni = ""
     var isFromWildcard = false
     var serviceKind = GatewayServiceKind.unknown
     var indexes = RaftIndexes()

@@ -9,8 +9,10 @@ struct Intention: Filterable, JSONWritable, Sendable {
     /// The namespaces as the client sent them. The Community Edition has only one.
     var sourceNamespace = ""
     var sourceName = ""
-    var destinationNamespace = "", destinationName = ""
-    var sourcePartition = "", destinationPartition = ""
+    var destinationNamespace = ""
+    var destinationName = ""
+    var sourcePartition = ""
+    var destinationPartition = ""
     /// The peer of the source; empty for local services.
     var sourcePeer = ""
     var sourceSamenessGroup = ""

@@ -86,7 +86,10 @@ struct ACLTables: ACLSource, BinaryRecord {
 
     /// A filter for tokens. An empty field matches all tokens.
     struct TokenFilter: Sendable {
-        var policy = "", role = "", authMethod = "", serviceName = ""
+        var policy = ""
+        var role = ""
+        var authMethod = ""
+        var serviceName = ""
         /// Excludes local tokens.
         var isGlobalOnly = false
     }

@@ -171,11 +171,13 @@ package struct SnapshotMetadata: JSONWritable, Equatable, Sendable {
     struct Server: Equatable, Sendable {
         /// 0 for a voter, 1 for a non-voter, 2 for a staging server that will become a voter.
         var suffrage: Int
-        var id, address: String
+        var id: String
+        var address: String
     }
 
     package var id = ""
-    package var index, term: UInt64
+    package var index: UInt64
+    package var term: UInt64
     var servers: [Server] = []
     var configurationIndex: UInt64 = 0
     /// The length of `state.bin`, in bytes.

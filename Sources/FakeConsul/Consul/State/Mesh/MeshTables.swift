@@ -78,7 +78,8 @@ extension GatewayService: ACLFilterable {
 
 /// A connection between two services, with the sidecars that declare it.
 struct MeshLink: BinaryRecord, TableRecord {
-    var upstream = "", downstream = ""
+    var upstream = ""
+    var downstream = ""
     /// The node and ID of each sidecar. Empty if the connection comes from a gateway's configuration.
     var references: Set<KVKey> = []
     var indexes = RaftIndexes()

@@ -3,7 +3,9 @@
 /// Queries a gRPC server's health service (Consul's `CheckGRPC`).
 final class GRPCProbe: ExternalTask {
     let run: TaskRun<ProbeResult>
-    private let target, address, service: String
+    private let target: String
+    private let address: String
+    private let service: String
     private let tls: ProbeTLS?
     private var frames = HTTP2FrameReader()
     private var headers = HPACKDecoder()

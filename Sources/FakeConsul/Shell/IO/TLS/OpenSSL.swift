@@ -28,13 +28,28 @@ final class OpenSSL: @unchecked Sendable {
     }
 
     // The functions, by type.
-    let serverMethod, clientMethod, memoryMethod: @convention(c) () -> Handle?
-    let newContext, newSession, newBuffer: @convention(c) (Handle?) -> Handle?
-    let trustStore, publicKey, verificationRules, peerCertificate: @convention(c) (Handle?) -> Handle?
-    let freeContext, freeSession, freeCertificate, freeKey: @convention(c) (Handle?) -> Void
-    let setAccepting, setConnecting: @convention(c) (Handle?) -> Void
-    let useDefaultTrust, keyType, handshake, shutdown: @convention(c) (Handle?) -> Int32
-    let pendingInBuffer, verificationResult: @convention(c) (Handle?) -> Int
+    let serverMethod: @convention(c) () -> Handle?
+    let clientMethod: @convention(c) () -> Handle?
+    let memoryMethod: @convention(c) () -> Handle?
+    let newContext: @convention(c) (Handle?) -> Handle?
+    let newSession: @convention(c) (Handle?) -> Handle?
+    let newBuffer: @convention(c) (Handle?) -> Handle?
+    let trustStore: @convention(c) (Handle?) -> Handle?
+    let publicKey: @convention(c) (Handle?) -> Handle?
+    let verificationRules: @convention(c) (Handle?) -> Handle?
+    let peerCertificate: @convention(c) (Handle?) -> Handle?
+    let freeContext: @convention(c) (Handle?) -> Void
+    let freeSession: @convention(c) (Handle?) -> Void
+    let freeCertificate: @convention(c) (Handle?) -> Void
+    let freeKey: @convention(c) (Handle?) -> Void
+    let setAccepting: @convention(c) (Handle?) -> Void
+    let setConnecting: @convention(c) (Handle?) -> Void
+    let useDefaultTrust: @convention(c) (Handle?) -> Int32
+    let keyType: @convention(c) (Handle?) -> Int32
+    let handshake: @convention(c) (Handle?) -> Int32
+    let shutdown: @convention(c) (Handle?) -> Int32
+    let pendingInBuffer: @convention(c) (Handle?) -> Int
+    let verificationResult: @convention(c) (Handle?) -> Int
     let useCertificate, useKey, isKeyOfCertificate: @convention(c) (Handle?, Handle?) -> Int32
     let trust, nameClientAuthority: @convention(c) (Handle?, Handle?) -> Int32
     let controlContext, controlSession: @convention(c) (Handle?, Int32, Int, UnsafeMutableRawPointer?) -> Int
@@ -48,7 +63,8 @@ final class OpenSSL: @unchecked Sendable {
     let setVerification: @convention(c) (Handle?, Int32, UnsafeRawPointer?) -> Void
     let setProtocols: @convention(c) (Handle?, UnsafePointer<UInt8>?, UInt32) -> Int32
     let setProtocolChoice: @convention(c) (Handle?, ProtocolChoice?, UnsafeMutableRawPointer?) -> Void
-    let decodeCertificate, decodeKey: Decoder
+    let decodeCertificate: Decoder
+    let decodeKey: Decoder
     let encodeCertificate: @convention(c) (Handle?, UnsafeMutablePointer<UnsafeMutablePointer<UInt8>?>?) -> Int32
     let error: @convention(c) (Handle?, Int32) -> Int32
     let nextError: @convention(c) () -> UInt

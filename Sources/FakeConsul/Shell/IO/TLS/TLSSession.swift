@@ -20,7 +20,9 @@ package final class TLSSession {
     /// The name that the peer's certificate must have. Empty to accept any name.
     private(set) var serverName = ""
     private let context: TLSContext
-    private let handle, incoming, outgoing: OpenSSL.Handle
+    private let handle: OpenSSL.Handle
+    private let incoming: OpenSSL.Handle
+    private let outgoing: OpenSSL.Handle
     private var hasFailed = false
     private var hasSentCloseNotify = false
 

@@ -6,7 +6,7 @@ import Testing
 @testable import FakeConsul
 
 /// "The ten facts a fake must get right" (CLUSTER_FACTS, section 0, with the differences of 1.16.4), one test each.
-struct TenFactsTests {
+struct MeasuredBehaviorTests {
     private static let noLeader = "No cluster leader"
     private static let notTracked = "Raft leader not found in server lookup mapping"
 
