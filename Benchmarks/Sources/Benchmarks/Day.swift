@@ -9,6 +9,6 @@ enum Day {
         let start = Load.now
         let lines = world.advance(by: .seconds(86_400))
         let seconds = Double(Int((Load.now - start) * 100)) / 100
-        print("a day of 3 servers and 100 client agents: \(seconds) s (wanted: about 1), \(lines) lines of trace")
+        print("a day of 3 servers and 100 client agents: \(seconds) s (target: about 1), \(lines) lines of trace")
     }
 }

@@ -85,7 +85,7 @@ struct Load {
 
     static func send(_ bytes: [UInt8], to descriptor: Int32) {
         let count = bytes.withUnsafeBytes { write(descriptor, $0.baseAddress, $0.count) }
-        precondition(count == bytes.count, "a request was not sent whole")
+        precondition(count == bytes.count, "short write")
     }
 
     static var now: Double {

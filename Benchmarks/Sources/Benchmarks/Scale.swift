@@ -5,13 +5,13 @@
 /// Compares a large world with an almost empty one, for a single read and for a write that wakes a watcher.
 enum Scale {
     static func run() {
-        let small = SilentWorld()
+        let small = BenchmarkWorld()
         small.fill(keys: 10, services: 10)
-        let large = SilentWorld()
+        let large = BenchmarkWorld()
         large.fill(keys: 1_000_000, services: 100_000)
         print(
             Benchmarks.padded("", 34) + Benchmarks.padded("10", 12) + Benchmarks.padded("full", 12)
-                + "ratio (wanted: 70 to 130 %)"
+                + "ratio (target: 70 to 130 %)"
         )
 
         compare("KV read", small, large) { $0.get("/v1/kv/key-5") }
@@ -22,9 +22,9 @@ enum Scale {
 
     private static func compare(
         _ name: String,
-        _ small: SilentWorld,
-        _ large: SilentWorld,
-        _ operation: (SilentWorld) -> Void
+        _ small: BenchmarkWorld,
+        _ large: BenchmarkWorld,
+        _ operation: (BenchmarkWorld) -> Void
     ) {
         var times: [[Double]] = [[], []]
         // Alternate between the two, so that background load affects both equally.

@@ -30,6 +30,6 @@ enum ScenarioSpeed {
         }
 
         let median = Int(Benchmarks.median(milliseconds).rounded())
-        print("a scenario of ten minutes: \(median) ms (median of \(milliseconds.count); wanted: <= 300 ms)\n  \(last)")
+        print("a scenario of ten minutes: \(median) ms (median of \(milliseconds.count); target: <= 300 ms)\n  \(last)")
     }
 }

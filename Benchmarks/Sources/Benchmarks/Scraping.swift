@@ -5,8 +5,8 @@
 /// Measures the overhead of metrics for each KV read, and the time to scrape a large catalog.
 enum Scraping {
     static func run() {
-        let counting = SilentWorld(#"telemetry { prometheus_retention_time = "1h" }"#)
-        let silent = SilentWorld("telemetry { filter_default = false }")
+        let counting = BenchmarkWorld(#"telemetry { prometheus_retention_time = "1h" }"#)
+        let silent = BenchmarkWorld("telemetry { filter_default = false }")
         for world in [counting, silent] {
             world.fill(keys: 10, services: 0)
         }
@@ -25,7 +25,7 @@ enum Scraping {
         }
 
         let ratio = Benchmarks.median(ratios)
-        print("KV read with metrics: \(Benchmarks.percent(ratio)) of one without (wanted: at most 103 %)")
+        print("KV read with metrics: \(Benchmarks.percent(ratio)) of one without (target: at most 103 %)")
 
         counting.fill(keys: 0, services: 10_000)
         _ = counting.advance(by: .seconds(20))
@@ -36,6 +36,6 @@ enum Scraping {
         }
 
         let scrape = Double(Int(Benchmarks.median(scrapes) * 1e4)) / 10
-        print("scrape with 10,000 services and checks: \(scrape) ms (wanted: at most 50 ms)")
+        print("scrape with 10,000 services and checks: \(scrape) ms (target: at most 50 ms)")
     }
 }

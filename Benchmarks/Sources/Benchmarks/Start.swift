@@ -20,7 +20,7 @@ enum Start {
         }
 
         let hundredths = Int((Benchmarks.median(milliseconds) * 100).rounded())
-        print("in-process start: \(Double(hundredths) / 100) ms (median of \(milliseconds.count); wanted: <= 2 ms)")
+        print("in-process start: \(Double(hundredths) / 100) ms (median of \(milliseconds.count); target: <= 2 ms)")
         try await runCommand()
     }
 
@@ -51,6 +51,6 @@ enum Start {
 
         await consul.stop()
         let tenths = Int((Benchmarks.median(milliseconds) * 10).rounded())
-        print("a client command: \(Double(tenths) / 10) ms (median of \(milliseconds.count); wanted: <= 15 ms)")
+        print("a client command: \(Double(tenths) / 10) ms (median of \(milliseconds.count); target: <= 15 ms)")
     }
 }

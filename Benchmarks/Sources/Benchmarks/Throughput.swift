@@ -76,7 +76,7 @@ enum Throughput {
         let keys = get("/v1/kv/many?recurse")
         return [
             Measurement(name: "KV read", least: 0.60) { _ in read },
-            Measurement(name: "KV read, page open", least: 0.57, isWatched: true) { _ in read },
+            Measurement(name: "KV read, web UI open", least: 0.57, isWatched: true) { _ in read },
             Measurement(name: "KV write", least: 0.45) { writes[$0 % writes.count] },
             Measurement(name: "health of 10 instances", least: 0.35) { _ in health },
             Measurement(name: "10 services of the agent", least: 0.35) { _ in services },
@@ -96,7 +96,7 @@ enum Throughput {
 
     private static func print(_ measurements: [Measurement], base: Double) {
         let padded = Benchmarks.padded
-        Swift.print(padded("", 26) + padded("requests/s", 14) + padded("of bare", 10) + "wanted")
+        Swift.print(padded("", 26) + padded("requests/s", 14) + padded("of bare", 10) + "target")
         Swift.print(padded("bare responder", 26) + padded(String(Int(base)), 14) + "100 %")
 
         for measurement in measurements {
