@@ -9,7 +9,7 @@ enum ScenarioSpeed {
         let scenario = Scenario(
             "The leader dies twice in ten minutes.",
             servers: 3,
-            lasts: .seconds(580)
+            duration: .seconds(580)
         ) {
             Given(.register("web", instances: 4))
             Scenarios.Load("orders", .writers(10, keys: "orders/", rate: .perMinute(30)))
