@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: MIT
 """Compares the CPU time of clean debug builds of two checkouts.
 
-Two builds are measured: a package that links only FakeConsul, and the whole package without its
-tests. The checkouts take turns, so other load on the machine affects both alike. All build
+Two builds are measured: a package that links only FakeConsul, and the command, as its first run
+builds it. The checkouts take turns, so other load on the machine affects both alike. All build
 products go to a temporary directory.
 """
 
@@ -54,7 +54,7 @@ def measure(checkout, build):
             write_user_package(checkout, folder / "User")
             command += [folder / "User", "--target", "User"]
         else:
-            command += [checkout]
+            command += [checkout, "--product", "fake-consul"]
 
         before = child_cpu_time()
         result = subprocess.run(

@@ -9,36 +9,38 @@ package struct AgentConfiguration: Sendable, ConfigurationPart {
     package var isDevMode = false
     /// False if the run's logs and metrics are never read. The agent then does not collect them.
     var isObserved = true
-    package var identity = Identity()
-    package var server = ServerMode()
-    package var addresses = Addresses()
+
+    // The large stanzas are boxed, unless every request reads them.
+    @Boxed package var identity = Identity()
+    @Boxed package var server = ServerMode()
+    @Boxed package var addresses = Addresses()
     package var ports = Ports()
     var acl = ACL()
     package var agent = AgentBehavior()
-    var audit = Audit()
-    var autopilot = Autopilot()
-    var autoConfig = AutoConfig()
-    var autoEncrypt = AutoEncrypt()
+    @Boxed var audit = Audit()
+    @Boxed var autopilot = Autopilot()
+    @Boxed var autoConfig = AutoConfig()
+    @Boxed var autoEncrypt = AutoEncrypt()
     var cache = Cache()
     var checks = Checks()
     var configEntries = ConfigEntries()
-    var connect = Connect()
-    var dns = DNS()
-    package var encryption = Encryption()
-    var gossipLAN = Gossip()
-    var gossipWAN = Gossip.wan
+    @Boxed var connect = Connect()
+    @Boxed var dns = DNS()
+    @Boxed package var encryption = Encryption()
+    @Boxed var gossipLAN = Gossip()
+    @Boxed var gossipWAN = Gossip.wan
     var http = HTTP()
-    package var join = Join()
+    @Boxed package var join = Join()
     package var leave = Leave()
     var limits = Limits()
     package var log = Log()
     package var performance = Performance()
     var queries = Queries()
-    var raft = Raft()
-    var telemetry = Telemetry()
-    package var tls = TLS()
-    var ui = UI()
-    package var simulation = Simulation()
+    @Boxed var raft = Raft()
+    @Boxed var telemetry = Telemetry()
+    @Boxed package var tls = TLS()
+    @Boxed var ui = UI()
+    @Boxed package var simulation = Simulation()
 
     /// The services in the configuration, in the form of registrations with keys in snake case.
     package internal(set) var services: [JSONValue] = []
