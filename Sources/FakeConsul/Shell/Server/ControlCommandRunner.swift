@@ -88,7 +88,7 @@ final class ControlCommandRunner {
             host.clock.advance(.nextEvent(limit: next), heartbeats, completion: complete)
         case .sleep(let duration):
             sleeps[id] = host.clock.sleep(until: host.now + duration) { [weak host] reachedDeadline in
-                self.sleeps[id] = nil
+                host?.control.sleeps[id] = nil
                 host?.clock.remoteSleeperDidResume()
                 if reachedDeadline {
                     complete(.success(()))
@@ -113,7 +113,7 @@ final class ControlCommandRunner {
         var hasResponded = false
         let sent = host.send(request, to: agent, onChunk: nil) { [weak host] _, response in
             hasResponded = true
-            self.forwarded[id] = nil
+            host?.control.forwarded[id] = nil
             host?.respond(id, response ?? .badGateway)
         }
 
@@ -127,8 +127,8 @@ final class ControlCommandRunner {
         let library = scenarios
         switch playback {
         case .list:
-            let entries = (library?.entries() ?? []).map { name, about in
-                JSONValue.object([("name", .string(name)), ("about", .string(about))])
+            let entries = (library?.entries() ?? []).map { name, summary in
+                JSONValue.object([("name", .string(name)), ("summary", .string(summary))])
             }
             host.respond(id, .json(Array(JSONValue.array(entries).pretty(indentation: "    ").utf8)))
         case .scenario(let name, let seed):
@@ -164,7 +164,7 @@ final class ControlCommandRunner {
 
 /// The scenarios that the web UI offers. They are defined in a module that depends on this one.
 package struct ScenarioLibrary: Sendable {
-    package typealias Entry = (name: String, about: String)
+    package typealias Entry = (name: String, summary: String)
     /// Runs a scenario and returns its report as JSON.
     package typealias Play = @Sendable (_ name: String, _ seed: UInt64) throws -> String
 

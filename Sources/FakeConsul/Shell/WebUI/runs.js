@@ -47,7 +47,7 @@ export async function showRuns(section) {
   }
 
   const describe = () => {
-    about.textContent = scenarios.find(({ name }) => name === select.value)?.about ?? "";
+    about.textContent = scenarios.find(({ name }) => name === select.value)?.summary ?? "";
   };
   select.onchange = describe;
   describe();
