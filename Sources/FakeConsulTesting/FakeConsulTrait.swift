@@ -9,109 +9,103 @@ extension Trait where Self == FakeConsulTrait {
     /// Starts a simulated Consul for each test, as `FakeConsul.current`, and stops it when the test ends.
     ///
     /// ```swift
-    /// @Test(.fakeConsul(servers: 3, seed: 7))
+    /// @Test(.fakeConsul(.init(servers: 3, acl: .denyByDefault)))
     /// func clientSurvivesLeaderLoss() async throws {
-    ///     let consul = FakeConsul.current
+    ///     let consul = try FakeConsul.current
     ///     ...
     /// }
     /// ```
     ///
     /// On a suite, the trait applies to every test. Each case of a parameterized test gets a new simulation. If a test
-    /// fails, the message includes the seed that reproduces the run (Swift 6.2 or newer).
+    /// fails, its report includes the seed that reproduces the run. Recordings are kept only for failed tests.
     ///
-    /// The parameters are the same as for `withFakeConsul`. Recordings are kept only for failed tests.
+    /// - Parameters:
+    ///   - options: the cluster's size and settings.
+    ///   - seeds: the seeds to run the test with, one after another, until it fails. If the environment variable
+    ///     `FAKE_CONSUL_SEED` is set, only that seed runs. By default, the test runs once.
     public static func fakeConsul(
-        servers: Int? = nil,
-        clients: Int? = nil,
-        datacenters: KeyValuePairs<String, FakeConsul.Datacenter> = [:],
-        instances: KeyValuePairs<String, Int> = [:],
-        configuration: String = "",
-        seed: UInt64? = nil,
-        consulVersion: ConsulRelease? = nil,
-        startsCold: Bool = false,
-        paused: Bool = false,
-        recordings: String? = nil
+        _ options: FakeConsul.Options = FakeConsul.Options(),
+        seeds: ClosedRange<UInt64>? = nil
     ) -> Self {
-        FakeConsulTrait { name, body in
-            try await withFakeConsul(
-                servers: servers,
-                clients: clients,
-                datacenters: datacenters,
-                instances: instances,
-                configuration: configuration,
-                seed: seed,
-                consulVersion: consulVersion,
-                startsCold: startsCold,
-                paused: paused,
-                recordings: recordings,
-                function: name,
-                body
-            )
-        }
+        FakeConsulTrait(options: options, seeds: seeds)
+    }
+
+    /// Starts a cluster with this many servers and client agents for each test, and otherwise default options.
+    public static func fakeConsul(servers: Int, clients: Int? = nil, seeds: ClosedRange<UInt64>? = nil) -> Self {
+        fakeConsul(FakeConsul.Options(servers: servers, clients: clients), seeds: seeds)
     }
 }
 
 /// A trait that starts a simulated Consul for each test. See `Trait.fakeConsul`.
 public struct FakeConsulTrait: TestTrait, SuiteTrait, TestScoping {
-    fileprivate typealias Body = @Sendable (FakeConsul) async throws -> Void
-
-    fileprivate let run: @Sendable (_ name: String, Body) async throws -> Void
+    fileprivate let options: FakeConsul.Options
+    fileprivate let seeds: ClosedRange<UInt64>?
 
     /// Always true, so that each test of a suite gets its own simulation.
     public var isRecursive: Bool { true }
 
+    /// Runs a test case with its simulations. Swift Testing calls this.
     public func provideScope(
         for test: Test,
         testCase: Test.Case?,
         performing function: @Sendable () async throws -> Void
     ) async throws {
-        try await run(test.name) { consul in
-            try await FakeConsul.$running.withValue(consul) {
-                #if compiler(>=6.2)
-                let seedReporter = IssueHandlingTrait.compactMapIssues { issue in
-                    var issue = issue
-                    issue.comments.append(Comment(rawValue: consul.markTestFailed()))
-                    return issue
-                }
-
-                do {
-                    try await seedReporter.provideScope(for: test, testCase: testCase, performing: function)
-                    consul.removeRecordingIfPassed()
-                } catch {
-                    // Swift Testing has its own errors for a failed #require or a cancelled test.
-                    let isTestingError = String(reflecting: type(of: error)).hasPrefix("Testing.")
-                    if isTestingError || error is CancellationError {
-                        throw error
-                    }
-                    throw SeededError(error: error, hint: consul.markTestFailed())
-                }
-                #else
-                try await function()
-                #endif
-            }
+        guard let seeds else {
+            _ = try await passes(test, testCase, with: options, function)
+            return
         }
+
+        for options in try options.forEachSeed(seeds) {
+            try Task.checkCancellation()
+            guard try await passes(test, testCase, with: options, function) else { return }
+        }
+    }
+
+    private func passes(
+        _ test: Test,
+        _ testCase: Test.Case?,
+        with options: FakeConsul.Options,
+        _ function: @Sendable () async throws -> Void
+    ) async throws -> Bool {
+        try await withFakeConsul(options, function: test.name) { consul in
+            try await FakeConsul.running.withValue(consul) {
+                try await reportingSeed(of: consul, test, testCase, function)
+            }
+
+            consul.removeRecordingIfPassed()
+            return !consul.hasTestFailed
+        }
+    }
+
+    /// Runs the test, and adds the seed to every failure.
+    private func reportingSeed(
+        of consul: FakeConsul,
+        _ test: Test,
+        _ testCase: Test.Case?,
+        _ function: @Sendable () async throws -> Void
+    ) async throws {
+        let handler = IssueHandlingTrait.compactMapIssues { issue in
+            var issue = issue
+            issue.comments.append(Comment(rawValue: consul.markTestFailed()))
+            return consul.failSimulation("\(issue.kind)", at: "\(issue.sourceLocation?.line ?? 0)") ? issue : nil
+        }
+        try await handler.provideScope(for: test, testCase: testCase, performing: function)
     }
 }
 
-#if compiler(>=6.2)
-/// An error that a test threw, with the seed that reproduces the run and the command that replays its recording.
-private struct SeededError: Error, CustomStringConvertible {
-    let error: any Error
-    let hint: String
-
-    var description: String { "\(error) (\(hint))" }
-}
-#endif
-
 extension FakeConsul {
-    @TaskLocal fileprivate static var running: FakeConsul?
+    fileprivate static let running = TaskLocal<FakeConsul?>(wrappedValue: nil)
 
-    /// The current test's simulation. Traps if the test does not have the `.fakeConsul()` trait.
+    /// The current test's simulation.
+    ///
+    /// - Throws: `FakeConsulError` if the test does not have the `.fakeConsul()` trait.
     public static var current: FakeConsul {
-        guard let running else {
-            preconditionFailure("FakeConsul.current: this test has no simulation; add the trait .fakeConsul() to it")
+        get throws(FakeConsulError) {
+            guard let consul = running.get() else {
+                throw FakeConsulError("this test has no simulation; add the trait .fakeConsul() to it")
+            }
+            return consul
         }
-        return running
     }
 }
 #endif

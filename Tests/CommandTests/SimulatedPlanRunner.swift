@@ -93,7 +93,7 @@ final class SimulatedPlanRunner {
         let limit = planRequest.timeout
         testbed.send(planRequest.method, target, body, to: agent, within: limit) { [self] response in
             let text = response.status == 0 ? "no answer" : response.text
-            let response = PlanResponse(status: response.status, index: response.index, text: text)
+            let response = PlanResponse(status: response.status, index: response.indexOrZero, text: text)
             // Responses take some time, so a busy loop shows up in `requests` instead of hanging the test.
             testbed.after(.milliseconds(1)) { [self] in handle(.responseReceived(response, requestNumber: number)) }
         }

@@ -7,27 +7,31 @@ import Foundation
 import Testing
 
 struct FakeConsulTraitTests {
-    @Test(.fakeConsul(servers: 3, seed: 7, paused: true))
-    func test_getsTheSimulationThatItAsksFor() async {
-        let consul = FakeConsul.current
+    @Test(.fakeConsul(.init(servers: 3, seed: 7, clock: .manual)))
+    func test_getsTheSimulationThatItAsksFor() async throws {
+        let consul = try FakeConsul.current
         expectEqual(consul.agents.count, 3)
         expectEqual(consul.seed, 7)
-        await expect(consul.kv.put("k", "v"))
+        try await consul.kv.put("k", "v")
     }
 
     @Test(.fakeConsul(), arguments: 1...3)
-    func everyCase_getsANewSimulation(_: Int) async {
-        await expectNil(FakeConsul.current.kv.get("k"))
-        await FakeConsul.current.kv.put("k", "v")
+    func everyCase_getsANewSimulation(_: Int) async throws {
+        try await expectNil(FakeConsul.current.kv.get("k"))
+        try await FakeConsul.current.kv.put("k", "v")
     }
 
-    @Suite(.fakeConsul(clients: 1))
+    @Suite(.fakeConsul(.init(clients: 1)))
     struct InSuite {
-        let consul = FakeConsul.current
+        let consul: FakeConsul
 
-        @Test func everyTest_getsTheSimulationOfItsSuite() async {
+        init() throws {
+            consul = try FakeConsul.current
+        }
+
+        @Test func everyTest_getsTheSimulationOfItsSuite() async throws {
             expectEqual(consul.agents.count, 2)
-            await expect(consul.kv.put("k", "v"))
+            try await consul.kv.put("k", "v")
         }
 
         @Test(.fakeConsul(servers: 3))
@@ -42,15 +46,15 @@ struct FakeConsulTraitTests {
         let trait: FakeConsulTrait = .fakeConsul()
         let error = await #expect(throws: (any Error).self) {
             try await trait.provideScope(for: test, testCase: Test.Case.current) {
-                await seen.record(FakeConsul.current)
+                try await seen.record(FakeConsul.current)
                 throw Failure()
             }
         }
-        await expectEqual(seen.consul?.send("GET", "/v1/status/leader").status, 0)
+        await #expect(throws: FakeConsulError.self) { try await seen.consul?.send("GET", "/") }
 
         #if compiler(>=6.2)
         let text = try require(error.map { "\($0)" })
-        expect(text, hasPrefix: "Failure() (FakeConsul ran with seed: ")
+        expect(text, hasPrefix: "Failure() (FakeConsul ran with FAKE_CONSUL_SEED=")
         #endif
     }
 
@@ -58,17 +62,17 @@ struct FakeConsulTraitTests {
         let folder = FileManager.default.temporaryDirectory.appendingPathComponent("\(UUID())").path
         defer { try? FileManager.default.removeItem(atPath: folder) }
         let test = try require(Test.current)
-        let trait: FakeConsulTrait = .fakeConsul(recordings: folder)
+        let trait: FakeConsulTrait = .fakeConsul(.init(recordingDirectory: folder))
         #if compiler(>=6.2)
         try await trait.provideScope(for: test, testCase: Test.Case.current) {
-            await FakeConsul.current.kv.put("a", "b")
+            try await FakeConsul.current.kv.put("a", "b")
         }
         try expect(FileManager.default.contentsOfDirectory(atPath: folder).isEmpty)
         #endif
 
         await #expect(throws: (any Error).self) {
             try await trait.provideScope(for: test, testCase: Test.Case.current) {
-                await FakeConsul.current.kv.put("k", "v")
+                try await FakeConsul.current.kv.put("k", "v")
                 throw Failure()
             }
         }
@@ -83,10 +87,10 @@ struct FakeConsulTraitTests {
         let test = try require(Test.current)
         // Issues that don't name the seed pass through, and so fail this test.
         let catcher = IssueHandlingTrait.filterIssues { issue in
-            !issue.comments.contains { $0.rawValue.hasPrefix("FakeConsul ran with seed: 42") }
+            !issue.comments.contains { $0.rawValue.hasPrefix("FakeConsul ran with FAKE_CONSUL_SEED=42") }
         }
         try await catcher.provideScope(for: test, testCase: Test.Case.current) {
-            let trait: FakeConsulTrait = .fakeConsul(seed: 42)
+            let trait: FakeConsulTrait = .fakeConsul(.init(seed: 42))
             try await trait.provideScope(for: test, testCase: Test.Case.current) { Issue.record("planted") }
         }
     }

@@ -93,7 +93,7 @@ struct ArchitectureTests {
         ("compatibility.md", World.routes.map { "`\($0.pattern)`" }),
         ("faults.md", Fault.names.map { #""kind":"\#($0)""# }),
         ("faults.md", WireRuleTests.actions.map { #""\#($0.name)""# }),
-        ("faults.md", Failure.all.map { "`\($0.name)`" }),
+        ("faults.md", FailureMode.all.map { "`\($0.name)`" }),
         ("clusters.md", Stanza(AgentConfiguration.Simulation.self).fields.map { "`\($0.name)`" }),
     ]
 

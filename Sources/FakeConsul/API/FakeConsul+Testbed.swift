@@ -12,7 +12,7 @@ extension FakeConsul {
                 Testbed, EventLoop, _ variables: @escaping () -> [String], _ done: @escaping (Result) -> Void
             ) -> Void
     ) async -> Result? {
-        guard let host else { return nil }
+        guard let host = try? runningHost() else { return nil }
 
         return await withCheckedContinuation { continuation in
             let testbed = Testbed(host)

@@ -2,55 +2,42 @@
 
 extension FakeConsul {
     /// The virtual time.
-    public var now: Instant { host?.now ?? Instant(nanoseconds: 0) }
+    public var now: VirtualInstant { host.now }
 
-    /// Pauses the clock, so that only `advance(by:)` moves it. Agents still respond to requests, except those that wait
-    /// for time to pass, such as blocking queries.
-    public func pause() {
-        host?.pause()
-    }
-
-    /// Resumes the clock.
+    /// Lets the clock run, or stops it so that only the test moves it.
     ///
-    /// - Parameter rate: virtual seconds per real second, clamped to 0.001 … 1,000,000.
-    public func resume(rate: Double = 1) {
-        host?.resume(rate: rate)
+    /// - Throws: ``FakeConsulError`` inside `simulate`, where the clock moves by itself.
+    public func setClock(_ mode: ClockMode) throws(FakeConsulError) {
+        let host = try hostOutsideSimulation("setClock")
+        switch mode {
+        case .manual:
+            host.pause()
+        case .running(let rate):
+            guard rate > 0 else { throw FakeConsulError("must be greater than zero", field: "rate") }
+            host.resume(rate: rate)
+        }
     }
 
-    /// Advances the clock, whether it is running or paused.
+    /// Advances the clock, whether it is running or manual.
     ///
     /// Everything that falls due happens in order: TTLs expire, blocking queries time out, and clients that sleep on
-    /// `clock` wake up. A health check that probes a real service runs only once per call.
+    /// ``clock`` wake up. A health check that probes a real service runs only once per call.
     ///
     /// ```swift
-    /// await consul.advance(by: .seconds(30))          // no client sends heartbeats
-    /// ```
-    ///
-    /// - Parameter duration: how far to advance. A negative duration does nothing.
-    public func advance(by duration: Duration) async {
-        _ = await performAdvance(by: duration, .lapse)
-    }
-
-    /// Advances the clock, and sends heartbeats on behalf of clients in the meantime.
-    ///
-    /// ```swift
+    /// try await consul.advance(by: .seconds(30))                                          // no client sends heartbeats
     /// try await consul.advance(by: .seconds(30), heartbeats: .keep)                       // all clients do
     /// try await consul.advance(by: .seconds(30), heartbeats: .keep(except: ["worker-1"])) // all except one
     /// ```
     ///
-    /// - Parameter heartbeats: the sessions and TTL checks to renew while the clock advances.
-    /// - Throws: `FaultError` if `heartbeats` excludes an unknown client. In that case, the clock does not move.
-    public func advance(by duration: Duration, heartbeats: Heartbeats) async throws(FaultError) {
-        try await performAdvance(by: duration, heartbeats).get()
-    }
-
-    private func performAdvance(
-        by duration: Duration,
-        _ heartbeats: Heartbeats
-    ) async -> Result<Void, FaultError> {
-        guard let host, duration > .zero else { return .success(()) }
-        return await withCheckedContinuation { continuation in
-            host.clock.advance(.by(duration), heartbeats, limit: .max) { continuation.resume(returning: $0) }
+    /// - Parameters:
+    ///   - duration: how far to advance. A negative duration does nothing.
+    ///   - heartbeats: the sessions and TTL checks to renew on behalf of their clients while the clock advances.
+    /// - Throws: ``FakeConsulError`` if `heartbeats` excludes an unknown client, or inside `simulate`. In both cases,
+    ///   the clock does not move.
+    public func advance(by duration: Duration, heartbeats: Heartbeats = .lapse) async throws {
+        _ = try hostOutsideSimulation("advance")
+        if duration > .zero {
+            try await advance(.by(duration), heartbeats, limit: .max)
         }
     }
 
@@ -58,41 +45,66 @@ extension FakeConsul {
     /// up.
     ///
     /// - Returns: the virtual time of the event.
-    /// - Throws: `FaultError` if there is no next event.
+    /// - Throws: ``FakeConsulError`` if there is no next event, or inside `simulate`.
     @discardableResult
-    public func advanceToNextEvent(heartbeats: Heartbeats = .lapse) async throws(FaultError) -> Instant {
-        guard let host else { throw FaultError("the simulation was stopped") }
-        guard let next = host.nextEvent else { throw .noNextEvent }
-
-        let outcome = await withCheckedContinuation { continuation in
-            host.clock.advance(.nextEvent(limit: next), heartbeats) { continuation.resume(returning: $0) }
+    public func advanceToNextEvent(heartbeats: Heartbeats = .lapse) async throws -> VirtualInstant {
+        guard let next = try hostOutsideSimulation("advanceToNextEvent").nextEvent else {
+            throw FakeConsulError.noNextEvent
         }
-        try outcome.get()
+
+        try await advance(.nextEvent(limit: next), heartbeats, limit: World.maxEventsPerAdvance)
         return now
     }
 
+    private func advance(_ goal: ClockController.Goal, _ heartbeats: Heartbeats, limit: Int) async throws {
+        try await loop.suspend(for: "the clock to advance") { host, resume in
+            host.clock.advance(goal, heartbeats, limit: limit) { resume($0.mapError { $0 }) }
+            return {}
+        }
+    }
+
+    /// Waits for some virtual time. Advances the clock if it wouldn't move by itself.
+    func letTimePass(_ duration: Duration) async throws {
+        if loop.simulation == nil, host.clock.virtual.isPaused {
+            try await advance(by: duration)
+        } else {
+            try await clock.sleep(until: now + duration)
+        }
+    }
+
     /// The number of clients that are waiting in blocking queries.
-    public var blockedQueries: Int { host?.world.cluster.requests.blockedClientCount ?? 0 }
+    public var blockedQueries: Int { world.cluster.requests.blockedClientCount }
 
     /// Restarts the simulation without data or faults, and closes all client connections. The seed, the ports and the
     /// configuration stay the same.
-    public func reset() {
-        host?.reset()
+    ///
+    /// - Throws: ``FakeConsulError`` inside `simulate`.
+    public func reset() throws(FakeConsulError) {
+        try hostOutsideSimulation("reset").reset()
+    }
+
+    private func hostOutsideSimulation(_ call: String) throws(FakeConsulError) -> Host {
+        guard !isSimulating else {
+            throw FakeConsulError("\(call) is not available inside simulate; to let time pass, sleep on sim.clock")
+        }
+        return try runningHost()
     }
 
     /// The simulation's clock. Pass it to clients that accept a `Clock`, so that they sleep in virtual time.
     ///
     /// ```swift
     /// let worker = Worker(consul.url, clock: consul.clock)     // renews its session every 5 seconds
-    /// await consul.advance(by: .seconds(60))                   // it wakes up 12 times, and keeps its lock
+    /// try await consul.advance(by: .seconds(60))               // it wakes up 12 times, and keeps its lock
     /// ```
     public nonisolated var clock: Clock { Clock(loop: loop, time: time) }
 
     /// A clock that follows a simulation's virtual time.
     ///
-    /// Sleeping tasks wake up in deadline order, as the clock runs or as `advance(by:)` passes their deadlines.
-    /// `advance` stops at each deadline until the woken task sleeps again. If the task runs for 250 ms without
-    /// sleeping, the clock continues without it.
+    /// Sleeping tasks wake up in deadline order. Inside `simulate`, the clock moves whenever all tasks wait.
+    ///
+    /// Elsewhere, tasks wake up as the clock runs, or as `advance(by:)` passes their deadlines. `advance` stops at each
+    /// deadline until the woken task sleeps again. If the task runs for 250 ms without sleeping, the clock continues
+    /// without it.
     ///
     /// Holding the clock does not keep the simulation running.
     public struct Clock: _Concurrency.Clock {
@@ -100,59 +112,58 @@ extension FakeConsul {
         let time: Locked<VirtualClock>
 
         /// The virtual time.
-        public var now: Instant { time { $0 }.time(at: loop.clock.now) }
+        public var now: VirtualInstant {
+            if let run = loop.simulation, !loop.isCurrent {
+                run.recordEscape("read the clock", at: nil)
+            }
+            return virtualTime
+        }
+
+        private var virtualTime: VirtualInstant { time { $0 }.time(at: loop.clock.now) }
+
+        /// One nanosecond.
         public var minimumResolution: Duration { .nanoseconds(1) }
 
-        /// Sleeps until the virtual time reaches the deadline.
+        /// Sleeps until the virtual time reaches the deadline. The tolerance is ignored, because virtual time meets
+        /// every deadline exactly.
         ///
-        /// - Parameter tolerance: ignored, because virtual time meets every deadline exactly.
         /// - Throws: `CancellationError` if the task is cancelled, or the simulation stops.
-        public func sleep(until deadline: Instant, tolerance: Duration? = nil) async throws {
-            try Task.checkCancellation()
-            let sleep = Sleep()
-            try await withTaskCancellationHandler {
-                try await withCheckedThrowingContinuation { continuation in
-                    loop.perform { sleep.begin(until: deadline, on: loop.core as? Host, continuation) }
+        public func sleep(until deadline: VirtualInstant, tolerance: Duration? = nil) async throws {
+            try await sleep(until: deadline, at: nil)
+        }
+
+        /// Sleeps for some virtual time. The caller's file and line appear in the messages of `simulate`.
+        ///
+        /// - Throws: `CancellationError` if the task is cancelled, or the simulation stops.
+        public func sleep(
+            for duration: Duration,
+            fileID: StaticString = #fileID,
+            line: UInt = #line
+        ) async throws {
+            try await sleep(until: virtualTime + duration, at: CallSite(fileID, line))
+        }
+
+        private func sleep(until deadline: VirtualInstant, at callSite: CallSite?) async throws {
+            let duration = deadline - virtualTime
+            do {
+                try await loop.suspend(for: "a sleep of \(GoDuration.format(duration))", at: callSite) { host, resume in
+                    let id =
+                        if host.loop.simulation == nil {
+                            host.clock.sleep(until: deadline) {
+                                resume($0 ? .success(()) : .failure(CancellationError()))
+                            }
+                        } else {
+                            host.clock.schedule(at: deadline) { resume(.success(())) }
+                        }
+                    return { id.map(host.clock.cancel) }
                 }
-            } onCancel: {
-                loop.perform { sleep.cancel(on: loop.core as? Host) }
+            } catch let error as FakeConsulError where error.code == .stopped {
+                throw CancellationError()
             }
 
-            loop.perform { (loop.core as? Host)?.clock.sleeperDidResume() }
-        }
-    }
-
-    /// The state of one call to `Clock.sleep`. Only accessed on the event loop.
-    private final class Sleep: @unchecked Sendable {
-        private var continuation: CheckedContinuation<Void, any Error>?
-        private var id: EventID?
-        private var isCancelled = false
-
-        func begin(
-            until deadline: Instant,
-            on host: Host?,
-            _ continuation: CheckedContinuation<Void, any Error>
-        ) {
-            self.continuation = continuation
-            guard let host, !isCancelled else { return end(throwing: CancellationError()) }
-            id = host.clock.sleep(until: deadline) { self.end(throwing: $0 ? nil : CancellationError()) }
-        }
-
-        func cancel(on host: Host?) {
-            isCancelled = true
-            if let id {
-                host?.clock.cancel(id)
+            if loop.simulation == nil {
+                loop.perform { (loop.core as? Host)?.clock.sleeperDidResume() }
             }
-            end(throwing: CancellationError())
-        }
-
-        private func end(throwing error: (any Error)?) {
-            if let error {
-                continuation?.resume(throwing: error)
-            } else {
-                continuation?.resume()
-            }
-            continuation = nil
         }
     }
 }

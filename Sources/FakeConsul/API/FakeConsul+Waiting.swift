@@ -9,13 +9,13 @@ extension FakeConsul {
     /// try await consul.wait(for: .healthy("web", 2), within: .seconds(30))
     /// ```
     ///
-    /// If the clock is paused, this advances it from event to event, no further than needed. Clients get time to act
+    /// If the clock is manual, this advances it from event to event, no further than needed. Clients get time to act
     /// before each step. If only clients can meet the condition, the clock does not move.
     ///
     /// - Parameter limit: the timeout, in virtual time. Clients get the same amount of real time. The default covers an
     ///   election, which takes about 10 seconds with Consul's default timing.
-    /// - Throws: `WaitError` on timeout, with the state that was found instead; `CancellationError` if the task is
-    ///   cancelled.
+    /// - Throws: ``FakeConsulError`` with the code `timedOut` and the state that was found instead, or
+    ///   `CancellationError`.
     public func wait(for condition: Condition, within limit: Duration = .seconds(30)) async throws {
         try await wait(within: limit, cause: condition.cause) { condition.unmet(self) }
     }
@@ -26,7 +26,7 @@ extension FakeConsul {
     /// try await consul.wait(until: "the worker holds the lock") { await worker.holdsLock }
     /// ```
     ///
-    /// The timeout and a paused clock work as in `wait(for:within:)`.
+    /// The timeout and a manual clock work as in `wait(for:within:)`.
     ///
     /// - Parameter description: describes the condition in the error message.
     public func wait(
@@ -42,6 +42,7 @@ extension FakeConsul {
                     return nil
                 }
             } catch {
+                try Task.checkCancellation()
                 problem = "it threw \(error); "
             }
 
@@ -50,10 +51,13 @@ extension FakeConsul {
         }
     }
 
-    /// An error that indicates that a condition was not met in time.
-    public struct WaitError: Error, CustomStringConvertible, Sendable {
-        /// A description of the expected state and the actual state.
-        public let description: String
+    /// Runs `body`, and auto-advances a manual clock whenever a request waits for a retry or a timeout.
+    private func withAutoAdvance<Result>(
+        isolation: isolated (any Actor)? = #isolation,
+        _ body: () async throws -> Result
+    ) async rethrows -> Result {
+        await run { $0.host.autoAdvanceCount += 1 }
+        return try await withCleanup({ await run { $0.host.autoAdvanceCount -= 1 } }, body)
     }
 
     private func wait(
@@ -63,16 +67,25 @@ extension FakeConsul {
         _ unmet: () async throws -> UnmetCondition?
     ) async throws {
         let wait = await Wait(cause: cause, start: now, realStart: loop.clock.now, limit: limit)
-        while let unmet = try await unmet() {
+        while true {
+            let checkedAt = clock.now
+            guard let unmet = try await unmet() else { return }
             try Task.checkCancellation()
-            guard await awaitProgress(wait) else {
-                let actual = await isStopped ? "the simulation was stopped" : unmet.actual
-                throw WaitError(description: "\(unmet.missing) \(GoDuration.format(limit)): \(actual)")
+
+            let canContinue =
+                if let run = loop.simulation {
+                    try await Simulation(consul: self, run: run).awaitChange(
+                        after: checkedAt,
+                        until: wait.start + limit
+                    )
+                } else {
+                    try await awaitProgress(wait)
+                }
+            guard canContinue else {
+                throw FakeConsulError(.timedOut, "\(unmet.missing) \(GoDuration.format(limit)): \(unmet.actual)")
             }
         }
     }
-
-    private var isStopped: Bool { host == nil }
 
     private struct Wait {
         let cause: Condition.Cause
@@ -81,12 +94,12 @@ extension FakeConsul {
         let limit: Duration
     }
 
-    /// How long clients must have been idle before a wait advances the paused clock.
+    /// How long clients must have been idle before a wait advances the manual clock.
     private static let idleThreshold = Duration.milliseconds(50)
 
     /// Advances the clock, or waits for a change that may meet the condition. Returns false on timeout.
-    private func awaitProgress(_ wait: Wait) async -> Bool {
-        guard let host else { return false }
+    private func awaitProgress(_ wait: Wait) async throws -> Bool {
+        let host = try runningHost()
 
         let realNow = loop.clock.now
         let canWaitForTime = wait.cause != .clients && host.now < wait.start + wait.limit
@@ -108,7 +121,7 @@ extension FakeConsul {
 
     /// A condition that a test can wait for: see `wait(for:within:)`.
     public struct Condition: Sendable {
-        /// The kind of progress that can meet a condition. It determines whether a wait advances a paused clock.
+        /// The kind of progress that can meet a condition. It determines whether a wait advances a manual clock.
         enum Cause {
             case time, clients, either
         }
@@ -118,10 +131,7 @@ extension FakeConsul {
         let unmet: @Sendable (isolated FakeConsul) -> UnmetCondition?
 
         /// The first datacenter has a leader.
-        public static let leader = Condition(cause: .time) { consul in
-            guard let datacenter = consul.agents.first?.datacenter else { return nil }
-            return consul.missingLeader(of: datacenter)
-        }
+        public static let leader = Condition(cause: .time) { $0.missingLeader(of: $0.agents[0].datacenter) }
 
         /// A datacenter has a leader.
         public static func leader(of datacenter: String) -> Condition {
@@ -147,7 +157,7 @@ extension FakeConsul {
                     of: "sleeping client",
                     "sleeping clients",
                     count,
-                    found: consul.host?.clock.sleeperCount ?? 0
+                    found: consul.host.clock.sleeperCount
                 )
             }
         }
@@ -191,12 +201,8 @@ extension FakeConsul {
     /// The state store of the first datacenter's leader, or, without a leader, of the server with the highest applied
     /// index.
     private var catalogStore: StateStore? {
-        guard let cluster = host?.world.cluster,
-            let datacenter = agents.first?.datacenter
-        else {
-            return nil
-        }
-
+        let cluster = world.cluster
+        let datacenter = agents[0].datacenter
         if let leader = cluster.leader(of: datacenter) {
             return leader.server?.store
         }

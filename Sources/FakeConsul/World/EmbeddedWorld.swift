@@ -118,7 +118,7 @@ final class EmbeddedWorld: WorldDriver {
     }
 
     private func perform(_ pending: PendingControlCommand) {
-        do throws(FaultError) {
+        do throws(FakeConsulError) {
             switch pending.command {
             case .readClock:
                 break
@@ -141,7 +141,7 @@ final class EmbeddedWorld: WorldDriver {
                     self?.perform(.respond(pending.id, $0))
                 }
             case .watch, .play, .listen:
-                throw FaultError("this operation requires a running agent process")
+                throw FakeConsulError("this operation requires a running agent process")
             case .forward(let request, let agent):
                 send(request, to: agent) { [weak self] in
                     self?.perform(.respond(pending.id, $1 ?? .badGateway))
@@ -155,12 +155,12 @@ final class EmbeddedWorld: WorldDriver {
         }
     }
 
-    private func complete(_ pending: PendingControlCommand, with outcome: Result<Void, FaultError>) {
+    private func complete(_ pending: PendingControlCommand, with outcome: Result<Void, FakeConsulError>) {
         let clock = ClockState(isPaused: rate == nil, rate: rate ?? 0, now: now, nextEvent: nextEvent)
         perform(.respond(pending.id, pending.completion(outcome.map { clock })))
     }
 
-    private func advanceClock(to target: Instant, _ heartbeats: Heartbeats) throws(FaultError) {
+    private func advanceClock(to target: Instant, _ heartbeats: Heartbeats) throws(FakeConsulError) {
         try world.cluster.check(heartbeats)
         world.startHeartbeats(heartbeats)
         defer { world.stopHeartbeats() }

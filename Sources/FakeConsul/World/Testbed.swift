@@ -210,7 +210,7 @@ extension Testbed {
 
     /// Returns the agents that a selector names. Without a selector, returns the client agents, or the servers if there
     /// are no client agents.
-    package func agents(for selector: Selector?) -> [Int] {
+    package func agents(for selector: AgentSelector?) -> [Int] {
         guard let selector else { return defaultAgents }
         var resolver = SelectorResolver(at: cluster.directory, random: SeededRandom(seed: seed))
         return (try? resolver.agents(selector)) ?? []
@@ -317,7 +317,7 @@ extension Testbed {
         seed: UInt64,
         recording: RecordingTarget? = nil,
         isObserved: Bool = true
-    ) throws(SettingError) {
+    ) throws(FakeConsulError) {
         var settings: [String: ConfigurationTree.Value] = [:]
         if case .object(let members) = simulation {
             for (name, value) in members {
@@ -330,7 +330,7 @@ extension Testbed {
             settled = try .development(configuration, simulation: settings)
         } catch {
             let isAboutShape = (try? AgentConfiguration.development("", simulation: settings)) == nil
-            throw SettingError(error.message, field: isAboutShape ? "datacenters" : "config")
+            throw FakeConsulError(error.message, field: isAboutShape ? "datacenters" : "config")
         }
 
         // The agents' logs are never read here.
@@ -341,7 +341,7 @@ extension Testbed {
         // Scenarios start with leaders, even if the configuration requests a cold start.
         plan.startsCold = false
         plan.recording = recording
-        let embedded = EmbeddedWorld(plan, now: Self.start)
+        let embedded = EmbeddedWorld(plan, now: .simulationStart)
         self.init(embedded)
         embedded.onEffect = { [weak embedded] effect in
             guard let embedded else { return }
@@ -360,9 +360,6 @@ extension Testbed {
 
         embedded.perform()
     }
-
-    /// Monday, 2026-01-05, 09:00 UTC. A fixed date, so that a seed gives the same run on every day.
-    private static let start = Instant(nanoseconds: 1_767_603_600_000_000_000)
 
     /// Writes out the rest of the recording, if there is one.
     package func endRecording() {
@@ -385,9 +382,9 @@ extension Testbed {
     }
 
     /// Validates a fault against the cluster's agents. It is not yet known which server will lead when it is injected.
-    package func check(_ fault: Fault) throws(SettingError) {
-        do throws(SettingError) {
-            try check { (resolver) throws(FaultError) in
+    package func check(_ fault: Fault) throws(FakeConsulError) {
+        do throws(FakeConsulError) {
+            try check { (resolver) throws(FakeConsulError) in
                 if case .transferLeadership(let to?) = fault {
                     _ = try Fault.candidates(to, &resolver)
                 } else {
@@ -395,28 +392,28 @@ extension Testbed {
                 }
             }
         } catch {
-            throw SettingError(fault.inScenario(error.reason))
+            throw FakeConsulError(fault.inScenario(error.reason))
         }
     }
 
-    package func check(_ selector: Selector) throws(SettingError) {
-        try check { (resolver) throws(FaultError) in _ = try resolver.agents(selector) }
+    package func check(_ selector: AgentSelector) throws(FakeConsulError) {
+        try check { (resolver) throws(FakeConsulError) in _ = try resolver.agents(selector) }
     }
 
-    package func check(_ rule: WireRule) throws(SettingError) {
+    package func check(_ rule: WireRule) throws(FakeConsulError) {
         try rule.match.check(among: agents.map(\.name), cluster.instances.all.map(\.name))
     }
 
-    package func check(_ match: JournalMatch) throws(SettingError) {
+    package func check(_ match: JournalMatch) throws(FakeConsulError) {
         try driver.world.journalReader.check(match)
     }
 
-    private func check(_ take: (inout SelectorResolver) throws(FaultError) -> Void) throws(SettingError) {
+    private func check(_ take: (inout SelectorResolver) throws(FakeConsulError) -> Void) throws(FakeConsulError) {
         var resolver = SelectorResolver(at: cluster.directory, random: SeededRandom(seed: 0))
-        do throws(FaultError) {
+        do throws(FakeConsulError) {
             try take(&resolver)
         } catch {
-            throw SettingError(error.description)
+            throw FakeConsulError(error.description)
         }
     }
 }

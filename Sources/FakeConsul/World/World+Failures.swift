@@ -5,7 +5,7 @@ extension World {
     var activeFailures: [String] { failures.map(\.name).unique }
 
     /// Produces a failure, which can then be ended by its name.
-    func fail(_ failure: Failure) throws(SettingError) {
+    func fail(_ failure: FailureMode) throws(FakeConsulError) {
         let setup = try produce(failure)
         failures.append(setup)
         history.recordStart(setup)
@@ -41,10 +41,10 @@ extension World {
 
     /// Sets up a failure.
     ///
-    /// - Throws: `SettingError` if this cluster cannot have the failure. Nothing has changed in this case.
-    func produce(_ failure: Failure) throws(SettingError) -> FailureSetup {
+    /// - Throws: `FakeConsulError` if this cluster cannot have the failure. Nothing has changed in this case.
+    func produce(_ failure: FailureMode) throws(FakeConsulError) -> FailureSetup {
         var setup = FailureSetup(name: failure.name)
-        do throws(SettingError) {
+        do throws(FakeConsulError) {
             for step in try steps(of: failure) {
                 try perform(step, of: failure, into: &setup)
             }
@@ -81,7 +81,7 @@ extension World {
         cluster.settle()
     }
 
-    private func steps(of failure: Failure) throws(SettingError) -> [FailureStep] {
+    private func steps(of failure: FailureMode) throws(FakeConsulError) -> [FailureStep] {
         let datacenters = Set(cluster.agents.map(\.identity.datacenter))
         if let steps = failure.datacenters, datacenters.count > 1 {
             return steps
@@ -97,7 +97,7 @@ extension World {
         }
 
         guard let steps = failure.singleAgent else {
-            throw SettingError(
+            throw FakeConsulError(
                 failure.servers == nil ? failure.summary : "\(failure.name) requires a cluster with multiple servers"
             )
         }
@@ -107,9 +107,9 @@ extension World {
 
     private func perform(
         _ step: FailureStep,
-        of failure: Failure,
+        of failure: FailureMode,
         into setup: inout FailureSetup
-    ) throws(SettingError) {
+    ) throws(FakeConsulError) {
         switch step {
         case .rule(var rule):
             rule.id = unusedRuleName(failure.name)
@@ -155,7 +155,7 @@ extension World {
             try lowerIndexes(for: failure)
         case .action(.cutDatacenters):
             let first = cluster.agents[0].identity.datacenter
-            try inject(.partition([[Selector.all.in(first)]]), into: &setup)
+            try inject(.partition([[AgentSelector.all.in(first)]]), into: &setup)
         case .action(.flapGossip):
             let members = cluster.directory.members
             let flap = GossipFlap(of: members.firstIndex { !$0.isServer } ?? members.firstIndex { !$0.isLeader } ?? 0)
@@ -182,7 +182,7 @@ extension World {
         cluster.membership.setGossip(of: agent, isOn: isOn)
     }
 
-    private func lowerIndexes(for failure: Failure) throws(SettingError) {
+    private func lowerIndexes(for failure: FailureMode) throws(FakeConsulError) {
         for datacenter in Set(cluster.serverAgents.map(\.identity.datacenter)).sorted() {
             var errorMessage: String? = "there is no leader"
             if let leader = cluster.leader(of: datacenter) {
@@ -191,16 +191,16 @@ extension World {
             }
 
             if let errorMessage {
-                throw SettingError("\(failure.name) requires a cluster that accepts writes: \(errorMessage)")
+                throw FakeConsulError("\(failure.name) requires a cluster that accepts writes: \(errorMessage)")
             }
         }
     }
 
-    private func inject(_ fault: Fault, into setup: inout FailureSetup) throws(SettingError) {
-        do throws(FaultError) {
+    private func inject(_ fault: Fault, into setup: inout FailureSetup) throws(FakeConsulError) {
+        do throws(FakeConsulError) {
             setup.faults.append(try cluster.inject(Injection(fault)).id)
         } catch {
-            throw SettingError(error.description)
+            throw FakeConsulError(error.description)
         }
     }
 

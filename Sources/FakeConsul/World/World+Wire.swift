@@ -56,7 +56,7 @@ extension World {
     /// Adds a rule after the others.
     ///
     /// - Returns: The rule's name.
-    func addRule(_ rule: WireRule) throws(SettingError) -> String {
+    func addRule(_ rule: WireRule) throws(FakeConsulError) -> String {
         try rule.match.check(among: cluster.agents.map(\.name), cluster.instances.all.map(\.name))
         let entry = try wire.ruleTable.add(rule, at: cluster.now)
         if let lifetime = entry.rule.lifetime {

@@ -205,11 +205,11 @@ package final class DirectRequests {
 struct PendingControlCommand {
     let id: RequestID
     let command: ControlCommand
-    let completion: (Result<ClockState, FaultError>) -> Response
+    let completion: (Result<ClockState, FakeConsulError>) -> Response
 }
 
-extension FaultError {
-    package static let noNextEvent = FaultError("no event is scheduled")
+extension FakeConsulError {
+    package static let noNextEvent = FakeConsulError("no event is scheduled")
 }
 
 extension World {
@@ -226,12 +226,12 @@ extension World {
         to target: Instant,
         atMost limit: Int = maxEventsPerAdvance,
         flush: () -> Void
-    ) throws(FaultError) {
+    ) throws(FakeConsulError) {
         var eventCount = 0
         while let next = cluster.machines.nextDeadline, next <= target {
             if eventCount == limit {
                 let time = Timestamp.rfc3339(nanoseconds: cluster.now.nanoseconds)
-                throw FaultError("stopped at \(time) after \(limit) events: advance again to continue")
+                throw FakeConsulError("stopped at \(time) after \(limit) events: advance again to continue")
             }
 
             eventCount += 1

@@ -31,12 +31,12 @@ package struct AlertTest: Sendable {
     let others: [String]
 
     /// - Parameter names: the alerts to test; empty for all that monitor Consul.
-    /// - Throws: `SettingError` if promtool is not installed.
+    /// - Throws: `FakeConsulError` if promtool is not installed.
     package init(_ file: RuleFile, alerts names: [String] = [], _ options: Options) throws {
         try Promtool.require()
         for name in names where !file.alerts.contains(where: { $0.name == name }) {
             let suggestion = SpellingSuggestion.hint(for: name, among: file.alerts.map(\.name)) ?? ""
-            throw SettingError("\(file.name) has no alert \(GoQuote.quote(name))\(suggestion)")
+            throw FakeConsulError("\(file.name) has no alert \(GoQuote.quote(name))\(suggestion)")
         }
 
         var options = options
@@ -53,7 +53,7 @@ package struct AlertTest: Sendable {
         others = names.isEmpty ? file.alerts.filter { !isSelected($0) }.map(\.name) : []
 
         if alerts.isEmpty {
-            throw SettingError("\(file.name) has no alert that uses a Consul metric")
+            throw FakeConsulError("\(file.name) has no alert that uses a Consul metric")
         }
     }
 
@@ -68,7 +68,9 @@ package struct AlertTest: Sendable {
         let running = try scenario.start(on: testbed) { ended = ($0, testbed.now - start) }
         _ = testbed.advance(within: Scenario.durationRange.upperBound * 2) { ended != nil }
         guard let ended, ended.run.outcome != .aborted else {
-            throw SettingError("\(scenario.source.name): \(ended?.run.failures.first ?? "the scenario did not finish")")
+            throw FakeConsulError(
+                "\(scenario.source.name): \(ended?.run.failures.first ?? "the scenario did not finish")"
+            )
         }
 
         withExtendedLifetime(running) {}

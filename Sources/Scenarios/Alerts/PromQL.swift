@@ -7,13 +7,13 @@ struct PromQL: Sendable {
     indirect enum Kind: Sendable {
         case number(Double)
         case text(String)
-        case selector(Selector)
+        case selector(AgentSelector)
         /// A function or an aggregation.
         case call(String, [PromQL])
         case binary(String, PromQL, PromQL)
     }
 
-    struct Selector: Sendable {
+    struct AgentSelector: Sendable {
         /// The metric name; nil if the selector has only matchers.
         let metric: String?
         let matchers: [Matcher]
@@ -75,7 +75,7 @@ struct PromQL: Sendable {
         }
     }
 
-    var selectors: [(selector: Selector, range: Range<Int>)] {
+    var selectors: [(selector: AgentSelector, range: Range<Int>)] {
         switch kind {
         case .number, .text: []
         case .selector(let selector): [(selector, range)]
@@ -389,7 +389,7 @@ private struct Parser {
         }
 
         return PromQL(
-            .selector(PromQL.Selector(metric: metric, matchers: matchers)),
+            .selector(PromQL.AgentSelector(metric: metric, matchers: matchers)),
             start..<tokens[next - 1].range.upperBound
         )
     }

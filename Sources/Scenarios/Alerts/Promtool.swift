@@ -22,11 +22,11 @@ struct Promtool {
         }
     }
 
-    static func require() throws(SettingError) {
+    static func require() throws(FakeConsulError) {
         do throws(IOError) {
             _ = try Tool.run(["promtool", "--version"])
         } catch {
-            throw SettingError(
+            throw FakeConsulError(
                 """
                 This command needs promtool to evaluate the alerts, but could not run it: \(error.message)
                 It comes with Prometheus: `apt-get install prometheus`, `brew install prometheus`, or
@@ -45,7 +45,7 @@ struct Promtool {
         _ file: RuleFile,
         on log: JSONValue,
         _ scraping: Scraping
-    ) throws(SettingError) -> [Sample] {
+    ) throws(FakeConsulError) -> [Sample] {
         let text = { (time: Duration) in JSONValue.string("\(time.milliseconds)ms") }
         let checks = queries.map {
             ["expr": .string($0.expression), "eval_time": text($0.at)] as JSONValue
@@ -71,12 +71,12 @@ struct Promtool {
         do throws(IOError) {
             result = try Tool.run(["promtool", "test", "rules", "test.json"], on: files)
         } catch {
-            throw SettingError(error.message)
+            throw FakeConsulError(error.message)
         }
 
         let samples = try read(result.output)
         if samples.isEmpty, result.status != 0 {
-            throw SettingError("promtool rejected the rules:\n\(result.output)")
+            throw FakeConsulError("promtool rejected the rules:\n\(result.output)")
         }
 
         return samples
@@ -87,7 +87,7 @@ struct Promtool {
     ///     expr: "ALERTS", time: 1m15s,
     ///         exp: nil
     ///         got: {__name__="ALERTS", alertname="NoLeader", alertstate="firing"} 1E+00, {…} 1E+00
-    static func read(_ output: String) throws(SettingError) -> [Sample] {
+    static func read(_ output: String) throws(FakeConsulError) -> [Sample] {
         var samples: [Sample] = []
         var check: (expression: String, time: Duration)?
         for line in output.utf8.split(separator: UInt8(ascii: "\n")) {
@@ -103,7 +103,7 @@ struct Promtool {
                     if expression != "ALERTS" {
                         continue
                     }
-                    throw SettingError("\(expression): \(scanner.rest)")
+                    throw FakeConsulError("\(expression): \(scanner.rest)")
                 }
 
                 check = PromQLToken.duration(time).map { (expression, $0) }
@@ -125,7 +125,7 @@ struct Promtool {
                 }
 
                 guard scanner.isAtEnd || scanner.rest == "nil" else {
-                    throw SettingError("cannot parse promtool's output: \(scanner.rest.prefix(200))")
+                    throw FakeConsulError("cannot parse promtool's output: \(scanner.rest.prefix(200))")
                 }
 
                 check = nil

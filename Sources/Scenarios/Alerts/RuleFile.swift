@@ -40,16 +40,16 @@ package struct RuleFile: Sendable {
 
     /// Reads a rule file, or Kubernetes manifests that contain rules.
     ///
-    /// - Throws: `SettingError` with the location: `rules.yml:9:5: exp: unknown field; did you mean expr?`.
-    package init(parsing text: [UInt8], name: String) throws(SettingError) {
+    /// - Throws: `FakeConsulError` with the location: `rules.yml:9:5: exp: unknown field; did you mean expr?`.
+    package init(parsing text: [UInt8], name: String) throws(FakeConsulError) {
         self.name = name
         let sources = try RuleSource.all(in: text, name: name)
         var rules: [Rule] = []
         for source in sources {
-            do throws(SettingError) {
+            do throws(FakeConsulError) {
                 rules += try Self.rules(of: source)
             } catch {
-                throw SettingError("\(name):\(source.document.locate(error))")
+                throw FakeConsulError("\(name):\(source.document.locate(error))")
             }
         }
 
@@ -57,9 +57,9 @@ package struct RuleFile: Sendable {
         content = Self.merged(sources)
     }
 
-    private static func rules(of source: RuleSource) throws(SettingError) -> [Rule] {
+    private static func rules(of source: RuleSource) throws(FakeConsulError) -> [Rule] {
         guard case .object = source.content else {
-            throw SettingError("a rule file must start with groups:", field: source.path)
+            throw FakeConsulError("a rule file must start with groups:", field: source.path)
         }
 
         let prefix = source.path.isEmpty ? "" : source.path + "."
@@ -133,9 +133,9 @@ extension RuleFile.Rule {
         _ definition: RuleDefinition,
         at rule: String,
         in document: LocatedDocument
-    ) throws(SettingError) {
+    ) throws(FakeConsulError) {
         let path = rule + "expr"
-        let location = document.locate(SettingError("", field: path))
+        let location = document.locate(FakeConsulError("", field: path))
         isAlert = definition.record.isEmpty
         name = isAlert ? definition.alert : definition.record
         expression = definition.expression
@@ -146,7 +146,7 @@ extension RuleFile.Rule {
         labels = definition.labels.members.map(\.name)
         templates = [("labels", definition.labels), ("annotations", definition.annotations)].flatMap { kind, texts in
             texts.members.map { name, text in
-                let location = document.locate(SettingError("", field: "\(rule)\(kind).\(name)"))
+                let location = document.locate(FakeConsulError("", field: "\(rule)\(kind).\(name)"))
                 return RuleFile.Template(
                     labels: RuleFile.Template.labels(in: text.text),
                     line: location.line,
@@ -156,7 +156,7 @@ extension RuleFile.Rule {
         }
 
         if definition.expression.isEmpty {
-            throw SettingError("must be a PromQL expression", field: path)
+            throw FakeConsulError("must be a PromQL expression", field: path)
         }
 
         do throws(PromQLError) {
@@ -167,7 +167,7 @@ extension RuleFile.Rule {
                 as: UTF8.self
             )
             let location = error.offset == 0 ? "at the start" : "after \(GoQuote.quote(before))"
-            throw SettingError("\(error.reason), \(location)", field: path)
+            throw FakeConsulError("\(error.reason), \(location)", field: path)
         }
 
         comparison = Comparison(in: expression, query)
@@ -252,11 +252,11 @@ private struct RuleDefinition: CodecRepresentable {
             .texts("annotations"),
             make: { alert, record, expression, forDuration, keepFiringFor, labels, annotations in
                 if alert.isEmpty == record.isEmpty {
-                    throw SettingError(alert.isEmpty ? "needs alert or record" : "has both alert and record")
+                    throw FakeConsulError(alert.isEmpty ? "needs alert or record" : "has both alert and record")
                 }
 
                 if !record.isEmpty, forDuration + keepFiringFor > .zero {
-                    throw SettingError(
+                    throw FakeConsulError(
                         "only allowed in alerting rules",
                         field: forDuration > .zero ? "for" : "keep_firing_for"
                     )
@@ -289,15 +289,15 @@ extension Field<JSONValue> {
             }
 
             guard case .object(let members) = json else {
-                throw SettingError("must be a map of strings", field: name)
+                throw FakeConsulError("must be a map of strings", field: name)
             }
 
             for (label, text) in members {
                 if case .object = text {
-                    throw SettingError("must be a string", field: "\(name).\(label)")
+                    throw FakeConsulError("must be a string", field: "\(name).\(label)")
                 }
                 if case .array = text {
-                    throw SettingError("must be a string", field: "\(name).\(label)")
+                    throw FakeConsulError("must be a string", field: "\(name).\(label)")
                 }
             }
 
@@ -322,7 +322,7 @@ extension Field<Duration> {
 
             guard let duration = PromQLToken.duration(json.text) else {
                 let found = json.text.isEmpty ? "" : ", not " + json.text
-                throw SettingError("must be a duration such as 5m\(found)", field: name)
+                throw FakeConsulError("must be a duration such as 5m\(found)", field: name)
             }
 
             return duration

@@ -259,7 +259,7 @@ package struct RuleLint {
 
     // MARK: Metrics
 
-    private func outcome(of selector: PromQL.Selector) -> Outcome {
+    private func outcome(of selector: PromQL.AgentSelector) -> Outcome {
         guard let name = selector.metric else { return .unknown }
 
         if let recording = recorded[name] {
@@ -322,7 +322,7 @@ package struct RuleLint {
 
     /// Returns the reason why no series of a metric matches; nil if one can.
     private func finding(
-        of selector: PromQL.Selector,
+        of selector: PromQL.AgentSelector,
         named name: String,
         labels: [String]?,
         isSummary: Bool
@@ -466,7 +466,7 @@ extension RuleLint {
     /// selector may leave them out.
     private func unsetGauge(
         _ metric: Metric,
-        _ selector: PromQL.Selector,
+        _ selector: PromQL.AgentSelector,
         named name: String
     ) -> String? {
         guard !selector.matchers.contains(where: { $0.label == "instance" }) else { return nil }
@@ -490,7 +490,7 @@ extension RuleLint {
     }
 
     /// Returns a finding if no rule records the metric, but one records a similar name.
-    private func misspelling(of selector: PromQL.Selector) -> String? {
+    private func misspelling(of selector: PromQL.AgentSelector) -> String? {
         guard let name = selector.metric,
             name.contains(":"),
             recorded[name] == nil,

@@ -12,7 +12,7 @@ struct RuleSource {
     let path: String
 
     /// Finds the rules in a file with one or more YAML documents. Other Kubernetes resources are skipped.
-    static func all(in text: [UInt8], name: String) throws(SettingError) -> [RuleSource] {
+    static func all(in text: [UInt8], name: String) throws(FakeConsulError) -> [RuleSource] {
         try LocatedDocument.checkSize(of: text, name: name)
         let lines = text.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
         var sources: [RuleSource] = []
@@ -28,13 +28,13 @@ struct RuleSource {
                 }
             }
         } catch {
-            throw SettingError("\(name):\(error)")
+            throw FakeConsulError("\(name):\(error)")
         }
 
         guard sources.isEmpty else { return sources }
 
         let reason = hasResources ? "no PrometheusRule or ConfigMap has rules" : "a rule file must start with groups:"
-        throw SettingError("\(name):1:1: \(reason)")
+        throw FakeConsulError("\(name):1:1: \(reason)")
     }
 
     /// - Parameter prefix: the resource's path in the document, with a dot at its end unless it is empty.

@@ -107,17 +107,17 @@ extension Scraping {
     /// The first job that scrapes `/v1/agent/metrics` targets the servers, unless its name contains "client". Further
     /// such jobs target the client agents.
     ///
-    /// - Throws: `SettingError` with the location: `prometheus.yml:9:5: ...`.
-    package init(parsing text: [UInt8], name: String) throws(SettingError) {
+    /// - Throws: `FakeConsulError` with the location: `prometheus.yml:9:5: ...`.
+    package init(parsing text: [UInt8], name: String) throws(FakeConsulError) {
         let document = try LocatedDocument(ofPrometheus: text, name: name)
-        do throws(SettingError) {
+        do throws(FakeConsulError) {
             try self.init(document.value)
         } catch {
-            throw SettingError("\(name):\(document.locate(error))")
+            throw FakeConsulError("\(name):\(document.locate(error))")
         }
     }
 
-    private init(_ file: JSONValue) throws(SettingError) {
+    private init(_ file: JSONValue) throws(FakeConsulError) {
         let configurations = file.list("scrape_configs")
         var jobs: [Job] = []
         for (number, configuration) in configurations.enumerated() {
@@ -137,7 +137,7 @@ extension Scraping {
         }
 
         if jobs.isEmpty {
-            throw SettingError(
+            throw FakeConsulError(
                 "no job scrapes Consul's agents (metrics_path: \(Self.agentPath)) or consul_exporter",
                 field: "scrape_configs"
             )
@@ -171,12 +171,12 @@ extension Scraping {
     private static func targets(
         _ configuration: JSONValue,
         _ location: String
-    ) throws(SettingError) -> [Target] {
+    ) throws(FakeConsulError) -> [Target] {
         var targets: [Target] = []
         for (number, group) in configuration.list("static_configs").enumerated() {
             let labels = (group["labels"]?.members ?? []).map { (name: $0.name, value: $0.value.text) }
             for (name, _) in labels where !name.utf8.allSatisfy({ $0.isLabelCharacter }) || name.isEmpty {
-                throw SettingError(
+                throw FakeConsulError(
                     "invalid label name",
                     field: "\(location).static_configs[\(number)].labels.\(name)"
                 )
@@ -186,7 +186,7 @@ extension Scraping {
         }
 
         if targets.count > maxTargets {
-            throw SettingError(
+            throw FakeConsulError(
                 "a simulation can have at most \(maxTargets) targets",
                 field: location + ".static_configs"
             )
@@ -199,10 +199,10 @@ extension Scraping {
         _ name: String,
         in settings: JSONValue?,
         _ location: String
-    ) throws(SettingError) -> Duration? {
+    ) throws(FakeConsulError) -> Duration? {
         guard let value = settings?[name] else { return nil }
         guard let interval = PromQLToken.duration(value.text), limits.contains(interval) else {
-            throw SettingError(
+            throw FakeConsulError(
                 "must be a duration from 1s to 5m, not \(value.text)",
                 field: "\(location).\(name)"
             )
@@ -234,17 +234,17 @@ extension UInt8 {
 
 extension LocatedDocument {
     /// Parses a Prometheus YAML file.
-    init(ofPrometheus text: [UInt8], name: String) throws(SettingError) {
+    init(ofPrometheus text: [UInt8], name: String) throws(FakeConsulError) {
         try Self.checkSize(of: text, name: name)
         do throws(Failure) {
             try self.init(parsingYAML: text)
         } catch {
-            throw SettingError("\(name):\(error)")
+            throw FakeConsulError("\(name):\(error)")
         }
     }
 
-    static func checkSize(of text: [UInt8], name: String) throws(SettingError) {
-        guard text.count <= 1 << 20 else { throw SettingError("\(name): the file is larger than 1 MiB") }
+    static func checkSize(of text: [UInt8], name: String) throws(FakeConsulError) {
+        guard text.count <= 1 << 20 else { throw FakeConsulError("\(name): the file is larger than 1 MiB") }
     }
 }
 

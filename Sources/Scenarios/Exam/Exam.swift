@@ -66,7 +66,7 @@ public struct Exam: Sendable {
     /// Runs all test cases and evaluates the program.
     ///
     /// - Parameter progress: called with the result of each test case.
-    /// - Throws: `FakeConsul.StartError` if the configuration is invalid, `CancellationError` if the task is cancelled.
+    /// - Throws: `FakeConsulError` if the configuration is invalid, `CancellationError` if the task is cancelled.
     public func run(
         progress: @escaping @Sendable (ExamReport.ExamCase) -> Void = { _ in }
     ) async throws -> ExamReport {
@@ -99,11 +99,13 @@ public struct Exam: Sendable {
 
     private func runTestCase(_ testCase: Scenario, _ number: Int) async throws -> ExamReport.ExamCase {
         let consul = try await FakeConsul.start(
-            servers: testCase.servers,
-            clients: testCase.clients,
-            configuration: configuration,
-            seed: UInt64(number + 1),
-            consulVersion: consulVersion ?? testCase.consulVersion
+            FakeConsul.Options(
+                servers: testCase.servers,
+                clients: testCase.clients,
+                configuration: configuration,
+                seed: UInt64(number + 1),
+                consulVersion: consulVersion ?? testCase.consulVersion
+            )
         )
 
         let agent = consul.agents.first { !$0.isServer } ?? consul.agents[0]
@@ -240,14 +242,14 @@ extension ExamReport {
     ///   - load: the clients; one is enough.
     ///   - services: the services that the clients look up. The exam starts instances of them.
     ///   - testCases: the test cases to run. Default: all built-in ones.
-    /// - Throws: `SettingError` if a test case cannot run.
+    /// - Throws: `FakeConsulError` if a test case cannot run.
     public init(
         examining load: Load,
         services: [String] = ["web", "api"],
         in testCases: [Scenario] = Exam.testCases,
         rules: [ExamRule] = ExamRule.all,
         seed: UInt64 = 1
-    ) throws(SettingError) {
+    ) throws(FakeConsulError) {
         let clock = ContinuousClock()
         let start = clock.now
         var results: [ExamCase] = []
@@ -258,7 +260,7 @@ extension ExamReport {
             let subject = ExamCaseRun.Subject(simulated: (load, services))
             ExamCaseRun(testCase, on: testbed, rules, subject) { result = $0 }.begin()
             _ = testbed.advance(within: .seconds(3_600)) { result != nil }
-            guard let result else { throw SettingError("\(testCase.title) did not finish") }
+            guard let result else { throw FakeConsulError("\(testCase.title) did not finish") }
             results.append(result)
         }
 
@@ -385,21 +387,21 @@ extension ExamRule {
 
     /// Returns all rules, with the overrides from a file applied: `rule "no timeout" { weak = 5 }`.
     ///
-    /// - Throws: `SettingError` with the line of the error.
-    public static func rules(overriddenBy text: String) throws(SettingError) -> [ExamRule] {
+    /// - Throws: `FakeConsulError` with the line of the error.
+    public static func rules(overriddenBy text: String) throws(FakeConsulError) -> [ExamRule] {
         let document: LocatedDocument
         do throws(LocatedDocument.Failure) {
             document = try LocatedDocument(parsing: Array(text.utf8), lists: ["rule"])
         } catch {
-            throw SettingError(error.description)
+            throw FakeConsulError(error.description)
         }
 
         var rules = all
-        do throws(SettingError) {
+        do throws(FakeConsulError) {
             for (number, change) in try File(document.value, at: "").overrides.enumerated() {
                 guard let index = all.firstIndex(where: { $0.name == change.name }) else {
                     let suggestion = SpellingSuggestion.hint(for: change.name, among: all.map(\.name)) ?? ""
-                    throw SettingError("unknown rule\(suggestion)", field: "rule[\(number)].name")
+                    throw FakeConsulError("unknown rule\(suggestion)", field: "rule[\(number)].name")
                 }
 
                 // If only one threshold is overridden, adjust the other so that they stay in order.
@@ -409,7 +411,7 @@ extension ExamRule {
                 rules[index].isDisabled = change.isDisabled
             }
         } catch {
-            throw SettingError(document.locate(error).description)
+            throw FakeConsulError(document.locate(error).description)
         }
 
         return rules

@@ -228,7 +228,7 @@ final class ExamCaseRun {
             phase = .faults
         }
 
-        do throws(SettingError) {
+        do throws(FakeConsulError) {
             var scenario = try testCase.substitutingServices(subject.simulated?.services ?? servicesByUse)
             // Simulated clients stop when the run ends.
             let timing =
@@ -417,7 +417,7 @@ extension Scenario {
     }
 
     /// Returns the test case with service names substituted for `{service}` and `{other}`.
-    func substitutingServices(_ services: [String]) throws(SettingError) -> Scenario {
+    func substitutingServices(_ services: [String]) throws(FakeConsulError) -> Scenario {
         let text = self.text
         guard text.contains("{service}"), let first = services.first else { return self }
 
@@ -434,7 +434,7 @@ extension Action {
     /// True if the action erases all of Consul's data.
     fileprivate var erasesData: Bool {
         if case .fail(let failure) = self {
-            failure.name == Failure.startsEmpty.name
+            failure.name == FailureMode.startsEmpty.name
         } else {
             false
         }

@@ -93,22 +93,22 @@ public struct ExamReport: Sendable {
     /// The clusters' `raft_multiplier` as a string; nil if every test case had a single agent.
     private var timing: String? { raftMultipliers.isEmpty ? nil : ScenarioRun.timing(raftMultipliers) }
 
-    private static func testCases(of baseline: String) throws(SettingError) -> [JSONValue] {
+    private static func testCases(of baseline: String) throws(FakeConsulError) -> [JSONValue] {
         let found = JSONValue.reading(Array(baseline.utf8))?["test_cases"]?.elements ?? []
         if found.isEmpty {
-            throw SettingError("not an exam report in JSON")
+            throw FakeConsulError("not an exam report in JSON")
         }
         return found
     }
 
-    package static func check(baseline: String) throws(SettingError) {
+    package static func check(baseline: String) throws(FakeConsulError) {
         _ = try testCases(of: baseline)
     }
 
     /// Returns the test cases whose verdict is worse than in an earlier report, or that no longer apply to the program.
     ///
     /// - Parameter baseline: an earlier report as JSON.
-    public func regressions(since baseline: String) throws(SettingError) -> [ExamCase] {
+    public func regressions(since baseline: String) throws(FakeConsulError) -> [ExamCase] {
         let before = try Self.testCases(of: baseline)
         return testCases.filter { testCase in
             let known = before.first { $0["name"]?.text == testCase.name }?["verdict"]

@@ -41,7 +41,7 @@ struct LocatedDocument: Sendable {
         at path: String,
         lines: [ArraySlice<UInt8>]
     ) throws(Failure) -> LocatedDocument {
-        let key = locate(SettingError("", field: path))
+        let key = locate(FakeConsulError("", field: path))
         let indentation = Self.indentation(ofBlock: text, in: lines.dropFirst(key.line))
         let outerPosition = { (line: Int, column: Int) -> TextPosition in
             guard let indentation else { return TextPosition(line: key.line, column: key.column) }
@@ -70,7 +70,7 @@ struct LocatedDocument: Sendable {
     }
 
     /// Adds the source position of the invalid field to an error.
-    func locate(_ error: SettingError) -> Failure {
+    func locate(_ error: FakeConsulError) -> Failure {
         var path = error.field[...]
         while positions[String(path)] == nil, let end = path.lastIndex(where: { $0 == "." || $0 == "[" }) {
             path = path[..<end]

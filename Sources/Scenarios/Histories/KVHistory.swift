@@ -328,7 +328,7 @@ struct KVHistoryRecorder {
         switch (response.status, operation.value) {
         case (200, nil):
             values.insert(response.text)
-            history.complete(operation.id, .found(response.text, modifyIndex: response.index), at: time)
+            history.complete(operation.id, .found(response.text, modifyIndex: response.indexOrZero), at: time)
         case (404, nil):
             history.complete(operation.id, .notFound, at: time)
         case (_, nil), (400..<500, _):

@@ -10,7 +10,7 @@ public enum Action: Sendable {
     /// Injects a fault.
     case fault(Fault)
     /// Starts a known failure, such as `no-leader`.
-    case fail(Failure)
+    case fail(FailureMode)
     /// Adds a wire rule, which modifies responses.
     case wire(WireRule)
     /// Reverts the step with this name, or all steps if the name is `everything`.
@@ -30,7 +30,7 @@ public enum Action: Sendable {
     /// Suspends simulated clients, like `kill -STOP`, starting with lock holders. Nil suspends all clients of the load.
     case stop(String, clients: Int? = nil)
     /// Sends a request: `DELETE /v1/acl/token/...`. The body is plain text or JSON.
-    case request(String, body: String = "", to: Selector? = nil, token: String? = nil)
+    case request(String, body: String = "", to: AgentSelector? = nil, token: String? = nil)
     /// Saves a snapshot under a name.
     case save(String)
     /// Restores the snapshot with that name, or from that file.
@@ -272,13 +272,13 @@ extension Action: CodecRepresentable {
     }
 }
 
-extension Field<Failure> {
+extension Field<FailureMode> {
     fileprivate static func failure(_ name: String, _ summary: String) -> Self {
-        Field<String>.text(name, summary).converted { (text) throws(SettingError) in
-            do throws(SettingError) {
-                return try Failure.find(text)
+        Field<String>.text(name, summary).converted { (text) throws(FakeConsulError) in
+            do throws(FakeConsulError) {
+                return try FailureMode.find(text)
             } catch {
-                throw SettingError(error.reason, field: name)
+                throw FakeConsulError(error.reason, field: name)
             }
         } back: {
             $0.name

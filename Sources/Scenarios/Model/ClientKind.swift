@@ -65,25 +65,25 @@ extension ClientKind {
     public static var names: [String] { BuiltInFile.names(in: "Clients") }
 
     /// Finds a client by its name: `traefik`.
-    public init(named name: String) throws(SettingError) {
+    public init(named name: String) throws(FakeConsulError) {
         guard let file = BuiltInFile.named("Clients/\(name).hcl")?.content else {
             let suggestion =
                 SpellingSuggestion.hint(for: name, among: Self.names)
                 ?? "; the clients are \(Self.names.joined(separator: ", "))"
-            throw SettingError("unknown client \(GoQuote.quote(name))\(suggestion)")
+            throw FakeConsulError("unknown client \(GoQuote.quote(name))\(suggestion)")
         }
 
         let document: LocatedDocument
         do throws(LocatedDocument.Failure) {
             document = try LocatedDocument(parsing: file, lists: ["task"])
         } catch {
-            throw SettingError("\(name).hcl:\(error)")
+            throw FakeConsulError("\(name).hcl:\(error)")
         }
 
-        do throws(SettingError) {
+        do throws(FakeConsulError) {
             try self.init(document.value, at: "")
         } catch {
-            throw SettingError("\(name).hcl:\(document.locate(error))")
+            throw FakeConsulError("\(name).hcl:\(document.locate(error))")
         }
 
         self.name = name
@@ -115,7 +115,7 @@ extension ClientKind.Task: CodecRepresentable {
                 .filter { $0 != "to" }
                 .map { try GoDuration.parse(String($0)) }
             guard let first = times.first, let last = times.last, times.count < 3, first <= last else {
-                throw SettingError("must be a duration, or a range such as 1s to 3s", field: "backoff")
+                throw FakeConsulError("must be a duration, or a range such as 1s to 3s", field: "backoff")
             }
 
             return first...last
@@ -242,9 +242,9 @@ final class TaskRunner {
 
             guard isSuccess, !response.isTruncated else { return fail("\(response.status)") }
             // Clients treat a response with an unchanged index as an expired wait.
-            let hasChanged = !blocks || index == 0 || response.index != index
+            let hasChanged = !blocks || index == 0 || response.indexOrZero != index
             if blocks {
-                index = response.index < index ? 0 : response.index
+                index = response.indexOrZero < index ? 0 : response.indexOrZero
             }
             if hasChanged {
                 update(response, of: words[1])

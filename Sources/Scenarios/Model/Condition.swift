@@ -98,7 +98,7 @@ struct Condition: Sendable {
     let comparison: Comparison
     let bound: Value
 
-    init(_ text: String) throws(SettingError) {
+    init(_ text: String) throws(FakeConsulError) {
         self.text = text
         var words = text.split(separator: " ").map(String.init)
         let operators = Comparison.allCases.map(\.rawValue)
@@ -106,7 +106,9 @@ struct Condition: Sendable {
         let right = operatorIndex.map { words[($0 + 1)...].joined(separator: " ") }
 
         if operatorIndex == nil, let unknownOperator = words.first(where: { $0.allSatisfy("<=>!~".contains) }) {
-            throw SettingError("unknown operator \(unknownOperator); use one of " + operators.joined(separator: ", "))
+            throw FakeConsulError(
+                "unknown operator \(unknownOperator); use one of " + operators.joined(separator: ", ")
+            )
         }
 
         let sign = operatorIndex.flatMap { Comparison(rawValue: words[$0]) }
@@ -137,38 +139,38 @@ struct Condition: Sendable {
         subject = words.count > 2 && words[1] == "of" ? words[2...].joined(separator: " ") : ""
 
         if words.last == "of" {
-            throw SettingError("expected a name after \"of\"")
+            throw FakeConsulError("expected a name after \"of\"")
         }
 
         guard words.count == 1 || !subject.isEmpty, (measure.subject != .none) || subject.isEmpty else {
-            throw SettingError("expected a comparison such as < 5 after \(first), not \(words[1])")
+            throw FakeConsulError("expected a comparison such as < 5 after \(first), not \(words[1])")
         }
 
         if subject.isEmpty, [.load, .service, .key].contains(measure.subject) {
-            throw SettingError("\(first) needs \(measure.subject.rawValue): \(first) of NAME")
+            throw FakeConsulError("\(first) needs \(measure.subject.rawValue): \(first) of NAME")
         }
 
         guard let sign, let right else {
-            throw SettingError("expected a comparison such as \(text) < 5")
+            throw FakeConsulError("expected a comparison such as \(text) < 5")
         }
 
         if right.isEmpty {
-            throw SettingError("expected a value after \(sign.rawValue)")
+            throw FakeConsulError("expected a value after \(sign.rawValue)")
         }
 
         comparison = sign
         bound = try Self.value(right, for: measure)
 
         if subject.hasPrefix("/"), case .number(_, .perSecond) = bound {
-            throw SettingError("a rate needs a load, not a path; for paths, use journal { at_most_per_second }")
+            throw FakeConsulError("a rate needs a load, not a path; for paths, use journal { at_most_per_second }")
         }
     }
 
-    private static func unknown(_ text: String) -> SettingError {
+    private static func unknown(_ text: String) -> FakeConsulError {
         let words = ["leader elected", "no leader"] + Measure.allCases.dropFirst().map(\.rawValue)
         let first = text.prefix { $0 != " " }
         if let measure = text.split(separator: " ").dropFirst().first(where: { Measure(rawValue: String($0)) != nil }) {
-            return SettingError("unknown condition; did you mean \(measure) of \(first)?")
+            return FakeConsulError("unknown condition; did you mean \(measure) of \(first)?")
         }
 
         let suggestion =
@@ -176,13 +178,13 @@ struct Condition: Sendable {
             ? words[0]
             : SpellingSuggestion.closest(text, among: words) ?? SpellingSuggestion.closest(String(first), among: words)
 
-        return SettingError(
+        return FakeConsulError(
             "unknown condition; "
                 + (suggestion.map { "did you mean \($0)?" } ?? "conditions start with " + words.joined(separator: ", "))
         )
     }
 
-    private static func value(_ text: String, for measure: Measure) throws(SettingError) -> Value {
+    private static func value(_ text: String, for measure: Measure) throws(FakeConsulError) -> Value {
         for unit in measure.units {
             switch unit {
             case .text:
@@ -208,7 +210,7 @@ struct Condition: Sendable {
         }
 
         let forms = measure.units.map(\.rawValue).joined(separator: " or ")
-        throw SettingError("\(measure.rawValue) must be compared with \(forms), not \(text)")
+        throw FakeConsulError("\(measure.rawValue) must be compared with \(forms), not \(text)")
     }
 
     private static func number(_ text: String, before unit: String) -> Double? {

@@ -17,7 +17,7 @@ public struct Load: Sendable {
     public var after: String
     /// The agents that the clients are distributed across. Default: the client agents, or the servers if there are
     /// none.
-    public var via: Selector?
+    public var via: AgentSelector?
     /// The datacenter that the clients query. Default: their agent's.
     public var datacenter: String?
     /// The clients' ACL token. Default: the scenario's.
@@ -29,7 +29,7 @@ public struct Load: Sendable {
         _ clients: Clients,
         at: Duration? = nil,
         after: String = "",
-        via: Selector? = nil,
+        via: AgentSelector? = nil,
         datacenter: String? = nil,
         token: String? = nil,
         misbehavior: Misbehavior? = nil
@@ -193,10 +193,10 @@ extension Load: CodecRepresentable {
             Field<Clients>.inlined,
             make: { name, at, after, via, datacenter, token, misbehavior, clients in
                 if at != nil, !after.isEmpty {
-                    throw SettingError("cannot be combined with at", field: "after")
+                    throw FakeConsulError("cannot be combined with at", field: "after")
                 }
                 if case .like = clients, misbehavior != nil {
-                    throw SettingError("cannot be combined with like", field: "misbehavior")
+                    throw FakeConsulError("cannot be combined with like", field: "misbehavior")
                 }
 
                 return Load(
@@ -443,17 +443,17 @@ extension Clients.Discovery {
         ("blocking query", .blockingQuery),
     ]
 
-    fileprivate init(_ name: String) throws(SettingError) {
+    fileprivate init(_ name: String) throws(FakeConsulError) {
         if let known = Self.names.first(where: { $0.name == name }) {
             self = known.discovery
             return
         }
 
-        do throws(SettingError) {
+        do throws(FakeConsulError) {
             self = .like(try ClientKind(named: name))
         } catch {
             let all = (Self.names.map(\.name) + ClientKind.names).joined(separator: ", ")
-            throw SettingError("must be one of \(all), not \(GoQuote.quote(name))", field: "discovery")
+            throw FakeConsulError("must be one of \(all), not \(GoQuote.quote(name))", field: "discovery")
         }
     }
 

@@ -11,13 +11,13 @@ extension Scenario {
         fileprivate var document: LocatedDocument?
 
         /// Prefixes the error with its location: `outage.hcl:12:8: crash: must be a string`.
-        fileprivate func locate(_ error: LocatedDocument.Failure) -> SettingError {
-            SettingError((name.isEmpty ? "" : name + ":") + error.description)
+        fileprivate func locate(_ error: LocatedDocument.Failure) -> FakeConsulError {
+            FakeConsulError((name.isEmpty ? "" : name + ":") + error.description)
         }
 
         /// Returns the line of a part such as `step[2]`, or 0 if there is no file.
         func line(of part: String) -> Int {
-            document?.locate(SettingError("", field: part)).line ?? 0
+            document?.locate(FakeConsulError("", field: part)).line ?? 0
         }
     }
 
@@ -27,10 +27,10 @@ extension Scenario {
     /// Parses a scenario file.
     ///
     /// - Parameter name: the file's name, for errors and reports.
-    /// - Throws: `SettingError` with one line per error: `outage.hcl:12:8: crash: must be a string, not 3`.
-    public init(parsing text: String, name: String = "") throws(SettingError) {
+    /// - Throws: `FakeConsulError` with one line per error: `outage.hcl:12:8: crash: must be a string, not 3`.
+    public init(parsing text: String, name: String = "") throws(FakeConsulError) {
         guard text.utf8.count <= Self.maxFileSize else {
-            throw SettingError("the file is larger than 4 MiB")
+            throw FakeConsulError("the file is larger than 4 MiB")
         }
 
         var source = Source(name: name)
@@ -52,26 +52,26 @@ extension Scenario {
             file = .object(members.filter { $0.name != "$schema" })
         }
 
-        do throws(SettingError) {
+        do throws(FakeConsulError) {
             try self.init(file, at: "")
         } catch {
             let validationErrors = [error] + Self.validationErrors(in: file).filter { $0 != error }
             let lines = validationErrors.prefix(Self.maxErrors).map(document.locate).sorted { $0.line < $1.line }
-            throw SettingError(lines.map { source.locate($0).reason }.joined(separator: "\n"))
+            throw FakeConsulError(lines.map { source.locate($0).reason }.joined(separator: "\n"))
         }
 
         self.source = source
-        _ = try withErrorLocations { () throws(SettingError) in try ResolvedScenario(self) }
+        _ = try withErrorLocations { () throws(FakeConsulError) in try ResolvedScenario(self) }
     }
 
     /// Validates each part of a file separately and returns the errors, including unknown top-level keys.
-    private static func validationErrors(in file: JSONValue) -> [SettingError] {
+    private static func validationErrors(in file: JSONValue) -> [FakeConsulError] {
         func validationError<Part: CodecRepresentable>(
             _: Part.Type,
             _ json: JSONValue,
             at path: String
-        ) -> SettingError? {
-            do throws(SettingError) {
+        ) -> FakeConsulError? {
+            do throws(FakeConsulError) {
                 _ = try Part(json, at: path)
             } catch {
                 return error
@@ -79,7 +79,7 @@ extension Scenario {
             return nil
         }
 
-        func validationErrors<Part: CodecRepresentable>(_ part: Part.Type, in list: String) -> [SettingError] {
+        func validationErrors<Part: CodecRepresentable>(_ part: Part.Type, in list: String) -> [FakeConsulError] {
             (file[list]?.elements ?? []).enumerated().compactMap {
                 validationError(part, $1, at: "\(list)[\($0)]")
             }
@@ -93,8 +93,8 @@ extension Scenario {
     }
 
     /// Adds line and column to the errors of the closure, if the scenario comes from a file.
-    func withErrorLocations<Value>(_ body: () throws(SettingError) -> Value) throws(SettingError) -> Value {
-        do throws(SettingError) {
+    func withErrorLocations<Value>(_ body: () throws(FakeConsulError) -> Value) throws(FakeConsulError) -> Value {
+        do throws(FakeConsulError) {
             return try body()
         } catch {
             throw source.document.map { source.locate($0.locate(error)) } ?? error
@@ -225,10 +225,10 @@ extension Scenario {
     }
 
     /// Reads a built-in scenario: `leader-loss`.
-    public init(named name: String) throws(SettingError) {
+    public init(named name: String) throws(FakeConsulError) {
         guard let text = Self.file(named: name) else {
             let suggestion = SpellingSuggestion.hint(for: name, among: Self.names + Self.examCaseNames) ?? ""
-            throw SettingError("unknown scenario \(GoQuote.quote(name))\(suggestion)")
+            throw FakeConsulError("unknown scenario \(GoQuote.quote(name))\(suggestion)")
         }
         try self.init(parsing: text, name: name)
     }

@@ -95,18 +95,18 @@ extension Step: CodecRepresentable {
             Field<Action>.inlined,
             make: { name, at, after, wait, times, every, duration, action in
                 if at != nil, !after.isEmpty {
-                    throw SettingError("cannot be combined with at", field: "after")
+                    throw FakeConsulError("cannot be combined with at", field: "after")
                 }
 
                 if (times > 1) != (every > .zero) {
-                    throw SettingError(
+                    throw FakeConsulError(
                         "times and every must be used together",
                         field: times > 1 ? "times" : "every"
                     )
                 }
 
                 if duration != nil, !action.isReversible {
-                    throw SettingError(
+                    throw FakeConsulError(
                         "\(action.kindName) is instantaneous and cannot be reverted",
                         field: "for"
                     )
@@ -203,7 +203,7 @@ extension Expect: CodecRepresentable {
             Field<Assertion>.inlined,
             make: { at, after, assertion in
                 if at != nil, !after.isEmpty {
-                    throw SettingError("cannot be combined with at", field: "after")
+                    throw FakeConsulError("cannot be combined with at", field: "after")
                 }
                 return Expect(assertion, at: at, after: after)
             },

@@ -8,7 +8,7 @@ extension Scenario {
     ///
     /// It omits reads, failed requests, and requests with IDs that Consul generated, because those differ in another
     /// run. Simulated clients can replace them.
-    package init(_ recording: Recording) throws(SettingError) {
+    package init(_ recording: Recording) throws(FakeConsulError) {
         var recorded = RecordedSteps(agents: try recording.agents())
         let replay = try Replay(recording)
         while try replay.step() {}
@@ -148,7 +148,7 @@ private struct RecordedSteps {
             add(.fault(injection.fault), at: request.time, named: "f\(faults)", for: injection.lifetime)
         case "failures":
             let name = JSONValue.reading(request.body)?.text("name") ?? ""
-            if let failure = Failure.named(name) {
+            if let failure = FailureMode.named(name) {
                 add(.fail(failure), at: request.time, named: failure.name)
             }
         case "wire":
@@ -178,7 +178,7 @@ private struct RecordedSteps {
         }
 
         let isLocal = agents.count > 1 && parts.count > 1 && parts[1] == "agent"
-        let to = isLocal ? try? Selector(agents[agent].name) : nil
+        let to = isLocal ? try? AgentSelector(agents[agent].name) : nil
         let line = "\(request.method) \(request.target)"
         let isHeartbeat = parts.count == 5 && parts[1...2] == ["agent", "check"] && parts[3] != "deregister"
 

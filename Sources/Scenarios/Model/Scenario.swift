@@ -168,7 +168,7 @@ extension Scenario: CodecRepresentable {
                 scenario.programStartTime = programStartTime
 
                 if instances != .null, !config.isEmpty, JSONValue.reading(Array(config.utf8)) == nil {
-                    throw SettingError("must be a block if the scenario has instances", field: "config")
+                    throw FakeConsulError("must be a block if the scenario has instances", field: "config")
                 }
 
                 scenario.instances = instances

@@ -56,7 +56,7 @@ final class ActionRunner {
         case .fault(let fault):
             inject(fault, of: step, for: time, done)
         case .fail(let failure):
-            if failure.name == Failure.startsEmpty.name {
+            if failure.name == FailureMode.startsEmpty.name {
                 forgetLogs()
             }
 

@@ -311,12 +311,12 @@ final class Client {
 
             onResponse(response)
             // Treat an immediate response without a newer index as an error, to avoid a busy loop.
-            if response.index <= index, index > 0, run.now - sent < .seconds(1) {
+            if response.indexOrZero <= index, index > 0, run.now - sent < .seconds(1) {
                 failures += 1
             }
 
-            let indexWentBack = response.index < index && misbehavior != .ignoresIndex
-            waitWithBackoff(rate.interval) { next(indexWentBack ? 0 : max(index, response.index)) }
+            let indexWentBack = response.indexOrZero < index && misbehavior != .ignoresIndex
+            waitWithBackoff(rate.interval) { next(indexWentBack ? 0 : max(index, response.indexOrZero)) }
         }
     }
 
@@ -422,7 +422,9 @@ final class Client {
             if isSuccess, holder.isEmpty || holder == id {
                 return acquireLock(for: job, id)
             }
-            waitWithBackoff(isSuccess ? .zero : .seconds(1)) { [self] in awaitLock(for: job, id, from: response.index) }
+            waitWithBackoff(isSuccess ? .zero : .seconds(1)) { [self] in
+                awaitLock(for: job, id, from: response.indexOrZero)
+            }
         }
     }
 

@@ -76,8 +76,8 @@ struct ResolvedScenario {
         return watched.isDisjoint(with: [.instances, .missing, .outdated]) ? .none : .catalog
     }
 
-    /// - Throws: `SettingError` with the path of the field that is wrong, such as `step[2].after`.
-    init(_ scenario: Scenario) throws(SettingError) {
+    /// - Throws: `FakeConsulError` with the path of the field that is wrong, such as `step[2].after`.
+    init(_ scenario: Scenario) throws(FakeConsulError) {
         self.scenario = scenario
         let names = Names(scenario)
         var triggers: [Trigger] = []
@@ -96,7 +96,7 @@ struct ResolvedScenario {
 
         self.triggers = triggers
         if let step = Self.stepInCycle(triggers) {
-            throw SettingError("circular dependency between steps", field: "step[\(step)].after")
+            throw FakeConsulError("circular dependency between steps", field: "step[\(step)].after")
         }
 
         for (index, given) in scenario.given.enumerated() {
@@ -121,7 +121,7 @@ struct ResolvedScenario {
             guard let duplicate = names.firstIndex(where: { !$0.isEmpty && !known.insert($0).inserted }) else {
                 continue
             }
-            throw SettingError("duplicate \(kind) name", field: "\(kind)[\(duplicate)].name")
+            throw FakeConsulError("duplicate \(kind) name", field: "\(kind)[\(duplicate)].name")
         }
     }
 
@@ -150,7 +150,7 @@ struct ResolvedScenario {
     /// Validates the parts of the scenario that depend on the agents.
     ///
     /// - Parameter isAlone: true if no command runs alongside, which could register services of its own.
-    func check(on testbed: Testbed, isAlone: Bool) throws(SettingError) {
+    func check(on testbed: Testbed, isAlone: Bool) throws(FakeConsulError) {
         if isAlone {
             try checkServices()
         }
@@ -159,10 +159,10 @@ struct ResolvedScenario {
             if case .callers(_, let service, _, _, _) = load.clients, !testbed.hasInstances(of: service) {
                 let message =
                     "the service has no instances to call; add instances \(GoQuote.quote(service)) { count = 3 }"
-                throw SettingError(message, field: "load[\(index)].service")
+                throw FakeConsulError(message, field: "load[\(index)].service")
             }
             guard let via = load.via else { continue }
-            try Self.at("load[\(index)].via") { () throws(SettingError) in try testbed.check(via) }
+            try Self.at("load[\(index)].via") { () throws(FakeConsulError) in try testbed.check(via) }
         }
 
         let actions =
@@ -171,13 +171,13 @@ struct ResolvedScenario {
         for (path, action) in actions {
             switch action {
             case .fault(let fault):
-                try Self.at("\(path).\(fault.kind)") { () throws(SettingError) in
+                try Self.at("\(path).\(fault.kind)") { () throws(FakeConsulError) in
                     try testbed.check(fault)
                 }
             case .request(_, _, let to?, _):
-                try Self.at(path + ".to") { () throws(SettingError) in try testbed.check(to) }
+                try Self.at(path + ".to") { () throws(FakeConsulError) in try testbed.check(to) }
             case .wire(let rule):
-                try Self.at(path + ".wire") { () throws(SettingError) in try testbed.check(rule) }
+                try Self.at(path + ".wire") { () throws(FakeConsulError) in try testbed.check(rule) }
             default:
                 break
             }
@@ -185,7 +185,7 @@ struct ResolvedScenario {
 
         for (index, expectation) in scenario.expectations.enumerated() {
             guard case .journal(let match, _) = expectation.assertion else { continue }
-            try Self.at("expect[\(index)].journal") { () throws(SettingError) in
+            try Self.at("expect[\(index)].journal") { () throws(FakeConsulError) in
                 try testbed.check(match)
             }
         }
@@ -206,12 +206,12 @@ struct ResolvedScenario {
             else {
                 continue
             }
-            throw SettingError("unknown datacenter \(GoQuote.quote(name))", field: path)
+            throw FakeConsulError("unknown datacenter \(GoQuote.quote(name))", field: path)
         }
     }
 
     /// Rejects misspelled names of services that the scenario registers.
-    private func checkServices() throws(SettingError) {
+    private func checkServices() throws(FakeConsulError) {
         let actions = (scenario.given.map(\.action) + scenario.steps.map(\.action))
         let texts =
             [scenario.settings]
@@ -251,18 +251,18 @@ struct ResolvedScenario {
                 continue
             }
             guard let suggestion = SpellingSuggestion.hint(for: service, among: known) else { continue }
-            throw SettingError("nothing registers \(GoQuote.quote(service))\(suggestion)", field: path)
+            throw FakeConsulError("nothing registers \(GoQuote.quote(service))\(suggestion)", field: path)
         }
     }
 
     private static func at(
         _ path: String,
-        _ check: () throws(SettingError) -> Void
-    ) throws(SettingError) {
-        do throws(SettingError) {
+        _ check: () throws(FakeConsulError) -> Void
+    ) throws(FakeConsulError) {
+        do throws(FakeConsulError) {
             try check()
         } catch {
-            throw SettingError(error.reason, field: path)
+            throw FakeConsulError(error.reason, field: path)
         }
     }
 }
@@ -300,7 +300,7 @@ private struct Names {
         )
     }
 
-    func trigger(_ text: String, at path: String) throws(SettingError) -> ResolvedScenario.Trigger {
+    func trigger(_ text: String, at path: String) throws(FakeConsulError) -> ResolvedScenario.Trigger {
         if let step = steps.firstIndex(of: text) {
             return .afterStep(step)
         }
@@ -309,18 +309,18 @@ private struct Names {
             let names = steps.filter { !$0.isEmpty }
             let others = names.isEmpty ? "" : "; the named steps are " + names.joined(separator: ", ")
             let suggestion = SpellingSuggestion.hint(for: text, among: names)
-            throw SettingError("unknown step \(GoQuote.quote(text))\(suggestion ?? others)", field: path)
+            throw FakeConsulError("unknown step \(GoQuote.quote(text))\(suggestion ?? others)", field: path)
         }
 
         return .when(try condition(text, at: path))
     }
 
-    func condition(_ text: String, at path: String) throws(SettingError) -> Condition {
+    func condition(_ text: String, at path: String) throws(FakeConsulError) -> Condition {
         let condition: Condition
-        do throws(SettingError) {
+        do throws(FakeConsulError) {
             condition = try Condition(text)
         } catch {
-            throw SettingError(error.reason, field: path)
+            throw FakeConsulError(error.reason, field: path)
         }
 
         let isPath = condition.subject.hasPrefix("/")
@@ -334,7 +334,7 @@ private struct Names {
             let clients = scenario.loads.first { $0.name == condition.subject }?.clients.kindName ?? ""
             if let needed = condition.measure.clients, !needed.contains(clients) {
                 let message = "\(condition.measure) needs \(needed.joined(separator: " or "))"
-                throw SettingError("\(message), but \(condition.subject) has \(clients)", field: path)
+                throw FakeConsulError("\(message), but \(condition.subject) has \(clients)", field: path)
             }
         case .none, .service, .key:
             break
@@ -346,7 +346,7 @@ private struct Names {
     func expectation(
         _ expectation: Expect,
         at path: String
-    ) throws(SettingError) -> ResolvedScenario.Expectation? {
+    ) throws(FakeConsulError) -> ResolvedScenario.Expectation? {
         let (mode, name, text): (ResolvedScenario.Expectation.Mode, String, String)
         switch expectation.assertion {
         case .that(let that, within: nil):
@@ -377,13 +377,13 @@ private struct Names {
         let condition = try condition(text, at: path + "." + name)
         if case .end = mode, expectation.at != nil, !condition.measure.isCumulative {
             let message = "has no effect on a final check; add within, or use always or never"
-            throw SettingError(message, field: path + ".at")
+            throw FakeConsulError(message, field: path + ".at")
         }
 
         return ResolvedScenario.Expectation(mode: mode, condition: condition, start: start)
     }
 
-    func check(_ action: Action, before step: Int, at path: String) throws(SettingError) {
+    func check(_ action: Action, before step: Int, at path: String) throws(FakeConsulError) {
         switch action {
         case .heal(let name) where name != Action.everything:
             try find(name, "step", among: steps.prefix(step) + [Action.everything], at: path + ".heal")
@@ -393,11 +393,11 @@ private struct Names {
             }
             let hint = SpellingSuggestion.hint(for: service, among: services.sorted()) ?? ""
             let message = "no given or step registers \(GoQuote.quote(service))"
-            throw SettingError(message + hint, field: "\(path).\(action.kindName)")
+            throw FakeConsulError(message + hint, field: "\(path).\(action.kindName)")
         case .stop(let name, _):
             try find(name, "load", among: loads, at: path + ".stop")
         case .request(let line, _, _, _) where Action.parts(of: line) == nil:
-            throw SettingError(
+            throw FakeConsulError(
                 "must be a method and a path, such as PUT /v1/session/create",
                 field: path + ".request"
             )
@@ -421,11 +421,11 @@ private struct Names {
         _ kind: String,
         among names: [String],
         at path: String
-    ) throws(SettingError) {
+    ) throws(FakeConsulError) {
         if names.contains(name) {
             return
         }
         let suggestion = SpellingSuggestion.hint(for: name, among: names) ?? ""
-        throw SettingError("unknown \(kind) \(GoQuote.quote(name))\(suggestion)", field: path)
+        throw FakeConsulError("unknown \(kind) \(GoQuote.quote(name))\(suggestion)", field: path)
     }
 }

@@ -11,7 +11,7 @@ extension Scenario {
     public func run(
         seeds: some Sequence<UInt64>,
         progress: (Int) -> Void = { _ in }
-    ) throws(SettingError) -> ScenarioRun {
+    ) throws(FakeConsulError) -> ScenarioRun {
         var seeds = seeds.makeIterator()
         var last = try run(seed: seeds.next() ?? 1)
         var done = 1
@@ -23,7 +23,7 @@ extension Scenario {
             }
 
             let runs = Threads.map(batch, bytesEach: minimumMemory) { seed in
-                Result { () throws(SettingError) in try self.run(seed: seed) }
+                Result { () throws(FakeConsulError) in try self.run(seed: seed) }
             }
             for run in runs {
                 last = try run.get()

@@ -73,11 +73,11 @@ package struct ScenarioComparison: Sendable {
         _ variations: [Variation],
         seeds: ClosedRange<UInt64>,
         progress: (Double) -> Void
-    ) throws(SettingError) {
+    ) throws(FakeConsulError) {
         let count =
             variations.reduce(1.0) { $0 * Double($1.values.count) } * (Double(seeds.upperBound - seeds.lowerBound) + 1)
         guard count <= Self.maxRuns else {
-            throw SettingError(
+            throw FakeConsulError(
                 "too many runs: \(Int(exactly: count.rounded()) ?? .max); the maximum is \(Int(Self.maxRuns))"
             )
         }
@@ -115,7 +115,7 @@ package struct ScenarioComparison: Sendable {
             progress(Double(runs.count) / Double(jobs.count))
             let batch = Array(jobs[runs.count..<min(jobs.count, runs.count + Self.batch)])
             let results = Threads.map(batch, bytesEach: memory) { scenario, seed in
-                Result { () throws(SettingError) in
+                Result { () throws(FakeConsulError) in
                     RunMetrics(try scenario.run(seed: seed), timed: timed.map(\.number))
                 }
             }

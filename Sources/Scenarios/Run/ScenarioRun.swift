@@ -132,13 +132,13 @@ extension Scenario {
     /// - Parameters:
     ///   - seed: the seed for all randomness. The same seed gives the same run.
     ///   - file: a file to record the run to, for `fake-consul replay`.
-    /// - Throws: `SettingError` if the scenario is invalid, or refers to agents that the cluster does not have.
-    public func run(seed: UInt64 = 1, recording file: String? = nil) throws(SettingError) -> ScenarioRun {
-        let target = try file.map { (file) throws(SettingError) in try RecordingTarget(path: file) }
+    /// - Throws: `FakeConsulError` if the scenario is invalid, or refers to agents that the cluster does not have.
+    public func run(seed: UInt64 = 1, recording file: String? = nil) throws(FakeConsulError) -> ScenarioRun {
+        let target = try file.map { (file) throws(FakeConsulError) in try RecordingTarget(path: file) }
         return try run(on: makeTestbed(seed: seed, recording: target, isObserved: target != nil))
     }
 
-    func run(on testbed: Testbed) throws(SettingError) -> ScenarioRun {
+    func run(on testbed: Testbed) throws(FakeConsulError) -> ScenarioRun {
         var (run, isOver): (ScenarioRun?, Bool) = (nil, false)
         let running = try start(on: testbed) {
             run = $0
@@ -148,7 +148,7 @@ extension Scenario {
         _ = testbed.advance(within: Self.durationRange.upperBound * 2) { isOver }
         testbed.endRecording()
         testbed.cancelTimers()
-        guard let run else { throw SettingError("the scenario did not finish") }
+        guard let run else { throw FakeConsulError("the scenario did not finish") }
 
         withExtendedLifetime(running) {}
         return run
@@ -166,8 +166,8 @@ extension Scenario {
         timing: RunningScenario.Timing = RunningScenario.Timing(),
         begin: @escaping () -> Void = {},
         finish: @escaping (ScenarioRun) -> Void
-    ) throws(SettingError) -> RunningScenario {
-        let resolved = try withErrorLocations { () throws(SettingError) in
+    ) throws(FakeConsulError) -> RunningScenario {
+        let resolved = try withErrorLocations { () throws(FakeConsulError) in
             let resolved = try ResolvedScenario(self)
             try resolved.check(on: testbed, isAlone: command == nil)
             return resolved
@@ -184,7 +184,7 @@ extension Scenario {
     }
 
     /// Validates everything that can be checked without running the scenario.
-    package func check() throws(SettingError) {
+    package func check() throws(FakeConsulError) {
         _ = try start(on: makeTestbed(seed: 1)) { _ in }
     }
 
@@ -192,12 +192,12 @@ extension Scenario {
         seed: UInt64,
         recording: RecordingTarget? = nil,
         isObserved: Bool = true
-    ) throws(SettingError) -> Testbed {
+    ) throws(FakeConsulError) -> Testbed {
         if let shortage = Memory.shortage(of: minimumMemory) {
-            throw SettingError(shortage)
+            throw FakeConsulError(shortage)
         }
 
-        return try withErrorLocations { () throws(SettingError) in
+        return try withErrorLocations { () throws(FakeConsulError) in
             try Testbed(
                 simulation: simulationSettings,
                 configuration: settings,

@@ -13,9 +13,9 @@ package struct Variation: Sendable {
     /// Finds the field in a scenario.
     ///
     /// - Parameter text: the field's path and the values. Any path component except the last may be omitted.
-    package init(_ text: String, in scenario: Scenario) throws(SettingError) {
+    package init(_ text: String, in scenario: Scenario) throws(FakeConsulError) {
         guard let (name, values) = text.cut(at: "="), !name.isEmpty, !values.isEmpty else {
-            throw SettingError("must be a field and its values, such as load.rate=1/s,10/s, not \(text)")
+            throw FakeConsulError("must be a field and its values, such as load.rate=1/s,10/s, not \(text)")
         }
 
         self.values = values.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
@@ -43,7 +43,7 @@ package struct Variation: Sendable {
 
         path = matches.first ?? []
         if path.count > 1, path[0] == "config", case .string? = file["config"] {
-            throw SettingError("must be a block to vary \(name), not a string", field: "config")
+            throw FakeConsulError("must be a block to vary \(name), not a string", field: "config")
         }
         if matches.count == 1 {
             return
@@ -55,12 +55,12 @@ package struct Variation: Sendable {
                 ?? Self.unknownField(components, among: fields)
         }
 
-        throw SettingError("ambiguous field \(GoQuote.quote(name)); use one of \(Self.list(matches))")
+        throw FakeConsulError("ambiguous field \(GoQuote.quote(name)); use one of \(Self.list(matches))")
     }
 
     /// Returns the first error in a scenario file, or nil if it is valid.
-    private static func validate(_ file: JSONValue) -> SettingError? {
-        do throws(SettingError) {
+    private static func validate(_ file: JSONValue) -> FakeConsulError? {
+        do throws(FakeConsulError) {
             try Scenario(file, at: "").check()
             return nil
         } catch {
@@ -69,7 +69,8 @@ package struct Variation: Sendable {
     }
 
     /// Returns the error for a value that an existing field rejects; nil if there is no such field.
-    private static func invalidValue(_ value: String, for components: [String], in file: JSONValue) -> SettingError? {
+    private static func invalidValue(_ value: String, for components: [String], in file: JSONValue) -> FakeConsulError?
+    {
         let scenarioFields = file.candidatePaths(for: components).filter { $0.first != "config" }
         let error = scenarioFields.lazy
             .compactMap { validate(file.setting($0, to: value)) }
@@ -78,15 +79,15 @@ package struct Variation: Sendable {
         return error ?? settings(matching: components).first.flatMap { validate(file.setting($0, to: value)) }
     }
 
-    private static func unknownField(_ components: [String], among fields: [[String]]) -> SettingError {
+    private static func unknownField(_ components: [String], among fields: [[String]]) -> FakeConsulError {
         let message = "unknown field \(GoQuote.quote(components.joined(separator: ".")))"
 
         // There are many paths, so only the last component gets a spelling suggestion.
         let known = fields + Scenario.codecs[0].members.map { [$0.name] }.filter { !fields.contains($0) }
         guard let suggestion = SpellingSuggestion.closest(components.last ?? "", among: known.compactMap(\.last)) else {
-            return SettingError("\(message); use a Consul setting or one of \(list(fields))")
+            return FakeConsulError("\(message); use a Consul setting or one of \(list(fields))")
         }
-        return SettingError("\(message); did you mean \(list(known.filter { $0.last == suggestion }))?")
+        return FakeConsulError("\(message); did you mean \(list(known.filter { $0.last == suggestion }))?")
     }
 
     /// Returns the paths of the Consul settings that match the components.

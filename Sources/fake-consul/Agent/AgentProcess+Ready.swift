@@ -41,14 +41,14 @@ extension AgentProcess {
     }
 
     /// Throws if the ready file cannot be written, because a script that waits for it would hang forever.
-    static func checkReadyFile(of configuration: AgentConfiguration) throws(FakeConsul.StartError) {
+    static func checkReadyFile(of configuration: AgentConfiguration) throws(FakeConsulError) {
         let path = configuration.simulation.readyFile
         guard !path.isEmpty else { return }
 
         do throws(IOError) {
             try Files.requireReplaceable(path)
         } catch {
-            throw FakeConsul.StartError(errorMessage(ofReadyFile: error))
+            throw FakeConsulError(errorMessage(ofReadyFile: error))
         }
     }
 

@@ -39,7 +39,7 @@ final class AgentProcess {
         configurationPaths: [String] = [],
         watchStarter: WatchStarter? = nil,
         reload: @escaping () throws -> AgentConfiguration
-    ) throws(FakeConsul.StartError) {
+    ) throws(FakeConsulError) {
         try Self.checkReadyFile(of: configuration)
         try FakeConsul.checkMemory(for: configuration)
         self.configuration = configuration
@@ -54,14 +54,14 @@ final class AgentProcess {
             log = try ProcessLog(of: host, configuration)
             try host.openTLS(configuration)
         } catch {
-            throw FakeConsul.StartError(error.message)
+            throw FakeConsulError(error.message)
         }
 
         do throws(IOError) {
             try listen()
             try host.startReplication(configuration)
         } catch {
-            throw FakeConsul.StartError("Failed to start listeners: \(error.message)")
+            throw FakeConsulError("Failed to start listeners: \(error.message)")
         }
 
         host.startAuditAndMetrics(configuration)

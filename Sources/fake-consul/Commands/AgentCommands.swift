@@ -120,7 +120,7 @@ enum AgentCommand {
     static func describe(_ error: any Error) -> String {
         switch error {
         case let error as FormatError: error.message
-        case let error as FakeConsul.StartError: error.description
+        case let error as FakeConsulError: error.description
         default: "\(error)"
         }
     }

@@ -50,7 +50,7 @@ extension Subcommand {
             let token = try recording.managementToken()
             try replay.serve(port: port) { agents, simAddress in
                 for agent in agents where !agent.address.isEmpty {
-                    Terminal.print("\(agent.name): \(replay.isDown(agent.name) ? "down" : agent.url)")
+                    Terminal.print("\(agent.name): \(replay.isDown(agent.name) ? "down" : "http://" + agent.address)")
                 }
 
                 if !token.isEmpty {

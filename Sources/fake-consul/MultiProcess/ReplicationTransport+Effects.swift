@@ -5,7 +5,7 @@ import FakeConsul
 /// Selects the commands and effects of a shared world that this process has to perform.
 extension ReplicationTransport {
     /// Executes a control command that affects every process of a shared world. Returns false for other commands.
-    func perform(_ command: ControlCommand, completion: @escaping (Result<Void, FaultError>) -> Void) -> Bool {
+    func perform(_ command: ControlCommand, completion: @escaping (Result<Void, FakeConsulError>) -> Void) -> Bool {
         guard core.isShared else { return false }
 
         switch command {

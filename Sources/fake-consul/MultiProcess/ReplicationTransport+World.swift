@@ -92,7 +92,7 @@ extension ReplicationTransport {
     /// Continues standalone, with a partition around this process's agents.
     func runStandalone() {
         host.world.replicate = nil
-        let names = host.ownAgents.map { Selector(stringLiteral: $0.name) }
+        let names = host.ownAgents.map { AgentSelector(stringLiteral: $0.name) }
         _ = try? host.inject(Injection(.partition([names])))
         host.world.stepDownLeaders(of: host.ownAgents)
         host.writeLog(.warn, "Lost contact with a majority of processes")

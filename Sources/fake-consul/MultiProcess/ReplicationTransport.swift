@@ -40,7 +40,7 @@ final class ReplicationTransport: HostReplication {
     /// The log index of the last event that the world has applied.
     private(set) var lastEvent: LogIndex = 0
     /// The completion handlers of clients that are waiting for a reset.
-    private var resetCompletions: [(Result<Void, FaultError>) -> Void] = []
+    private var resetCompletions: [(Result<Void, FakeConsulError>) -> Void] = []
 
     private var effects: [ReplicationEffect] = []
     /// True while effects are being performed. Reentrant calls to `handle` then only queue their effects.
@@ -168,16 +168,16 @@ final class ReplicationTransport: HostReplication {
 
     /// Restarts the shared world without any data. Calls `completion` once this process has applied the reset, or on
     /// failure.
-    func reset(_ completion: @escaping (Result<Void, FaultError>) -> Void) {
+    func reset(_ completion: @escaping (Result<Void, FakeConsulError>) -> Void) {
         if mode == .standalone {
-            return completion(.failure(FaultError("this process has lost contact with a majority of processes")))
+            return completion(.failure(FakeConsulError("this process has lost contact with a majority of processes")))
         }
 
-        var completion: ((Result<Void, FaultError>) -> Void)? = completion
+        var completion: ((Result<Void, FakeConsulError>) -> Void)? = completion
         resetCompletions.append { completion.take()?($0) }
         self.handle(.proposed(.reset))
         host.loop.schedule(after: ProcessReplication.rpcHoldTimeout) {
-            completion.take()?(.failure(FaultError("the processes have no leader")))
+            completion.take()?(.failure(FakeConsulError("the processes have no leader")))
         }
     }
 

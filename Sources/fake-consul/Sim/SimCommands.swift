@@ -128,7 +128,7 @@ extension Subcommand {
             }
         },
         sim("elect") { call in
-            let selector = try call.optionalArgument("a server").map { try Selector($0) } ?? .follower
+            let selector = try call.optionalArgument("a server").map { try AgentSelector($0) } ?? .follower
             let body = JSONValue.object([("candidate", .string(selector.description))])
             try call.report("POST", "/sim/v1/elections", body: body.json) {
                 ["Candidate: " + $0.list("agents").map(\.text).joined(separator: ", ")]

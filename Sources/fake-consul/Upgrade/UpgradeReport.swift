@@ -39,15 +39,15 @@ struct UpgradeReport {
     /// Replays a recording against two releases and compares the responses.
     ///
     /// - Parameter from: the release before the upgrade; nil for the recorded one.
-    /// - Throws: `SettingError` if the recording is corrupt, or itself contains an upgrade.
+    /// - Throws: `FakeConsulError` if the recording is corrupt, or itself contains an upgrade.
     init(
         _ recording: Recording,
         from: ConsulRelease? = nil,
         to: ConsulRelease
-    ) throws(SettingError) {
+    ) throws(FakeConsulError) {
         for request in recording.requests where request.agent == nil {
             guard case .upgrade = try? Injection(body: request.body).fault else { continue }
-            throw SettingError(
+            throw FakeConsulError(
                 "the recording contains an upgrade, so responses cannot be compared: record a run without one"
             )
         }
@@ -55,7 +55,7 @@ struct UpgradeReport {
         let release = try recording.release()
         let from = from ?? release
         let recorded = try Rerun(recording, as: release)
-        func run(as other: ConsulRelease) throws(SettingError) -> Rerun {
+        func run(as other: ConsulRelease) throws(FakeConsulError) -> Rerun {
             other == release ? recorded : try Rerun(recording, as: other, following: recorded)
         }
 
@@ -77,7 +77,7 @@ struct UpgradeReport {
         from: ConsulRelease,
         to: ConsulRelease,
         agents: ConsulRelease?
-    ) throws(SettingError) {
+    ) throws(FakeConsulError) {
         self.from = from
         self.to = to
         self.agents = agents
@@ -91,7 +91,7 @@ struct UpgradeReport {
     }
 
     /// Bisects the changes, in release order, to find the first change that causes each difference.
-    private mutating func explain(_ recording: Recording, _ before: Rerun) throws(SettingError) {
+    private mutating func explain(_ recording: Recording, _ before: Rerun) throws(FakeConsulError) {
         let changes = (to.changes(since: from) + from.changes(since: to)).sorted {
             $0.span.lowerBound < $1.span.lowerBound
         }
@@ -134,7 +134,7 @@ struct UpgradeReport {
         in recording: Recording,
         _ before: Rerun,
         without left: ArraySlice<Change>
-    ) throws(SettingError) -> [Bool] {
+    ) throws(FakeConsulError) -> [Bool] {
         if findings.isEmpty {
             return []
         }

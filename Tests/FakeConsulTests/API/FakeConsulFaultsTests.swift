@@ -49,15 +49,15 @@ struct FakeConsulFaultsTests {
 
     @Test func errors_areThrown_andNothingChanges() async throws {
         let consul = try await FakeConsul.start(seed: 1)
-        await #expect(throws: FaultError.self) { try await consul.inject(.crash("s9")) }
-        await #expect(throws: FaultError.self) {
+        await #expect(throws: FakeConsulError.self) { try await consul.inject(.crash("s9")) }
+        await #expect(throws: FakeConsulError.self) {
             try await consul.inject(.lag(.leader, by: .entries(0)))
         }
         await expect(consul.faults.isEmpty)
 
         await consul.healAll()
         await consul.stop()
-        await #expect(throws: FaultError.self) { try await consul.inject(.crash(.leader)) }
+        await #expect(throws: FakeConsulError.self) { try await consul.inject(.crash(.leader)) }
     }
 
     @Test func clock_goesToTheNextEvent() async throws {

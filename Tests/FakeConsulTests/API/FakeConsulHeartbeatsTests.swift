@@ -37,7 +37,7 @@ struct FakeConsulHeartbeatsTests {
             }
 
             await #expect(
-                throws: FaultError(#"dead: no session or TTL check is named "worker2"; did you mean worker-2?"#)
+                throws: FakeConsulError(#"dead: no session or TTL check is named "worker2"; did you mean worker-2?"#)
             ) { try await consul.advance(by: .seconds(60), heartbeats: .keep(except: ["worker2"])) }
             try await consul.advance(by: .seconds(60), heartbeats: .keep(except: ["worker-2"]))
             await expectEqual(consul.kv.get("healthy")?.session, healthy)

@@ -58,7 +58,7 @@ struct FakeConsulRecordingTests {
     }
 
     @Test func fileThatCannotBeWritten_isRejectedAtTheStart() async throws {
-        let error = await #expect(throws: FakeConsul.StartError.self) {
+        let error = await #expect(throws: FakeConsulError.self) {
             try await FakeConsul.start(recording: "/dev/null/run.simrec")
         }
         expect(error?.description.contains("/dev/null") ?? false)

@@ -36,7 +36,7 @@ struct FakeConsulScopeTests {
         }
         await expectEqual(consul?.send("GET", "/v1/kv/k").status, 0)
 
-        await #expect(throws: FakeConsul.StartError.self) {
+        await #expect(throws: FakeConsulError.self) {
             try await withFakeConsul(servers: 0) { _ in
                 Issue.record("the body ran without a simulation")
             }

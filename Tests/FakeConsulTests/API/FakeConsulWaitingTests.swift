@@ -106,7 +106,7 @@ struct FakeConsulWaitingTests {
             )
 
             let failing = {
-                try await consul.wait(within: .milliseconds(20)) { throw FaultError("no") }
+                try await consul.wait(within: .milliseconds(20)) { throw FakeConsulError("no") }
             }
             let start = "the condition was still false after 20ms: it threw no; node1 leader"
             await expectEqual(self.message(failing)?.hasPrefix(start), true)

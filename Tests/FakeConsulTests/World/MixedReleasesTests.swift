@@ -154,7 +154,7 @@ struct MixedReleasesTests {
     func rollback_keepsOnlyALogThatBeganAsBoltDB(born: String, keys: Int) throws {
         let world = try TestWorld(json: #"{"simulation":{"consul_version":"\#(born)"}}"#)
         let name = world.cluster.agents[0].name
-        let all = Selector(stringLiteral: "all")
+        let all = AgentSelector(stringLiteral: "all")
         if born == "1.16" {
             try world.upgrade(all, to: .v1_22)
         }
@@ -388,7 +388,7 @@ extension TestWorld {
     /// Makes a server the leader, and lets the agents sync with it.
     fileprivate func lead(_ name: String) throws {
         if leader?.name != name {
-            try inject(.transferLeadership(to: Selector(stringLiteral: name)))
+            try inject(.transferLeadership(to: AgentSelector(stringLiteral: name)))
         }
         advance(by: .seconds(10))
         expectEqual(leader?.name, name)
@@ -404,7 +404,7 @@ extension TestWorld {
     /// Runs an upgrade to completion. Returns its initial advisories.
     @discardableResult
     fileprivate func upgrade(
-        _ agents: Selector,
+        _ agents: AgentSelector,
         to release: ConsulRelease,
         down: Duration? = nil
     ) throws -> [String] {

@@ -198,7 +198,7 @@ struct RecordingTests {
         ]
 
         for (bytes, word) in message {
-            let error = #expect(throws: SettingError.self) { try Recording(bytes) }
+            let error = #expect(throws: FakeConsulError.self) { try Recording(bytes) }
             expect(error?.reason.contains(word) ?? false, "\(String(describing: error))")
         }
     }
@@ -229,7 +229,7 @@ struct RecordingTests {
                 LogFrames.append(record, to: &bytes)
             }
 
-            do throws(SettingError) {
+            do throws(FakeConsulError) {
                 let replay = try Replay(Recording(bytes))
                 var steps = 0
                 while steps < 3_000, try replay.step(upTo: .seconds(3600)) {

@@ -32,7 +32,7 @@ extension TestWorld {
 
     /// Returns why a fault is rejected.
     func errorMessage(_ fault: Fault, for lifetime: Duration? = nil) -> String? {
-        do throws(FaultError) {
+        do throws(FakeConsulError) {
             _ = try cluster.inject(Injection(fault, lifetime: lifetime))
             return nil
         } catch {
@@ -50,7 +50,7 @@ extension TestWorld {
     }
 
     @discardableResult
-    func produce(_ failure: Failure) throws -> FailureSetup {
+    func produce(_ failure: FailureMode) throws -> FailureSetup {
         try change { try $0.produce(failure) }
     }
 

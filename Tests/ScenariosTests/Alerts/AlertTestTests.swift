@@ -43,10 +43,10 @@ struct AlertTestTests {
         expectEqual(samples[0]["alertname"], #"A, "B""#)
         expect(samples[2].value.isNaN)
         expectEqual(samples.suffix(2).map(\.value), [.infinity, -0.25])
-        #expect(throws: SettingError.self) {
+        #expect(throws: FakeConsulError.self) {
             try Promtool.read("expr: \"x\", time: 1s,\n got: something else")
         }
-        #expect(throws: SettingError.self) {
+        #expect(throws: FakeConsulError.self) {
             try Promtool.read("expr: \"ALERTS\", time: 1s, err: too many")
         }
     }
@@ -135,7 +135,7 @@ struct AlertTestTests {
     @Test(.enabled(if: hasPromtool, "needs promtool"))
     func unknownAlert_isRejected() throws {
         let file = try Self.rules(("NoLeader", "x > 1", "0s"))
-        let error = #expect(throws: SettingError.self) {
+        let error = #expect(throws: FakeConsulError.self) {
             try AlertTest(file, alerts: ["NoLeadr"], AlertTest.Options())
         }
         expectEqual(error?.reason, #"a.yml has no alert "NoLeadr"; did you mean NoLeader?"#)

@@ -10,7 +10,7 @@ import Testing
 struct BrokenRuleFileTests {
     @Test(arguments: mistakes)
     func mistake_isExplained(_ file: String, _ explanation: String) {
-        let error = #expect(throws: SettingError.self) {
+        let error = #expect(throws: FakeConsulError.self) {
             try RuleFile(parsing: Array(file.utf8), name: "a.yml")
         }
         expectEqual(

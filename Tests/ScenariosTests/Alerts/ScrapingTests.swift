@@ -43,7 +43,7 @@ struct ScrapingTests {
         ("scrape_configs: [", "p.yml:1:17: missing closing bracket"),
     ])
     func mistake_isExplained(_ file: String, _ explanation: String) {
-        let error = #expect(throws: SettingError.self) {
+        let error = #expect(throws: FakeConsulError.self) {
             try Scraping(parsing: Array(file.utf8), name: "p.yml")
         }
         expectEqual(error?.reason.hasPrefix(explanation), true, "\(error?.reason ?? "")")

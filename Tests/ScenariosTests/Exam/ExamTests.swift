@@ -97,7 +97,7 @@ struct ExamRuleTests {
         (#"rule "no timeout" { weak = "5s" }"#, "1:21: weak: must be a number, not \"5s\""),
     ])
     func error_isReported_withItsLocation(text: String, reason: String) {
-        do throws(SettingError) {
+        do throws(FakeConsulError) {
             _ = try ExamRule.rules(overriddenBy: text)
             Issue.record("\(text) is accepted")
         } catch {
@@ -160,7 +160,7 @@ struct ExamReportTests {
         expectEqual(bad.testCases.map(\.verdict), [.good, .bad, .good], "\(bad)")
         try expectEqual(bad.regressions(since: bad.json).map(\.name), [])
         try expectEqual(bad.regressions(since: good.json).map(\.name), ["no-leader"])
-        #expect(throws: SettingError.self) { try bad.regressions(since: "[]") }
+        #expect(throws: FakeConsulError.self) { try bad.regressions(since: "[]") }
     }
 
     @Test func junit_hasFailures_andSkippedTestCases() throws {

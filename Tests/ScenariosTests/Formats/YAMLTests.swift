@@ -74,9 +74,9 @@ struct YAMLTests {
     @Test func errors_haveLineAndColumn() throws {
         let text = "groups:\n- name: é\n  rules:\n    - {alert: A, expr: x}"
         let document = try LocatedDocument(parsingYAML: Array(text.utf8))
-        expectEqual(document.locate(SettingError("x", field: "groups[0].rules")).line, 3)
+        expectEqual(document.locate(FakeConsulError("x", field: "groups[0].rules")).line, 3)
         expectEqual(
-            "\(document.locate(SettingError("is wrong", field: "groups[0].rules[0].expr")))",
+            "\(document.locate(FakeConsulError("is wrong", field: "groups[0].rules[0].expr")))",
             "4:24: expr: is wrong"
         )
     }

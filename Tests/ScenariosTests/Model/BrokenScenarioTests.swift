@@ -9,7 +9,7 @@ import Testing
 struct BrokenScenarioTests {
     @Test(arguments: mistakes)
     func mistake_isExplained(_ file: String, _ explanation: String) {
-        let error = #expect(throws: SettingError.self) {
+        let error = #expect(throws: FakeConsulError.self) {
             try Scenario(parsing: file, name: "a.hcl").check()
         }
         expectEqual(
@@ -30,7 +30,7 @@ struct BrokenScenarioTests {
             expects = 3
             """
 
-        let error = #expect(throws: SettingError.self) { try Scenario(parsing: file, name: "a.hcl") }
+        let error = #expect(throws: FakeConsulError.self) { try Scenario(parsing: file, name: "a.hcl") }
         let places = (error?.reason ?? "").split(separator: "\n").map { line in
             line.split(separator: " ").prefix(2).joined(separator: " ")
         }
@@ -40,7 +40,7 @@ struct BrokenScenarioTests {
 
     @Test func longUnknownName_isReportedOnce() {
         let name = String(repeating: "n", count: 100)
-        let error = #expect(throws: SettingError.self) {
+        let error = #expect(throws: FakeConsulError.self) {
             try Scenario(parsing: "\(name) = 1", name: "a.hcl")
         }
         expectEqual(error?.reason.split(separator: "\n").count, 1, "\(error?.reason ?? "")")

@@ -29,7 +29,7 @@ struct ScenarioFileTests {
         Step(named: "loss", at: .seconds(5), .fault(.crash(.leader)), for: .seconds(30))
         Step(after: "leader elected", .fault(.slow("followers", latency: .milliseconds(200))))
 
-        for agent in ["s1", "s2"] as [Selector] {
+        for agent in ["s1", "s2"] as [AgentSelector] {
             Step(wait: .seconds(1), .fault(.restart(agent)))
         }
 
@@ -71,13 +71,13 @@ struct ScenarioFileTests {
     }
 
     @Test func unknownBuiltInScenario_isRejectedWithTheNearestName() {
-        #expect(throws: SettingError(#"unknown scenario "leader-lost"; did you mean leader-loss?"#)) {
+        #expect(throws: FakeConsulError(#"unknown scenario "leader-lost"; did you mean leader-loss?"#)) {
             try Scenario(named: "leader-lost")
         }
     }
 
     @Test func hugeFile_isRejected() {
-        let error = #expect(throws: SettingError.self) {
+        let error = #expect(throws: FakeConsulError.self) {
             try Scenario(parsing: String(repeating: "step { heal = \"everything\" }\n", count: 200_000))
         }
         expectEqual(error?.reason, "the file is larger than 4 MiB")

@@ -54,7 +54,7 @@ struct CallerTests {
     }
 
     @Test func callers_needInstances() throws {
-        let error = #expect(throws: SettingError.self) {
+        let error = #expect(throws: FakeConsulError.self) {
             try Scenario(parsing: #"load "shop" { callers = 1  service = "web" }"#).run()
         }
         expectEqual(error?.reason.contains(#"has no instances to call; add instances "web""#), true)

@@ -138,19 +138,19 @@ struct ScenarioComparisonTests {
             ("wait=soon", #"must be a duration such as "30s", not "soon""#),
             ("rate", "must be a field and its values, such as load.rate=1/s,10/s, not rate"),
         ] {
-            let error = #expect(throws: SettingError.self) { try Variation(text, in: scenario) }
+            let error = #expect(throws: FakeConsulError.self) { try Variation(text, in: scenario) }
             expectEqual(error?.reason.hasPrefix(reason), true, "\(error?.reason ?? "")")
         }
     }
 
     @Test func invalidValues_andTooManyRuns_areRejected() throws {
         #expect(
-            throws: SettingError(
+            throws: FakeConsulError(
                 "must be a duration such as \"30s\", not \"soon\"",
                 field: "step[0].for"
             )
         ) { try Self.table("for=1s,soon") }
-        #expect(throws: SettingError("too many runs: 200000; the maximum is 100000")) {
+        #expect(throws: FakeConsulError("too many runs: 200000; the maximum is 100000")) {
             try Self.table("for=1s,2s", seeds: 1...100_000)
         }
     }

@@ -59,7 +59,7 @@ struct ScenarioRunTests {
     @Test func scenario_isRejected_whenItNeedsTooMuchMemory() throws {
         let steps = #"step { register = "web"  instances = 100000  times = 10000  every = "1s" }"#
         let scenario = try Scenario(parsing: steps)
-        let error = #expect(throws: SettingError.self) { try scenario.run() }
+        let error = #expect(throws: FakeConsulError.self) { try scenario.run() }
         expectEqual(error?.reason.contains("MB. Simulate fewer agents, clients or instances, or "), true)
     }
 
@@ -182,7 +182,7 @@ struct ScenarioRunTests {
     @Test(arguments: 1...3 as ClosedRange<UInt64>)
     func leadership_isTransferredToEachServer(_ seed: UInt64) throws {
         let run = try Scenario("Everybody leads in turn.") {
-            for server in ["s1", "s2", "s3", "s1"] as [Selector] {
+            for server in ["s1", "s2", "s3", "s1"] as [AgentSelector] {
                 Step(wait: .seconds(3), .fault(.transferLeadership(to: server)))
             }
             Expect("elections >= 3")

@@ -34,7 +34,7 @@ struct AgentDirectory: Sendable {
         return members.count > 20 ? "\(names) and \(members.count - 20) more" : names
     }
 
-    var noLeaderError: FaultError { FaultError("there is no leader yet; the agents are \(summary)") }
+    var noLeaderError: FakeConsulError { FakeConsulError("there is no leader yet; the agents are \(summary)") }
 
     func name(of number: Int) -> String {
         if members.indices.contains(number) {
@@ -58,7 +58,7 @@ struct SelectorResolver {
     var includesInstances = false
     /// The servers of each datacenter, in shuffled order.
     private var shuffledServers: [String: [Int]] = [:]
-    private var randomPicks: [Selector: Int] = [:]
+    private var randomPicks: [AgentSelector: Int] = [:]
     private var random: SeededRandom
 
     /// - Parameter random: the random stream. Afterwards, `stream` has its new state.
@@ -71,15 +71,15 @@ struct SelectorResolver {
 
     /// Returns the agents' numbers in order, without duplicates.
     ///
-    /// - Throws: `FaultError` if no agent matches.
-    mutating func agents(_ selector: Selector) throws(FaultError) -> [Int] {
+    /// - Throws: `FakeConsulError` if no agent matches.
+    mutating func agents(_ selector: AgentSelector) throws(FakeConsulError) -> [Int] {
         if case .several(let selectors) = selector.role {
             return try agents(selectors)
         }
 
         if let datacenter = selector.datacenter, !directory.datacenters.contains(datacenter) {
             let names = directory.datacenters.joined(separator: ", ")
-            throw FaultError("unknown datacenter \(GoQuote.quote(datacenter)); the datacenters are \(names)")
+            throw FakeConsulError("unknown datacenter \(GoQuote.quote(datacenter)); the datacenters are \(names)")
         }
 
         var result: [Int] = []
@@ -99,18 +99,20 @@ struct SelectorResolver {
                 return instances
             }
             if !instances.isEmpty {
-                throw FaultError("\(directory.names(of: instances)): this fault does not apply to service instances")
+                throw FakeConsulError(
+                    "\(directory.names(of: instances)): this fault does not apply to service instances"
+                )
             }
         }
 
         let names = includesInstances ? directory.instances.flatMap { [$0.service, $0.name] } : []
         let hint = SpellingSuggestion.hint(for: selector.description, among: names) ?? ""
-        throw FaultError(
+        throw FakeConsulError(
             "no agent matches \(GoQuote.quote(selector.description)); the agents are \(directory.summary)\(hint)"
         )
     }
 
-    mutating func agents(_ selectors: [Selector]) throws(FaultError) -> [Int] {
+    mutating func agents(_ selectors: [AgentSelector]) throws(FakeConsulError) -> [Int] {
         var result: Set<Int> = []
         for selector in selectors {
             result.formUnion(try agents(selector))
@@ -118,7 +120,7 @@ struct SelectorResolver {
         return result.sorted()
     }
 
-    private mutating func members(_ role: Selector.Role, in datacenter: String, isNamed: Bool) -> [Int] {
+    private mutating func members(_ role: AgentSelector.Role, in datacenter: String, isNamed: Bool) -> [Int] {
         let here = directory.members.indices.filter { directory.members[$0].datacenter == datacenter }
         let servers = here.filter { directory.members[$0].isServer }
         switch role {
@@ -154,10 +156,10 @@ struct SelectorResolver {
 
     private mutating func pickOne(
         of candidates: [Int],
-        as role: Selector.Role,
+        as role: AgentSelector.Role,
         in datacenter: String
     ) -> [Int] {
-        let selector = Selector(role, datacenter: datacenter)
+        let selector = AgentSelector(role, datacenter: datacenter)
         if let known = randomPicks[selector] {
             return [known]
         }

@@ -8,7 +8,7 @@
 public enum Fault: Hashable, Sendable {
     /// Kills agents: their ports close and open connections are reset. Undoing the fault starts them again with their
     /// data.
-    case crash(Selector)
+    case crash(AgentSelector)
     /// Stops agents and starts them again, by default like `kill -9`. This also starts agents that an earlier fault has
     /// crashed. Client agents can get another address, as if their machine had been replaced.
     ///
@@ -16,54 +16,54 @@ public enum Fault: Hashable, Sendable {
     ///   leaves the cluster first, which is the default of client agents. Service instances deregister.
     /// - `down`: the time from the exit to the start. Nil for 1 s if the restart is graceful, otherwise none.
     case restart(
-        Selector,
+        AgentSelector,
         wipingData: Bool = false,
         atNewAddress: Bool = false,
         graceful: Bool = false,
         down: Duration? = nil
     )
     /// Freezes agents, like `SIGSTOP`: their ports accept connections, but requests get no response.
-    case pause(Selector)
+    case pause(AgentSelector)
     /// Resumes paused agents.
-    case resume(Selector)
+    case resume(AgentSelector)
     /// Makes agents leave their cluster gracefully and exit. Undoing the fault makes them start and rejoin. An agent
     /// that is still leaving at that point exits first, and starts a second later.
-    case leave(Selector)
+    case leave(AgentSelector)
     /// Partitions the network between groups of agents. Agents that are not listed form an additional group.
-    case partition([[Selector]])
+    case partition([[AgentSelector]])
     /// Drops all messages from the agents of `from` to those of `to`, but none in the other direction.
-    case oneWay(from: [Selector], to: [Selector])
+    case oneWay(from: [AgentSelector], to: [AgentSelector])
     /// Adds latency between the selected agents and all others, or only those of `to`, in both directions.
-    case slow(Selector, to: Selector? = nil, latency: Duration, jitter: Duration = .zero)
+    case slow(AgentSelector, to: AgentSelector? = nil, latency: Duration, jitter: Duration = .zero)
     /// Drops a fraction of the messages between the selected agents and all others, or only those of `to`.
-    case lose(Selector, to: Selector? = nil, Ratio)
+    case lose(AgentSelector, to: AgentSelector? = nil, Ratio)
     /// Makes servers apply committed entries late, so that stale reads return old data.
-    case lag(Selector, by: Lag)
+    case lag(AgentSelector, by: Lag)
     /// Transfers leadership to a server, by default the one with the most complete log.
-    case transferLeadership(to: Selector? = nil)
+    case transferLeadership(to: AgentSelector? = nil)
     /// Recovers a datacenter that has permanently lost its quorum, as in Consul's outage runbook: stops the remaining
     /// servers, gives each a `peers.json` that lists them all, and restarts them. This cannot be undone.
-    case recover(Selector)
+    case recover(AgentSelector)
     /// Sets the clocks of agents ahead by an offset, or back if it is negative, and changes their speed.
-    case skewClock(Selector, offset: Duration = .zero, rate: Double = 1)
+    case skewClock(AgentSelector, offset: Duration = .zero, rate: Double = 1)
     /// Fills the disks of servers, so that they cannot store log entries.
-    case fillDisk(Selector)
+    case fillDisk(AgentSelector)
     /// Adds latency to every disk write of servers, such as log entries and votes.
-    case slowDisk(Selector, latency: Duration)
+    case slowDisk(AgentSelector, latency: Duration)
     /// A gray failure: agents accept requests, but fail or stall them. They still take part in Raft and gossip.
-    case gray(Selector, Gray)
+    case gray(AgentSelector, Gray)
     /// Makes the DNS servers of agents fail.
-    case dns(Selector, DNSFailureMode)
+    case dns(AgentSelector, DNSFailureMode)
     /// Starts or removes instances of a service until there are this many. Creates the service if it is new.
     case scale(String, to: Int)
     /// Replaces instances of services, as an orchestrator does. Undoing the deployment stops it.
-    case deploy(Selector, Deployment = Deployment())
+    case deploy(AgentSelector, Deployment = Deployment())
     /// Performs a rolling upgrade: restarts agents one by one with another release, keeping their data. Followers go
     /// first, then the leader, then client agents. Undoing the upgrade stops it. See `docs/upgrades.md`.
     ///
     /// - `waits`: false to continue as soon as an agent is running again, without waiting until it is a healthy voter.
     /// - `down`: how long each agent is down. Nil for 20 s if several servers are upgraded, otherwise 1 s.
-    case upgrade(Selector, to: ConsulRelease, waits: Bool = true, down: Duration? = nil)
+    case upgrade(AgentSelector, to: ConsulRelease, waits: Bool = true, down: Duration? = nil)
 
     /// How instances are replaced.
     public struct Deployment: Hashable, Sendable {
@@ -126,7 +126,7 @@ public enum Fault: Hashable, Sendable {
     /// The fault's `kind` in JSON.
     public var kind: String { kindName }
 
-    func target(_ resolver: inout SelectorResolver) throws(FaultError) -> FaultTarget {
+    func target(_ resolver: inout SelectorResolver) throws(FakeConsulError) -> FaultTarget {
         resolver.includesInstances = appliesToInstances
         return switch self {
         case .crash(let agents), .restart(let agents, _, _, _, _), .pause(let agents), .resume(let agents),
@@ -378,7 +378,7 @@ extension Fault: CodecRepresentable {
             .duration("jitter", else: .zero, "The maximum additional random latency."),
             make: { agents, to, latency, jitter in
                 guard latency > .zero || jitter > .zero else {
-                    throw SettingError("requires a latency or jitter greater than zero", field: "slow")
+                    throw FakeConsulError("requires a latency or jitter greater than zero", field: "slow")
                 }
                 return .slow(agents, to: to, latency: latency, jitter: jitter)
             }
@@ -397,7 +397,7 @@ extension Fault: CodecRepresentable {
             .ratio("ratio", "The fraction of messages to drop, such as 0.1 or 1/10."),
             make: { agents, to, ratio in
                 if ratio.numerator == 0 {
-                    throw SettingError("must be greater than zero", field: "ratio")
+                    throw FakeConsulError("must be greater than zero", field: "ratio")
                 }
                 return .lose(agents, to: to, ratio)
             }
@@ -467,7 +467,7 @@ extension Fault: CodecRepresentable {
             .number("rate", in: rates, else: 1, "The clock's speed; 1 is normal, 2 is twice as fast."),
             make: { agents, offset, rate in
                 if offset == .zero && rate == 1 {
-                    throw SettingError(
+                    throw FakeConsulError(
                         "requires an offset other than 0s, or a rate other than 1",
                         field: "skew_clock"
                     )

@@ -30,20 +30,20 @@ extension Injection: JSONWritable {
     }
 
     /// Parses the JSON form, and rejects invalid values. Selectors are checked later, against the `AgentDirectory`.
-    package init(body: [UInt8]) throws(FaultError) {
-        do throws(SettingError) {
+    package init(body: [UInt8]) throws(FakeConsulError) {
+        do throws(FakeConsulError) {
             var object = try StrictObject(body)
             try self.init(reading: &object)
         } catch {
-            throw FaultError(error.description)
+            throw FakeConsulError(error.description)
         }
     }
 
-    init(reading object: inout StrictObject) throws(SettingError) {
+    init(reading object: inout StrictObject) throws(FakeConsulError) {
         let kind = try object.required("kind", object.text("kind"))
         guard let fault = try Fault(kind, reading: &object) else {
             let kinds = Fault.names.joined(separator: ", ")
-            throw SettingError("unknown kind \(GoQuote.quote(kind)); valid kinds are \(kinds)")
+            throw FakeConsulError("unknown kind \(GoQuote.quote(kind)); valid kinds are \(kinds)")
         }
 
         self.fault = fault
@@ -64,7 +64,7 @@ extension Injection: JSONWritable {
     }
 
     /// Throws if the value has no valid JSON form.
-    func validate() throws(FaultError) {
+    func validate() throws(FakeConsulError) {
         var json = JSONWriter()
         write(to: &json)
         _ = try Injection(body: json.bytes)

@@ -16,36 +16,39 @@ extension AgentDirectory {
 }
 
 extension Fault {
-    func servers(_ selector: Selector, _ resolver: inout SelectorResolver) throws(FaultError) -> [Int] {
+    func servers(_ selector: AgentSelector, _ resolver: inout SelectorResolver) throws(FakeConsulError) -> [Int] {
         let named = try resolver.agents(selector)
         let servers = named.filter { resolver.directory.members[$0].isServer }
         guard servers.isEmpty else { return servers }
-        throw FaultError("\(kind): only works on servers, not on \(resolver.directory.names(of: named))")
+        throw FakeConsulError("\(kind): only works on servers, not on \(resolver.directory.names(of: named))")
     }
 
-    func instances(_ selector: Selector, _ resolver: inout SelectorResolver) throws(FaultError) -> [Int] {
+    func instances(_ selector: AgentSelector, _ resolver: inout SelectorResolver) throws(FakeConsulError) -> [Int] {
         let named = try resolver.agents(selector)
         guard let agent = named.first(where: resolver.directory.members.indices.contains) else { return named }
-        throw FaultError(
+        throw FakeConsulError(
             "\(kind): only works on service instances, and \(resolver.directory.name(of: agent)) is an agent"
         )
     }
 
     /// Returns the current instances of a service. A new service has none.
-    func scaleTarget(_ service: String, _ resolver: inout SelectorResolver) throws(FaultError) -> FaultTarget {
+    func scaleTarget(_ service: String, _ resolver: inout SelectorResolver) throws(FakeConsulError) -> FaultTarget {
         let directory = resolver.directory
         let names = Set(directory.instances.map(\.service)).sorted()
         if !names.contains(service) {
             if let hint = SpellingSuggestion.hint(for: service, among: names) {
-                throw FaultError("service: unknown service \(GoQuote.quote(service))\(hint)")
+                throw FakeConsulError("service: unknown service \(GoQuote.quote(service))\(hint)")
             }
 
-            let taken = Selector.keywords.map(\.word) + directory.members.map(\.name) + directory.instances.map(\.name)
+            let taken =
+                AgentSelector.keywords.map(\.word) + directory.members.map(\.name) + directory.instances.map(\.name)
             guard !taken.contains(service),
                 service.utf8.allSatisfy({ $0.isASCIILetter || $0.isASCIIDigit || $0 == 45 }),
                 !service.isEmpty
             else {
-                throw FaultError("service: \(GoQuote.quote(service)) is not a valid service name, or is already in use")
+                throw FakeConsulError(
+                    "service: \(GoQuote.quote(service)) is not a valid service name, or is already in use"
+                )
             }
         }
 
@@ -53,14 +56,14 @@ extension Fault {
     }
 
     static func target(
-        ofGroups groups: [[Selector]],
+        ofGroups groups: [[AgentSelector]],
         _ resolver: inout SelectorResolver
-    ) throws(FaultError) -> FaultTarget {
+    ) throws(FakeConsulError) -> FaultTarget {
         var result: [[Int]] = []
         for group in groups {
             let agents = try resolver.agents(group)
             for agent in agents where result.contains(where: { $0.contains(agent) }) {
-                throw FaultError("groups: \(resolver.directory.name(of: agent)) is in two groups")
+                throw FakeConsulError("groups: \(resolver.directory.name(of: agent)) is in two groups")
             }
             result.append(agents)
         }
@@ -73,21 +76,21 @@ extension Fault {
 
         guard result.count > 1 else {
             let message = "groups: all agents are in one group, so nothing is cut"
-            throw FaultError("\(message); the agents are \(resolver.directory.summary)")
+            throw FakeConsulError("\(message); the agents are \(resolver.directory.summary)")
         }
 
         return FaultTarget(agents: named, links: .groups(result.map { $0.map(MachineID.init) }))
     }
 
     static func target(
-        from: [Selector],
-        to: [Selector],
+        from: [AgentSelector],
+        to: [AgentSelector],
         _ resolver: inout SelectorResolver
-    ) throws(FaultError) -> FaultTarget {
+    ) throws(FakeConsulError) -> FaultTarget {
         let sources = try resolver.agents(from)
         let targets = try resolver.agents(to)
         for agent in sources where targets.contains(agent) {
-            throw FaultError("from and to: \(resolver.directory.name(of: agent)) is in both")
+            throw FakeConsulError("from and to: \(resolver.directory.name(of: agent)) is in both")
         }
 
         return FaultTarget(
@@ -98,13 +101,13 @@ extension Fault {
 
     /// Returns the links between the selected agents and all others, or those of `to`, in both directions.
     func links(
-        of selector: Selector,
-        to: Selector?,
+        of selector: AgentSelector,
+        to: AgentSelector?,
         _ resolver: inout SelectorResolver
-    ) throws(FaultError) -> FaultTarget {
+    ) throws(FakeConsulError) -> FaultTarget {
         let selected = try resolver.agents(selector)
         let peers =
-            try to.map { (to) throws(FaultError) in
+            try to.map { (to) throws(FakeConsulError) in
                 try resolver.agents(to)
             } ?? resolver.directory.network(of: selected)
 
@@ -127,7 +130,7 @@ extension Fault {
             )
 
         guard !LinkSet.ends(of: [links], atMost: 1).isEmpty else {
-            throw FaultError(
+            throw FakeConsulError(
                 "\(kind): there is no link from \(resolver.directory.names(of: selected)) to another agent"
             )
         }
@@ -136,7 +139,10 @@ extension Fault {
     }
 
     /// Returns the servers that should lead, one per datacenter; empty if any server will do.
-    static func successors(_ selector: Selector?, _ resolver: inout SelectorResolver) throws(FaultError) -> [Int] {
+    static func successors(
+        _ selector: AgentSelector?,
+        _ resolver: inout SelectorResolver
+    ) throws(FakeConsulError) -> [Int] {
         guard let selector else {
             guard resolver.directory.members.contains(where: \.isLeader) else { throw resolver.directory.noLeaderError }
             return []
@@ -145,7 +151,7 @@ extension Fault {
         let named = try candidates(selector, &resolver)
         for agent in named {
             let member = resolver.directory.members[agent]
-            guard !member.isLeader else { throw FaultError("to: \(member.name) is already the leader") }
+            guard !member.isLeader else { throw FakeConsulError("to: \(member.name) is already the leader") }
             let others = resolver.directory.members.filter { $0.datacenter == member.datacenter }
             guard others.contains(where: \.isLeader) else { throw resolver.directory.noLeaderError }
         }
@@ -154,14 +160,17 @@ extension Fault {
     }
 
     /// Returns the selected candidates for leadership, at most one per datacenter, regardless of the current leader.
-    static func candidates(_ selector: Selector, _ resolver: inout SelectorResolver) throws(FaultError) -> [Int] {
+    static func candidates(
+        _ selector: AgentSelector,
+        _ resolver: inout SelectorResolver
+    ) throws(FakeConsulError) -> [Int] {
         let named = try resolver.agents(selector)
         for agent in named {
             let member = resolver.directory.members[agent]
-            guard member.isServer else { throw FaultError("to: \(member.name) is not a server") }
+            guard member.isServer else { throw FakeConsulError("to: \(member.name) is not a server") }
             if named.contains(where: { $0 != agent && resolver.directory.members[$0].datacenter == member.datacenter })
             {
-                throw FaultError("to: must name one server, not \(resolver.directory.names(of: named))")
+                throw FakeConsulError("to: must name one server, not \(resolver.directory.names(of: named))")
             }
         }
 

@@ -21,7 +21,7 @@ package struct Codec<Value: Sendable>: Sendable {
 
 extension Codec {
     /// - Parameters:
-    ///   - make: builds a value from its fields. May throw a `SettingError` for an invalid combination.
+    ///   - make: builds a value from its fields. May throw a `FakeConsulError` for an invalid combination.
     ///   - parts: returns the fields of a value of this kind, or nil for other kinds. Omit it for types that are never
     ///     encoded.
     package init<each Part: Sendable>(
@@ -40,8 +40,8 @@ extension Codec {
             let values = (repeat try (each fields).read(&object))
             do {
                 return try make(repeat each values)
-            } catch let error as SettingError {
-                throw SettingError(error.reason, field: object.fieldPath(of: error.field))
+            } catch let error as FakeConsulError {
+                throw FakeConsulError(error.reason, field: object.fieldPath(of: error.field))
             }
         }
 
@@ -83,7 +83,7 @@ extension CodecRepresentable {
     /// Reads the fields of a kind. The caller rejects any remaining fields.
     ///
     /// - Returns: nil if no kind has this name.
-    init?(_ name: String, reading object: inout StrictObject) throws(SettingError) {
+    init?(_ name: String, reading object: inout StrictObject) throws(FakeConsulError) {
         let codecs = Self.codecs.filter { $0.name == name }
         guard let first = codecs.first else { return nil }
 
@@ -95,7 +95,7 @@ extension CodecRepresentable {
             }
 
             guard chosen.count == 1 else {
-                throw SettingError(
+                throw FakeConsulError(
                     "pass either " + Self.alternatives(codecs),
                     field: object.path.isEmpty ? name : object.path
                 )
@@ -110,11 +110,11 @@ extension CodecRepresentable {
     private static func read(
         _ codec: Codec<Self>,
         from object: inout StrictObject
-    ) throws(SettingError) -> Self {
+    ) throws(FakeConsulError) -> Self {
         do {
             return try codec.read(&object)
         } catch {
-            throw error as? SettingError ?? SettingError("\(error)")
+            throw error as? FakeConsulError ?? FakeConsulError("\(error)")
         }
     }
 
@@ -129,7 +129,7 @@ extension CodecRepresentable {
 
     /// Reads a value from an object that may have other fields. The field named after a kind selects that kind: `crash
     /// = "leader"`.
-    package init(choosing object: inout StrictObject) throws(SettingError) {
+    package init(choosing object: inout StrictObject) throws(FakeConsulError) {
         // `deregister` is a kind, and also a field of `deploy`.
         let given = Self.names.filter { object.has($0) }
         let kinds = given.filter { name in
@@ -149,14 +149,14 @@ extension CodecRepresentable {
                 kinds.isEmpty
                 ? "needs one of " + Self.names.joined(separator: ", ")
                 : "has both \(kinds[0]) and \(kinds[1])"
-            throw SettingError(message, field: object.path)
+            throw FakeConsulError(message, field: object.path)
         }
 
         self = value
     }
 
     /// Reads a whole object. If the type has only one codec, no field has to select it.
-    package init(_ json: JSONValue, at path: String) throws(SettingError) {
+    package init(_ json: JSONValue, at path: String) throws(FakeConsulError) {
         var object = try StrictObject(json, at: path)
         self = try Self.codecs.count == 1 ? Self.read(Self.codecs[0], from: &object) : Self(choosing: &object)
         try object.finish()

@@ -60,8 +60,8 @@ extension Field {
             let value = try self.read(&object)
             do {
                 return try read(value)
-            } catch let error as SettingError {
-                throw SettingError(error.reason, field: object.fieldPath(of: error.field))
+            } catch let error as FakeConsulError {
+                throw FakeConsulError(error.reason, field: object.fieldPath(of: error.field))
             }
         } write: {
             if let write {

@@ -18,32 +18,32 @@ package struct StrictObject {
     /// The default limit for a string, in bytes.
     static let maxStringLength = 8192
 
-    init(_ body: [UInt8]) throws(SettingError) {
+    init(_ body: [UInt8]) throws(FakeConsulError) {
         let value: JSONValue
         do throws(JSONError) {
             value = try JSONParser.parse(body, .whole)
         } catch {
-            throw SettingError("invalid JSON: " + error.message)
+            throw FakeConsulError("invalid JSON: " + error.message)
         }
 
         try self.init(value, at: "")
     }
 
-    init(_ value: JSONValue, at path: String) throws(SettingError) {
+    init(_ value: JSONValue, at path: String) throws(FakeConsulError) {
         let errorPath = path.isEmpty ? "body" : path
         guard case .object(let members) = value else {
-            throw SettingError("must be an object, not \(value.errorSummary)", field: errorPath)
+            throw FakeConsulError("must be an object, not \(value.errorSummary)", field: errorPath)
         }
 
         self.path = path
         self.members = members
         guard members.count <= 256 else {
-            throw SettingError("must have at most 256 fields", field: errorPath)
+            throw FakeConsulError("must have at most 256 fields", field: errorPath)
         }
 
         let sorted = members.map(\.name).sorted { $0.precedesInBytes($1) }
         for (name, next) in zip(sorted, sorted.dropFirst()) where name.utf8.elementsEqual(next.utf8) {
-            throw SettingError("is specified more than once", field: field(name))
+            throw FakeConsulError("is specified more than once", field: field(name))
         }
     }
 
@@ -64,16 +64,16 @@ package struct StrictObject {
         name.isEmpty ? path : field(name)
     }
 
-    func error(_ name: String, _ reason: String) -> SettingError {
-        SettingError(reason, field: field(name))
+    func error(_ name: String, _ reason: String) -> FakeConsulError {
+        FakeConsulError(reason, field: field(name))
     }
 
     /// Returns the error for a value of the wrong type or out of range: `count: must be a whole number, not "x"`.
-    func mismatch(_ name: String, _ expected: String, _ value: JSONValue) -> SettingError {
+    func mismatch(_ name: String, _ expected: String, _ value: JSONValue) -> FakeConsulError {
         error(name, "must be \(expected), not \(value.errorSummary)")
     }
 
-    func required<Value>(_ name: String, _ value: Value?) throws(SettingError) -> Value {
+    func required<Value>(_ name: String, _ value: Value?) throws(FakeConsulError) -> Value {
         if let value {
             return value
         }
@@ -82,13 +82,13 @@ package struct StrictObject {
         throw typo.map { unknown($0.name, among: [name]) } ?? error(name, "is required")
     }
 
-    func finish() throws(SettingError) {
+    func finish() throws(FakeConsulError) {
         if let first = members.first {
             throw unknown(first.name, among: known)
         }
     }
 
-    func unknown(_ name: String, among names: [String]) -> SettingError {
+    func unknown(_ name: String, among names: [String]) -> FakeConsulError {
         let names = names.indices.filter { !names[..<$0].contains(names[$0]) }.map { names[$0] }
         let all = names.isEmpty ? "" : "; valid fields are " + names.joined(separator: ", ")
         return error(name, "unknown field" + (SpellingSuggestion.hint(for: name, among: names) ?? all))
@@ -120,20 +120,20 @@ package struct StrictObject {
         return value.isNull ? nil : value
     }
 
-    mutating func text(_ name: String, upTo limit: Int = maxStringLength) throws(SettingError) -> String? {
+    mutating func text(_ name: String, upTo limit: Int = maxStringLength) throws(FakeConsulError) -> String? {
         guard let value = take(name) else { return nil }
         guard case .string(let text) = value else { throw mismatch(name, "a string", value) }
         guard text.utf8.count <= limit else { throw error(name, "must be at most \(limit) bytes long") }
         return text
     }
 
-    mutating func bool(_ name: String) throws(SettingError) -> Bool? {
+    mutating func bool(_ name: String) throws(FakeConsulError) -> Bool? {
         guard let value = take(name) else { return nil }
         guard case .bool(let flag) = value else { throw mismatch(name, "true or false", value) }
         return flag
     }
 
-    mutating func integer(_ name: String, in range: ClosedRange<Int>) throws(SettingError) -> Int? {
+    mutating func integer(_ name: String, in range: ClosedRange<Int>) throws(FakeConsulError) -> Int? {
         guard let value = take(name) else { return nil }
         guard case .number(let text) = value, let number = Int(text), range.contains(number) else {
             throw mismatch(name, "an integer from \(range.lowerBound) to \(range.upperBound)", value)
@@ -141,7 +141,7 @@ package struct StrictObject {
         return number
     }
 
-    mutating func number(_ name: String) throws(SettingError) -> Double? {
+    mutating func number(_ name: String) throws(FakeConsulError) -> Double? {
         guard let value = take(name) else { return nil }
         guard case .number(let text) = value, let number = Double(text), number.isFinite else {
             throw mismatch(name, "a number", value)
@@ -149,7 +149,7 @@ package struct StrictObject {
         return number
     }
 
-    mutating func ratio(_ name: String) throws(SettingError) -> Ratio? {
+    mutating func ratio(_ name: String) throws(FakeConsulError) -> Ratio? {
         guard let value = take(name) else { return nil }
 
         switch value {
@@ -167,7 +167,7 @@ package struct StrictObject {
     /// Reads an enum case by its raw value.
     mutating func choice<Value: RawRepresentable<String> & CaseIterable>(
         _ name: String
-    ) throws(SettingError) -> Value? {
+    ) throws(FakeConsulError) -> Value? {
         guard let text = try text(name) else { return nil }
 
         if let value = Value(rawValue: text) {
@@ -185,7 +185,7 @@ package struct StrictObject {
     mutating func duration(
         _ name: String,
         in range: ClosedRange<Duration> = .zero ... .seconds(315_360_000)
-    ) throws(SettingError) -> Duration? {
+    ) throws(FakeConsulError) -> Duration? {
         guard let value = take(name) else { return nil }
         guard case .string(let text) = value,
             text.utf8.count <= 64,
@@ -202,7 +202,7 @@ package struct StrictObject {
     }
 
     /// Reads an RFC 3339 time. Returns nanoseconds since the Unix epoch.
-    mutating func time(_ name: String) throws(SettingError) -> Int64? {
+    mutating func time(_ name: String) throws(FakeConsulError) -> Int64? {
         guard let value = take(name) else { return nil }
         guard case .string(let text) = value,
             text.utf8.count <= 64,
@@ -214,7 +214,7 @@ package struct StrictObject {
         return time
     }
 
-    mutating func object(_ name: String) throws(SettingError) -> StrictObject? {
+    mutating func object(_ name: String) throws(FakeConsulError) -> StrictObject? {
         guard let value = take(name) else { return nil }
         return try StrictObject(value, at: field(name))
     }
@@ -223,23 +223,23 @@ package struct StrictObject {
     mutating func list(
         _ name: String,
         upTo limit: Int
-    ) throws(SettingError) -> [(path: String, value: JSONValue)]? {
+    ) throws(FakeConsulError) -> [(path: String, value: JSONValue)]? {
         guard let value = take(name) else { return nil }
         guard case .array(let elements) = value else { throw mismatch(name, "a list", value) }
         guard elements.count <= limit else { throw error(name, "must have at most \(limit) elements") }
         return elements.enumerated().map { ("\(field(name))[\($0.offset)]", $0.element) }
     }
 
-    mutating func texts(_ name: String, upTo limit: Int) throws(SettingError) -> [String]? {
+    mutating func texts(_ name: String, upTo limit: Int) throws(FakeConsulError) -> [String]? {
         guard let elements = try list(name, upTo: limit) else { return nil }
 
         var texts: [String] = []
         for (path, value) in elements {
             guard case .string(let text) = value else {
-                throw SettingError("must be a string, not \(value.errorSummary)", field: path)
+                throw FakeConsulError("must be a string, not \(value.errorSummary)", field: path)
             }
             guard text.utf8.count <= Self.maxStringLength else {
-                throw SettingError("must be at most \(Self.maxStringLength) bytes long", field: path)
+                throw FakeConsulError("must be at most \(Self.maxStringLength) bytes long", field: path)
             }
 
             texts.append(text)
@@ -267,19 +267,4 @@ extension JSONValue {
             "an object"
         }
     }
-}
-
-/// The error for an invalid setting, such as a wire rule with a wrong value.
-public struct SettingError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// The invalid field, such as `actions[0].delay.fixed`; empty if the error isn't about a specific field.
-    public let field: String
-    /// The reason, such as `must be at least 1`.
-    public let reason: String
-
-    public init(_ reason: String, field: String = "") {
-        self.field = field
-        self.reason = reason
-    }
-
-    public var description: String { field.isEmpty ? reason : "\(field): \(reason)" }
 }

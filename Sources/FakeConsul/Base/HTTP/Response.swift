@@ -19,13 +19,13 @@ package struct Response: Sendable {
 
 /// An HTTP response, as the client receives it.
 public struct ConsulResponse: Sendable {
-    /// The HTTP status code; 0 if the connection failed before a response arrived.
+    /// The HTTP status code.
     public let status: Int
     /// The body's bytes.
     public let body: [UInt8]
     private let fields: HTTPHeaders
 
-    /// Wraps a response. Pass nil if the client received none.
+    /// Wraps a response. Simulated clients pass nil if they received none, which gives status 0.
     init(_ response: Response?) {
         status = response?.status.code ?? 0
         body = response?.body ?? []
@@ -43,9 +43,11 @@ public struct ConsulResponse: Sendable {
         fields[HTTPHeader(name)]
     }
 
+    /// The value of `X-Consul-Index`, for the next blocking query; nil if the response has none.
+    public var index: UInt64? { fields[.consulIndex].flatMap { UInt64($0) } }
+
+    package var indexOrZero: UInt64 { index ?? 0 }
     package var json: JSONValue { JSONValue.reading(body) ?? .null }
-    /// The value of `X-Consul-Index`; 0 if there is none.
-    package var index: UInt64 { fields[.consulIndex].flatMap { UInt64($0) } ?? 0 }
 }
 
 /// The ways to break a connection, as seen by the client.
@@ -63,7 +65,8 @@ package enum HangUp: Equatable, Sendable {
     /// Sends these bytes instead of a response, and then closes the connection.
     case garbage([UInt8])
 
-    /// Returns the part of the response that reaches the client, or nil if nothing does.
+    /// Returns the part of the response that reaches the client, or nil if nothing does. Its `Content-Length` shows
+    /// whether it is complete.
     func deliveredPart(of response: Response) -> Response? {
         switch self {
         case .reset, .emptyReply, .garbage:
@@ -73,6 +76,7 @@ package enum HangUp: Equatable, Sendable {
         case .truncated(let bytes), .resetWithin(let bytes):
             var deliveredPart = response
             deliveredPart.body = Array(response.body.prefix(max(0, bytes)))
+            deliveredPart.headers[.contentLength] = String(response.body.count)
             return deliveredPart
         }
     }

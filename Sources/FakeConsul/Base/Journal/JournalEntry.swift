@@ -5,7 +5,7 @@ public struct JournalEntry: Sendable, Hashable {
     /// The request's number in the simulation, from 1.
     public let number: UInt64
     /// The virtual time at which the request arrived.
-    public let at: Instant
+    public let at: VirtualInstant
     /// The name of the agent that received the request.
     public let agent: String
     /// The client's address: `ip:port`, or only the IP address for a DNS query.

@@ -29,7 +29,7 @@ public struct JournalVerdict: Sendable, Hashable, JSONWritable {
 }
 
 extension JournalExpectation {
-    init(taking object: inout StrictObject) throws(SettingError) {
+    init(taking object: inout StrictObject) throws(FakeConsulError) {
         let range = 0...1_000_000_000
         let matching: [JournalExpectation] = [
             try object.integer("at_least", in: range).map(Self.atLeast),
@@ -44,7 +44,7 @@ extension JournalExpectation {
                 try object.finish()
             }
 
-            throw SettingError(
+            throw FakeConsulError(
                 "pass exactly one of at_least, at_most, exactly, at_most_per_second and no_index_older_than",
                 field: object.path
             )
@@ -74,14 +74,14 @@ package struct JournalCheck: Hashable, Sendable {
         self.expectation = expectation
     }
 
-    init(json body: [UInt8]) throws(SettingError) {
+    init(json body: [UInt8]) throws(FakeConsulError) {
         try self.init(StrictObject(body))
     }
 
-    fileprivate init(_ object: StrictObject) throws(SettingError) {
+    fileprivate init(_ object: StrictObject) throws(FakeConsulError) {
         var object = object
         match =
-            try object.take("match").map { (json) throws(SettingError) in
+            try object.take("match").map { (json) throws(FakeConsulError) in
                 try JournalMatch(json: json, at: object.field("match"))
             } ?? .all
         expectation = try JournalExpectation(taking: &object)

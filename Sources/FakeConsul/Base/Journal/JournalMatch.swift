@@ -9,9 +9,9 @@ public struct JournalMatch: Hashable, Sendable {
     /// The response code of a DNS response, such as `NXDOMAIN`.
     public var dnsStatus: String?
     /// The earliest time at which the request arrived.
-    public var since: Instant?
+    public var since: VirtualInstant?
     /// The latest time at which the request arrived.
-    public var until: Instant?
+    public var until: VirtualInstant?
     /// The ID of the wire rule that applied.
     public var rule: String?
 
@@ -19,8 +19,8 @@ public struct JournalMatch: Hashable, Sendable {
         _ request: RequestMatch = .all,
         statuses: ClosedRange<Int>? = nil,
         dnsStatus: String? = nil,
-        since: Instant? = nil,
-        until: Instant? = nil,
+        since: VirtualInstant? = nil,
+        until: VirtualInstant? = nil,
         rule: String? = nil
     ) {
         self.request = request
@@ -70,7 +70,7 @@ public struct JournalMatch: Hashable, Sendable {
 
 extension JournalMatch: JSONWritable {
     /// Reads the fields of a `RequestMatch`, and `status` (`404`, `"5xx"`, `"NXDOMAIN"`), `since`, `until` and `rule`.
-    init(taking object: inout StrictObject) throws(SettingError) {
+    init(taking object: inout StrictObject) throws(FakeConsulError) {
         self.init(try RequestMatch(taking: &object))
         if let value = object.take("status") {
             dnsStatus = DNSResponseCode.allCases.map(\.name).first { $0 == value.text.uppercased() }
@@ -84,7 +84,7 @@ extension JournalMatch: JSONWritable {
         rule = try object.text("rule", upTo: 128)
     }
 
-    init(json: JSONValue, at path: String) throws(SettingError) {
+    init(json: JSONValue, at path: String) throws(FakeConsulError) {
         var object = try StrictObject(json, at: path)
         try self.init(taking: &object)
         try object.finish()
@@ -93,7 +93,7 @@ extension JournalMatch: JSONWritable {
     private static func statuses(
         _ value: JSONValue,
         at path: String
-    ) throws(SettingError) -> ClosedRange<Int> {
+    ) throws(FakeConsulError) -> ClosedRange<Int> {
         switch value {
         case .number(let text):
             if let status = Int(text), (100...599).contains(status) {
@@ -112,7 +112,7 @@ extension JournalMatch: JSONWritable {
             break
         }
 
-        throw SettingError(
+        throw FakeConsulError(
             #"must be a status such as 404, "5xx" or "NXDOMAIN", not \#(value.errorSummary)"#,
             field: path
         )

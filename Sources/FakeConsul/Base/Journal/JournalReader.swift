@@ -14,11 +14,11 @@ struct JournalReader {
     static let firstInstance = 1 << 20
 
     /// Throws an error if no request can match, as with an agent that does not exist.
-    func check(_ match: JournalMatch) throws(SettingError) {
+    func check(_ match: JournalMatch) throws(FakeConsulError) {
         try match.request.check(hasDNS: true)
         try match.request.check(among: agents.map(\.name), instances)
         if let since = match.since, let until = match.until, until < since {
-            throw SettingError("until must not be before since")
+            throw FakeConsulError("until must not be before since")
         }
     }
 
@@ -33,7 +33,7 @@ struct JournalReader {
 
     /// Checks the matching requests. The expectation does not hold if no request can match.
     func verify(_ check: JournalCheck) -> JournalVerdict {
-        do throws(SettingError) {
+        do throws(FakeConsulError) {
             try self.check(check.match)
         } catch {
             return JournalVerdict(passed: false, count: 0, reason: error.description, violations: [])

@@ -61,30 +61,30 @@ extension PathPattern: JSONWritable {
     private static let maxPatterns = 64
 
     /// Reads a string, an object that names the kind of pattern, such as `{"prefix": "/v1/kv/"}`, or a list of those.
-    init(json: JSONValue, at path: String) throws(SettingError) {
+    init(json: JSONValue, at path: String) throws(FakeConsulError) {
         guard case .array(let elements) = json else {
             self = try Self(single: json, at: path)
             return
         }
         guard (1...Self.maxPatterns).contains(elements.count) else {
-            throw SettingError("must have 1 to \(Self.maxPatterns) paths", field: path)
+            throw FakeConsulError("must have 1 to \(Self.maxPatterns) paths", field: path)
         }
 
         self = .anyOf(
-            try elements.enumerated().map { (number, element) throws(SettingError) in
+            try elements.enumerated().map { (number, element) throws(FakeConsulError) in
                 try Self(single: element, at: "\(path)[\(number)]")
             }
         )
     }
 
-    private init(single json: JSONValue, at path: String) throws(SettingError) {
+    private init(single json: JSONValue, at path: String) throws(FakeConsulError) {
         if case .string(let text) = json {
             self.init(try Self.bounded(text, at: path))
             return
         }
 
         guard case .object = json else {
-            throw SettingError("must be a string or an object, not \(json.errorSummary)", field: path)
+            throw FakeConsulError("must be a string or an object, not \(json.errorSummary)", field: path)
         }
 
         var object = try StrictObject(json, at: path)
@@ -99,16 +99,16 @@ extension PathPattern: JSONWritable {
         ].compactMap { $0 }
 
         guard given.count == 1, let pattern = given.first else {
-            throw SettingError("pass exactly one of exact, prefix and glob", field: path)
+            throw FakeConsulError("pass exactly one of exact, prefix and glob", field: path)
         }
 
         self = pattern
         _ = try Self.bounded(exact ?? prefix ?? glob ?? "", at: path)
     }
 
-    private static func bounded(_ text: String, at path: String) throws(SettingError) -> String {
+    private static func bounded(_ text: String, at path: String) throws(FakeConsulError) -> String {
         guard text.utf8.count <= 1024 else {
-            throw SettingError("must be at most 1024 bytes long", field: path)
+            throw FakeConsulError("must be at most 1024 bytes long", field: path)
         }
         return text
     }

@@ -148,14 +148,14 @@ struct TokenFingerprint: Equatable, Sendable {
 }
 
 extension RequestMatch: JSONWritable {
-    init(json: JSONValue, at path: String) throws(SettingError) {
+    init(json: JSONValue, at path: String) throws(FakeConsulError) {
         var object = try StrictObject(json, at: path)
         try self.init(taking: &object)
         try object.finish()
     }
 
     /// Reads the fields of a match from an object that may have other fields.
-    init(taking object: inout StrictObject) throws(SettingError) {
+    init(taking object: inout StrictObject) throws(FakeConsulError) {
         self.init()
         method = try object.text("method", upTo: 64)
 
@@ -172,7 +172,7 @@ extension RequestMatch: JSONWritable {
     }
 
     /// Reads `true` for a parameter that must be present, `false` for an absent one, or a string for its value.
-    private static func conditions(_ parameters: StrictObject) throws(SettingError) -> [QueryCondition] {
+    private static func conditions(_ parameters: StrictObject) throws(FakeConsulError) -> [QueryCondition] {
         var parameters = parameters
         var conditions: [QueryCondition] = []
         for name in parameters.remainingNames {
@@ -232,26 +232,26 @@ extension RequestMatch: JSONWritable {
     /// Throws an error if no request can match.
     ///
     /// - Parameter hasDNS: True for the journal, which also has DNS queries.
-    func check(hasDNS: Bool = false) throws(SettingError) {
+    func check(hasDNS: Bool = false) throws(FakeConsulError) {
         let methods = Self.methods + (hasDNS ? ["DNS"] : [])
         let isDNS = hasDNS && method?.uppercased() == "DNS"
         if let method, !methods.contains(method.uppercased()) {
             let hint = SpellingSuggestion.hint(for: method.uppercased(), among: methods)
-            throw SettingError(
+            throw FakeConsulError(
                 "unknown method \(GoQuote.quote(method))"
                     + (hint ?? "; valid methods are " + methods.joined(separator: ", "))
             )
         }
 
         if !isDNS, let path = path?.impossiblePath(allowingDNSNames: hasDNS && method == nil) {
-            throw SettingError("the path \(GoQuote.quote(path)) must start with /")
+            throw FakeConsulError("the path \(GoQuote.quote(path)) must start with /")
         }
 
         if let client,
             client != "@",
             IPAddress(client) ?? IPAddress(String(Request.host(of: client))) == nil
         {
-            throw SettingError("the client \(GoQuote.quote(client)) must be an IP address, with or without a port")
+            throw FakeConsulError("the client \(GoQuote.quote(client)) must be an IP address, with or without a port")
         }
     }
 
@@ -273,7 +273,7 @@ extension RequestMatch: JSONWritable {
     }
 
     /// Throws an error if no agent, instance or service has the name in the filter.
-    func check(among agents: [String], _ instances: [String] = []) throws(SettingError) {
+    func check(among agents: [String], _ instances: [String] = []) throws(FakeConsulError) {
         guard let agent,
             !agents.contains(agent),
             !instances.contains(agent),
@@ -283,7 +283,7 @@ extension RequestMatch: JSONWritable {
         }
 
         let names = agents.joined(separator: ", ")
-        throw SettingError("unknown agent \(GoQuote.quote(agent)); the agents are \(names)")
+        throw FakeConsulError("unknown agent \(GoQuote.quote(agent)); the agents are \(names)")
     }
 }
 

@@ -26,7 +26,7 @@ extension WireAction: CodecRepresentable {
             .duration("from", in: delays, "The shortest random delay."),
             .duration("to", in: delays, "The longest random delay."),
             make: { from, to in
-                guard from <= to else { throw SettingError("must not be less than from", field: "to") }
+                guard from <= to else { throw FakeConsulError("must not be less than from", field: "to") }
                 return .delay(.uniform(from..<to))
             }
         ) {
@@ -192,7 +192,7 @@ extension WireAction: CodecRepresentable {
             .integer("by", in: -(1 << 30)...1 << 30, ""),
             make: { by in
                 if by == 0 {
-                    throw SettingError("must not be 0", field: "by")
+                    throw FakeConsulError("must not be 0", field: "by")
                 }
                 return .wrongLength(by: by)
             }

@@ -107,7 +107,7 @@ public enum WireInvalidTokenResponse: String, Hashable, Sendable, CaseIterable {
 extension WireAction: JSONWritable {
     var name: String { kindName }
 
-    init(json: JSONValue, at path: String) throws(SettingError) {
+    init(json: JSONValue, at path: String) throws(FakeConsulError) {
         switch json {
         case .string(let name):
             try self.init(name, .object([]), at: path)
@@ -118,17 +118,17 @@ extension WireAction: JSONWritable {
                 at: path
             )
         default:
-            throw SettingError(
+            throw FakeConsulError(
                 #"must be the name of an action, or an object such as {"delay": {"fixed": "2s"}}"#,
                 field: path
             )
         }
     }
 
-    private init(_ name: String, _ options: JSONValue, at path: String) throws(SettingError) {
+    private init(_ name: String, _ options: JSONValue, at path: String) throws(FakeConsulError) {
         var object = try StrictObject(options, at: path.isEmpty ? name : path + "." + name)
         guard let action = try WireAction(name, reading: &object) else {
-            throw SettingError(
+            throw FakeConsulError(
                 "unknown action \(JSONValue.string(name).errorSummary); valid actions are "
                     + Self.names.joined(separator: ", "),
                 field: path
@@ -154,7 +154,7 @@ extension WireAction: JSONWritable {
     }
 
     /// Throws if the value has no valid JSON form.
-    func check(at path: String) throws(SettingError) {
+    func check(at path: String) throws(FakeConsulError) {
         _ = try WireAction(json: JSONWriter.document(write), at: path)
     }
 
@@ -218,19 +218,19 @@ extension Field<[WireHeader]> {
 
 extension WireHeader {
     /// Rejects a header that would make the HTTP message malformed.
-    fileprivate func check(in object: StrictObject) throws(SettingError) {
+    fileprivate func check(in object: StrictObject) throws(FakeConsulError) {
         guard (1...256).contains(name.utf8.count), name.utf8.allSatisfy(\.isTokenByte) else {
-            throw SettingError(
+            throw FakeConsulError(
                 "\(JSONValue.string(name).errorSummary) is not a valid header name",
                 field: object.path
             )
         }
         guard value.utf8.allSatisfy(\.isHeaderValueByte) else {
-            throw SettingError("the value of \(name) is not a valid header value", field: object.path)
+            throw FakeConsulError("the value of \(name) is not a valid header value", field: object.path)
         }
 
         for owned in ["Content-Length", "Transfer-Encoding"] where name.equalsIgnoringASCIICase(owned) {
-            throw SettingError(
+            throw FakeConsulError(
                 "\(owned) cannot be changed; use wrong_length for a wrong Content-Length",
                 field: object.path
             )

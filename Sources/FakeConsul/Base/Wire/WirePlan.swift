@@ -45,30 +45,30 @@ struct WirePlan {
     static let maxBodySize = 1 << 20
     private static let maxActions = 16
 
-    init(_ rule: WireRule) throws(SettingError) {
+    init(_ rule: WireRule) throws(FakeConsulError) {
         executesRequest = rule.executesRequest
-        do throws(SettingError) {
+        do throws(FakeConsulError) {
             try rule.match.check()
         } catch {
-            throw SettingError(error.reason, field: "match")
+            throw FakeConsulError(error.reason, field: "match")
         }
 
-        guard rule.after >= 0 else { throw SettingError("must be at least 0", field: "after") }
-        guard rule.count ?? 1 > 0 else { throw SettingError("must be at least 1", field: "count") }
+        guard rule.after >= 0 else { throw FakeConsulError("must be at least 0", field: "after") }
+        guard rule.count ?? 1 > 0 else { throw FakeConsulError("must be at least 1", field: "count") }
         guard rule.lifetime ?? .zero >= .zero else {
-            throw SettingError("must be at least 0s", field: "for")
+            throw FakeConsulError("must be at least 0s", field: "for")
         }
         guard !rule.actions.isEmpty else {
-            throw SettingError("must have at least one action", field: "actions")
+            throw FakeConsulError("must have at least one action", field: "actions")
         }
         guard rule.actions.count <= Self.maxActions else {
-            throw SettingError("must have at most \(Self.maxActions) actions", field: "actions")
+            throw FakeConsulError("must have at most \(Self.maxActions) actions", field: "actions")
         }
 
         for (number, action) in rule.actions.enumerated() {
             try action.check(at: "actions[\(number)]")
             guard add(action) else {
-                throw SettingError(
+                throw FakeConsulError(
                     "conflicts with an earlier action",
                     field: "actions[\(number)].\(action.name)"
                 )
@@ -78,7 +78,7 @@ struct WirePlan {
         switch handling {
         case .hang, .refuse:
             guard rule.actions.count == 1 else {
-                throw SettingError(
+                throw FakeConsulError(
                     "hang and refuse cannot be combined with other actions",
                     field: "actions"
                 )
@@ -88,7 +88,7 @@ struct WirePlan {
         }
 
         if case .refuse = handling, !rule.matchesOnlyByAgent {
-            throw SettingError(
+            throw FakeConsulError(
                 "only works with match.agent and for: a refused connection sends no request",
                 field: "actions[0].refuse"
             )

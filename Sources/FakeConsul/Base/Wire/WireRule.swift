@@ -73,11 +73,11 @@ extension WireRule {
     private static let maxRequests = 1_000_000_000
 
     /// Reads a rule. Every error names its field.
-    package init(json body: [UInt8]) throws(SettingError) {
+    package init(json body: [UInt8]) throws(FakeConsulError) {
         try self.init(StrictObject(body))
     }
 
-    init(_ object: StrictObject) throws(SettingError) {
+    init(_ object: StrictObject) throws(FakeConsulError) {
         var object = object
         self.init(try object.text("id", upTo: 128) ?? "")
 
@@ -94,14 +94,14 @@ extension WireRule {
         includesInFlight = try object.bool("includes_in_flight") ?? false
         try object.finish()
 
-        do throws(SettingError) {
+        do throws(FakeConsulError) {
             _ = try WirePlan(self)
         } catch {
-            throw SettingError(error.reason, field: object.fieldPath(of: error.field))
+            throw FakeConsulError(error.reason, field: object.fieldPath(of: error.field))
         }
     }
 
-    private static func actions(_ object: inout StrictObject) throws(SettingError) -> [WireAction] {
+    private static func actions(_ object: inout StrictObject) throws(FakeConsulError) -> [WireAction] {
         let one = object.take("action")
         let list = try object.list("actions", upTo: 16)
         if let one {
@@ -109,7 +109,7 @@ extension WireRule {
             return [try WireAction(json: one, at: object.field("action"))]
         }
 
-        return try (list ?? []).map { (path, value) throws(SettingError) in
+        return try (list ?? []).map { (path, value) throws(FakeConsulError) in
             try WireAction(json: value, at: path)
         }
     }

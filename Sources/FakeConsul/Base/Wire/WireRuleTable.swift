@@ -56,11 +56,11 @@ struct WireRuleTable {
     var isEmpty: Bool { entries.isEmpty }
 
     /// Adds a rule after the existing ones. Throws an error if it is invalid.
-    mutating func add(_ rule: WireRule, at now: Instant) throws(SettingError) -> Entry {
+    mutating func add(_ rule: WireRule, at now: Instant) throws(FakeConsulError) -> Entry {
         var rule = rule
         let plan = try WirePlan(rule)
         guard entries.count < Self.maxRules else {
-            throw SettingError("too many rules (limit \(Self.maxRules)): remove some first")
+            throw FakeConsulError("too many rules (limit \(Self.maxRules)): remove some first")
         }
 
         if rule.id.isEmpty {
@@ -68,7 +68,7 @@ struct WireRuleTable {
         }
 
         guard entry(rule.id) == nil else {
-            throw SettingError(
+            throw FakeConsulError(
                 "rule \(JSONValue.string(rule.id).errorSummary) already exists",
                 field: "id"
             )

@@ -23,10 +23,17 @@ package final class EventLoop: @unchecked Sendable {
         func flush()
     }
 
+    /// Decides when jobs run, in place of the loop.
+    protocol Scheduler: AnyObject, Sendable {
+        /// Returns true if the scheduler will run the job. Called on the thread that adds the job.
+        func takeOver(_ job: JobQueue.Job) -> Bool
+    }
+
     package let clock = WallClock()
     /// The time at which the current iteration started.
     private(set) var now: Instant
     weak var core: (any Core)?
+    let scheduler = Locked<(any Scheduler)?>(nil)
 
     /// A buffer for everything that reads on the loop. Its contents are only valid until the reader returns.
     let scratch = UnsafeMutableRawBufferPointer.allocate(byteCount: 1 << 16, alignment: 16)
@@ -270,6 +277,10 @@ package final class EventLoop: @unchecked Sendable {
     /// Adds a job from any thread. Actors may outlive the loop, so once it has stopped, jobs run serially on a new
     /// thread.
     private func add(_ job: JobQueue.Job) {
+        if scheduler({ $0 })?.takeOver(job) == true {
+            return
+        }
+
         switch jobs.add(job) {
         case .awake, .draining: break
         case .asleep: wakeUp.signal()

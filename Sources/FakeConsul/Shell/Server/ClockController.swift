@@ -27,7 +27,7 @@ package final class ClockController {
         let heartbeats: Heartbeats
         /// The maximum number of events between two stops.
         let limit: Int
-        let completion: (Result<Void, FaultError>) -> Void
+        let completion: (Result<Void, FakeConsulError>) -> Void
         /// Set when the advance starts.
         var target: Instant?
     }
@@ -46,10 +46,11 @@ package final class ClockController {
     /// The serial number of the current wait, so that late timers of earlier waits are ignored.
     private var currentWait = 0
 
-    init(_ clock: VirtualClock, on loop: EventLoop) {
+    init(_ clock: VirtualClock, on loop: EventLoop, shared: Locked<VirtualClock>? = nil) {
         self.loop = loop
         virtual = clock
-        shared = Locked(clock)
+        self.shared = shared ?? Locked(clock)
+        self.shared { $0 = clock }
     }
 
     // MARK: Reading and setting the time
@@ -164,7 +165,7 @@ package final class ClockController {
         _ goal: Goal,
         _ heartbeats: Heartbeats = .lapse,
         limit: Int = World.maxEventsPerAdvance,
-        completion: @escaping (Result<Void, FaultError>) -> Void
+        completion: @escaping (Result<Void, FakeConsulError>) -> Void
     ) {
         advances.append(Advance(goal: goal, heartbeats: heartbeats, limit: limit, completion: completion))
         if advances.count == 1 {
@@ -183,7 +184,7 @@ package final class ClockController {
                 continue
             }
 
-            do throws(FaultError) {
+            do throws(FakeConsulError) {
                 try move(simulation, to: min(target, sleepers.next ?? target), atMost: advance.limit)
             } catch {
                 endAdvance(in: simulation, with: .failure(error))
@@ -202,7 +203,7 @@ package final class ClockController {
         // Any event may end the simulation, which also empties the queue.
         guard !advances.isEmpty else { return }
 
-        do throws(FaultError) {
+        do throws(FakeConsulError) {
             try simulation.world.cluster.check(advance.heartbeats)
         } catch {
             return advances.removeFirst().completion(.failure(error))
@@ -218,7 +219,7 @@ package final class ClockController {
         simulation.world.startHeartbeats(advance.heartbeats)
     }
 
-    private func endAdvance(in simulation: any ClockControllerDelegate, with outcome: Result<Void, FaultError>) {
+    private func endAdvance(in simulation: any ClockControllerDelegate, with outcome: Result<Void, FakeConsulError>) {
         simulation.world.stopHeartbeats()
         simulation.run()
         if !advances.isEmpty {
@@ -230,7 +231,7 @@ package final class ClockController {
         _ simulation: any ClockControllerDelegate,
         to target: Instant,
         atMost limit: Int
-    ) throws(FaultError) {
+    ) throws(FakeConsulError) {
         defer { skip(by: simulation.world.cluster.now - now) }
         try simulation.world.advance(to: target, atMost: limit) {
             skip(by: simulation.world.cluster.now - now)

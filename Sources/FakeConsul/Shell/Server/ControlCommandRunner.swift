@@ -49,7 +49,7 @@ final class ControlCommandRunner {
     /// reached its target.
     private func perform(_ pending: PendingControlCommand, on host: Host) {
         let id = pending.id
-        let complete = { [weak host] (outcome: Result<Void, FaultError>) in
+        let complete = { [weak host] (outcome: Result<Void, FakeConsulError>) in
             guard let host else { return }
             host.respond(id, pending.completion(outcome.map { host.clockState }))
         }

@@ -75,8 +75,8 @@ extension Host: HTTPService {
 
 /// Changes the world on behalf of in-process callers.
 extension Host {
-    package func inject(_ injection: Injection) throws(FaultError) -> FaultState {
-        try change(as: .control("POST", "/sim/v1/faults", injection.write(to:))) { (world) throws(FaultError) in
+    package func inject(_ injection: Injection) throws(FakeConsulError) -> FaultState {
+        try change(as: .control("POST", "/sim/v1/faults", injection.write(to:))) { (world) throws(FakeConsulError) in
             try world.cluster.inject(injection)
         }
     }

@@ -36,7 +36,9 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
         }
 
         catchUp(to: clock.virtual.time(at: now))
-        settleRequests(at: now)
+        if completesRequestsEarly {
+            settleRequests(at: now)
+        }
         performPendingWork()
         return nextEvent.flatMap { clock.virtual.realDeadline(of: $0) }
     }
@@ -115,7 +117,7 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
             effect = local
         }
 
-        if requests.perform(effect, of: world) || isReplay && world.performIsolated(effect) {
+        if requests.perform(effect, of: world) || isIsolated && world.performIsolated(effect) {
             return
         }
         if tunnels.perform(effect) {
@@ -193,7 +195,7 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
         case .wipe(let agent):
             wipe(agent)
         case .adjustConnections(let number):
-            if !isReplay {
+            if !isIsolated {
                 tunnels.adjustConnections(to: number)
             }
         case .closePort(let agent):

@@ -7,9 +7,9 @@ package final class Host {
     package let loop: EventLoop
     package private(set) var world: World
     package private(set) var plan: WorldPlan
-    /// True if the world comes from a recording. It must not probe or execute anything, because recordings are
-    /// untrusted.
-    let isReplay: Bool
+    /// True if the world must not probe or execute anything: it comes from a recording, which is untrusted, or its run
+    /// must be repeatable.
+    let isIsolated: Bool
 
     package let clock: ClockController
     let control: ControlCommandRunner
@@ -46,6 +46,10 @@ package final class Host {
     package var onStop: ((Int32) -> Void)?
     /// The number of pending in-process calls that may auto-advance a paused clock.
     var autoAdvanceCount = 0
+    /// False if time must only pass from event to event, and not run ahead to complete a request.
+    var completesRequestsEarly = true
+    /// The timers that end failure modes, keyed by the failure's name.
+    var failureTimers: [String: EventID] = [:]
 
     /// Starts a world. Clients can reach it after `listen`, once the loop runs.
     ///
@@ -53,14 +57,17 @@ package final class Host {
     ///   - storage: the agents' storage, keyed by agent number. The plan already contains its data.
     ///   - operatorDirectory: the directory in which the other agents look for operator-provided files.
     ///   - scenarios: the scenarios that the web UI offers.
-    ///   - world: the world of a replayed recording, which continues with a paused clock; nil for a new world.
+    ///   - world: a world that continues isolated and with a paused clock, such as that of a replayed recording; nil
+    ///     for a new world.
+    ///   - sharedClock: the copy of the clock for other threads, if an earlier host has already published one.
     package init(
         loop: EventLoop,
         plan: WorldPlan,
         storage: [Int: any AgentStorage] = [:],
         operatorDirectory: String? = nil,
         scenarios: ScenarioLibrary? = nil,
-        world: World? = nil
+        world: World? = nil,
+        sharedClock: Locked<VirtualClock>? = nil
     ) {
         self.loop = loop
         var plan = plan
@@ -73,7 +80,7 @@ package final class Host {
         self.plan = plan
         self.storage = storage
         self.operatorDirectory = operatorDirectory
-        isReplay = world != nil
+        isIsolated = world != nil
         let start = loop.clock.now
         var clock = VirtualClock(realTime: start, virtualTime: world?.cluster.now ?? start)
 
@@ -81,7 +88,7 @@ package final class Host {
             clock.pause(at: start)
         }
 
-        self.clock = ClockController(clock, on: loop)
+        self.clock = ClockController(clock, on: loop, shared: sharedClock)
         control = ControlCommandRunner(scenarios: scenarios)
         self.world = world ?? World(plan, now: start)
         readDataFiles()
@@ -209,15 +216,17 @@ package final class Host {
 
     // MARK: In-process requests
 
-    /// Sends an in-process request to an agent.
+    /// Sends an in-process request to an agent or a service instance.
     ///
     /// - Parameter completion: called once. The response is nil if the connection broke, for example because the
     ///   agent's process died.
-    package func send(_ request: Request, to agent: Int = 0, completion: @escaping (Response?) -> Void) {
-        guard failure == nil else { return completion(nil) }
-
-        run()
-        guard !listeners.refusesConnections(to: agent) else { return completion(nil) }
+    /// - Returns: the request's ID, or nil if the connection was refused.
+    @discardableResult
+    package func send(_ request: Request, to agent: Int = 0, completion: @escaping (Response?) -> Void) -> RequestID? {
+        guard acceptsConnections(to: agent) else {
+            completion(nil)
+            return nil
+        }
 
         let id = requests.add(to: agent) { [weak self] _, response in
             self?.flushStorage()
@@ -226,5 +235,15 @@ package final class Host {
 
         world.received(request, id: id, at: agent)
         run()
+        return id
+    }
+
+    /// Brings the world up to date, and returns true if an agent or a service instance accepts connections.
+    func acceptsConnections(to number: Int) -> Bool {
+        guard failure == nil else { return false }
+
+        run()
+        guard let instance = world.cluster.instances[number] else { return !listeners.refusesConnections(to: number) }
+        return world.cluster.links[instance.machine] != .dead && !world.refusingAgents.contains(number)
     }
 }

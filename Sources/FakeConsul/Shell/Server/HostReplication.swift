@@ -20,7 +20,7 @@ package protocol HostReplication: AnyObject {
     func localEffect(of effect: Effect) -> Effect?
 
     /// Executes a control command that affects every process of a shared world. Returns false for other commands.
-    func perform(_ command: ControlCommand, completion: @escaping (Result<Void, FaultError>) -> Void) -> Bool
+    func perform(_ command: ControlCommand, completion: @escaping (Result<Void, FakeConsulError>) -> Void) -> Bool
 
     /// Sends a response, possibly after other processes have stored the write that it acknowledges.
     func respond(_ id: RequestID, _ response: Response)

@@ -45,26 +45,26 @@ package final class RecordingFile {
 }
 
 extension RecordingTarget {
-    package init(path: String) throws(SettingError) {
+    package init(path: String) throws(FakeConsulError) {
         do throws(IOError) {
             self.init(write: try RecordingFile(path).write)
         } catch {
-            throw SettingError(error.message)
+            throw FakeConsulError(error.message)
         }
     }
 }
 
 extension Recording {
     /// Reads a recording file. Throws if it is missing or corrupt.
-    package init(path: String) throws(SettingError) {
+    package init(path: String) throws(FakeConsulError) {
         let bytes: [UInt8]?
         do throws(IOError) {
             bytes = try Files.read(path)
         } catch {
-            throw SettingError(error.message)
+            throw FakeConsulError(error.message)
         }
 
-        guard let bytes else { throw SettingError("\(path): no such file") }
+        guard let bytes else { throw FakeConsulError("\(path): no such file") }
         try self.init(bytes)
     }
 }

@@ -13,9 +13,9 @@ final class UpdateStreams {
     private static let maxIdleIntervals = 25
 
     /// Starts a stream of cluster updates.
-    func open(_ id: RequestID, on host: Host) -> FaultError? {
+    func open(_ id: RequestID, on host: Host) -> FakeConsulError? {
         guard readers.count < Self.maxStreams else {
-            return FaultError("too many streams (limit \(Self.maxStreams))")
+            return FakeConsulError("too many streams (limit \(Self.maxStreams))")
         }
 
         let isFirst = readers.isEmpty

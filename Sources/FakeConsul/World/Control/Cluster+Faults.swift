@@ -36,11 +36,11 @@ extension Cluster {
 
     /// Applies a fault now.
     ///
-    /// - Throws: `FaultError` if the fault is invalid. In that case nothing has changed, not even the random stream.
-    func inject(_ injection: Injection) throws(FaultError) -> FaultState {
+    /// - Throws: `FakeConsulError` if the fault is invalid. In that case nothing has changed, not even the random stream.
+    func inject(_ injection: Injection) throws(FakeConsulError) -> FaultState {
         try injection.validate()
         guard faults.active.count < FaultTable.maxActiveFaults else {
-            throw FaultError("too many active faults (limit \(FaultTable.maxActiveFaults)): undo some first")
+            throw FakeConsulError("too many active faults (limit \(FaultTable.maxActiveFaults)): undo some first")
         }
 
         var resolver = SelectorResolver(at: directory, random: random.faults)
@@ -54,11 +54,11 @@ extension Cluster {
         if case .scale(let service, let count) = injection.fault,
             instances.all.count + count - instances.of(service).count > InstanceSettings.maxInstances
         {
-            throw FaultError("count: too many instances (limit \(InstanceSettings.maxInstances))")
+            throw FakeConsulError("count: too many instances (limit \(InstanceSettings.maxInstances))")
         }
 
         if case .scale = injection.fault, isMultiProcess, agents.count > 1 {
-            throw FaultError(
+            throw FakeConsulError(
                 "scale: not supported in a multi-process cluster; run a single process with -sim-clients instead"
             )
         }
@@ -358,26 +358,28 @@ extension Cluster {
     /// Makes servers start an election.
     ///
     /// - Returns: the names of the candidates.
-    func forceElection(of selector: Selector) throws(FaultError) -> [String] {
+    func forceElection(of selector: AgentSelector) throws(FakeConsulError) -> [String] {
         var resolver = SelectorResolver(at: directory, random: random.faults)
         let candidates = try resolver.agents(selector).map { agents[$0] }
         for agent in candidates {
             guard let raft = agent.server?.raft else {
-                throw FaultError("candidate: \(agent.name) is not a server")
+                throw FakeConsulError("candidate: \(agent.name) is not a server")
             }
             guard links[agent.machine] == .running else {
-                throw FaultError("candidate: \(agent.name) is not running")
+                throw FakeConsulError("candidate: \(agent.name) is not running")
             }
             guard raft.role != .leader else {
-                throw FaultError("candidate: \(agent.name) is already the leader")
+                throw FakeConsulError("candidate: \(agent.name) is already the leader")
             }
             guard raft.membership.latest.hasVote(raft.id) else {
-                throw FaultError("candidate: \(agent.name) is not a voter, so it cannot become the leader")
+                throw FakeConsulError("candidate: \(agent.name) is not a voter, so it cannot become the leader")
             }
 
             let peers = candidates.filter { $0.identity.datacenter == agent.identity.datacenter }
             guard peers.count == 1 else {
-                throw FaultError("candidate: must name one server, not \(peers.map(\.name).joined(separator: ", "))")
+                throw FakeConsulError(
+                    "candidate: must name one server, not \(peers.map(\.name).joined(separator: ", "))"
+                )
             }
         }
 
@@ -391,10 +393,10 @@ extension Cluster {
 
     // MARK: Validation
 
-    private func checkProcesses(of numbers: [Int], for fault: Fault) throws(FaultError) {
+    private func checkProcesses(of numbers: [Int], for fault: Fault) throws(FakeConsulError) {
         if case .resume = fault, !numbers.contains(where: { links[MachineID($0)] == .frozen }) {
             let names = numbers.map(name).joined(separator: ", ")
-            throw FaultError("nothing to resume: \(names) \(numbers.count == 1 ? "is" : "are") not paused")
+            throw FakeConsulError("nothing to resume: \(names) \(numbers.count == 1 ? "is" : "are") not paused")
         }
 
         let isDead = { [links, instances] in links[MachineID($0)] == .dead && instances[$0]?.start == nil }
@@ -404,39 +406,39 @@ extension Cluster {
             let isDead = instances[number] == nil ? isDead(number) : allAreDead
             switch fault {
             case .crash where isDead && !faults.state(of: number).isDown:
-                throw FaultError("\(name(of: number)) cannot crash: it is not running")
+                throw FakeConsulError("\(name(of: number)) cannot crash: it is not running")
             case .pause where isDead, .leave where isDead:
-                throw FaultError("\(name(of: number)) cannot \(fault.kind): it is not running")
+                throw FakeConsulError("\(name(of: number)) cannot \(fault.kind): it is not running")
             case .recover where agents[number].server?.raft.log.isEmpty != false:
-                throw FaultError("\(name(of: number)) cannot be recovered: it has no Raft data")
+                throw FakeConsulError("\(name(of: number)) cannot be recovered: it has no Raft data")
             case .leave where links[MachineID(number)] == .frozen:
-                throw FaultError("\(name(of: number)) cannot leave: it is paused")
+                throw FakeConsulError("\(name(of: number)) cannot leave: it is paused")
             default:
                 break
             }
         }
     }
 
-    private func checkUpgrade(of numbers: [Int], to release: ConsulRelease) throws(FaultError) {
+    private func checkUpgrade(of numbers: [Int], to release: ConsulRelease) throws(FakeConsulError) {
         guard let first = numbers.first(where: { agents[$0].identity.release != release }) else {
-            throw FaultError(
+            throw FakeConsulError(
                 "to: \(directory.names(of: numbers)) \(numbers.count == 1 ? "is" : "are") already on \(release)"
             )
         }
 
         if let configurationError = agents[first].configuration.validationError(by: release) {
-            throw FaultError("to: Consul \(release) would not start: \(configurationError)")
+            throw FakeConsulError("to: Consul \(release) would not start: \(configurationError)")
         }
 
         let chosen = Set(numbers)
         if let other = faults.active.first(where: { $0.fault.kind == "upgrade" && !chosen.isDisjoint(with: $0.agents) })
         {
-            throw FaultError("upgrade \(other.id) of these agents is still in progress: wait for it, or undo it")
+            throw FakeConsulError("upgrade \(other.id) of these agents is still in progress: wait for it, or undo it")
         }
     }
 
     /// Transfers leadership to the given servers, or in every datacenter to the server with the most complete log.
-    private func transferLeadership(to numbers: [Int]) throws(FaultError) {
+    private func transferLeadership(to numbers: [Int]) throws(FakeConsulError) {
         let targets = numbers.map { agents[$0] }
         var transfers: [(leader: Agent, target: Agent?)] = []
         for datacenter in directory.datacenters {
@@ -448,14 +450,14 @@ extension Cluster {
             }
 
             guard let raft = leader.server?.raft, raft.transfer == nil else {
-                throw FaultError("\(leader.name) is already transferring its leadership")
+                throw FakeConsulError("\(leader.name) is already transferring its leadership")
             }
             guard raft.followers.contains(where: \.hasVote) else {
-                throw FaultError("\(leader.name) cannot transfer its leadership: no other server is a voter")
+                throw FakeConsulError("\(leader.name) cannot transfer its leadership: no other server is a voter")
             }
 
             if let target, !raft.membership.latest.hasVote(target.server?.id ?? raft.id) {
-                throw FaultError("to: \(target.name) is not a voter, so it cannot become the leader")
+                throw FakeConsulError("to: \(target.name) is not a voter, so it cannot become the leader")
             }
 
             transfers.append((leader, target))

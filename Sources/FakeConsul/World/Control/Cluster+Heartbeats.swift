@@ -4,7 +4,7 @@
 extension Cluster {
     /// Rejects unknown names of dead clients. With a misspelled name, all sessions would be renewed and the test would
     /// prove nothing.
-    func check(_ requested: Heartbeats) throws(FaultError) {
+    func check(_ requested: Heartbeats) throws(FakeConsulError) {
         if requested.dead.isSubset(of: heartbeats.dead) {
             return
         }
@@ -16,7 +16,7 @@ extension Cluster {
             let names = Set(sessions.map { $0.name.isEmpty ? $0.id : $0.name } + checks).sorted()
             let all = names.isEmpty ? "; none exist" : "; known names: " + names.prefix(20).joined(separator: ", ")
             let hint = SpellingSuggestion.hint(for: unknown, among: names) ?? all
-            throw FaultError("dead: no session or TTL check is named \(GoQuote.quote(unknown))\(hint)")
+            throw FakeConsulError("dead: no session or TTL check is named \(GoQuote.quote(unknown))\(hint)")
         }
 
         heartbeats.declareDead(requested.dead)

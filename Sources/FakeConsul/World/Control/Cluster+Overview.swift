@@ -77,13 +77,13 @@ extension Cluster {
     /// Returns the agents with these names.
     ///
     /// - Parameter field: the parameter that has the names, for the error about an unknown one.
-    func agents(named names: [String], in field: String) throws(FaultError) -> [Agent] {
-        try names.map { (name) throws(FaultError) in
+    func agents(named names: [String], in field: String) throws(FakeConsulError) -> [Agent] {
+        try names.map { (name) throws(FakeConsulError) in
             if let agent = agents.first(where: { $0.name == name }) {
                 return agent
             }
             let hint = SpellingSuggestion.hint(for: name, among: agents.map(\.name)) ?? ""
-            throw FaultError("\(field): unknown agent \(GoQuote.quote(name))\(hint)")
+            throw FakeConsulError("\(field): unknown agent \(GoQuote.quote(name))\(hint)")
         }
     }
 

@@ -3,7 +3,7 @@
 /// The true state of the whole cluster at one moment.
 public struct ClusterState: Hashable, Sendable, JSONConvertible, JSONWritable {
     /// The virtual time.
-    public var now: Instant
+    public var now: VirtualInstant
     /// All agents: for each datacenter its servers, then its client agents.
     public var agents: [AgentState]
     /// The client agents that are omitted from `agents`, if this is an overview of a large cluster.
@@ -93,7 +93,7 @@ public struct InstanceState: Hashable, Sendable, JSONConvertible, JSONWritable {
     /// The state of the instance's process.
     public var process: Process
     /// The virtual time at which the process entered this state.
-    public var since: Instant
+    public var since: VirtualInstant
     /// The number of calls since then.
     public var calls: Int
     /// The number of calls that got an error or no response, since the simulation started or the journal was cleared.
@@ -195,9 +195,9 @@ public struct FaultState: Hashable, Sendable, JSONConvertible, JSONWritable {
     /// The fault as it was injected.
     public var fault: Fault
     /// The virtual time at which the fault started.
-    public var since: Instant
+    public var since: VirtualInstant
     /// The virtual time at which the fault ends by itself; nil if it lasts until it is undone.
-    public var until: Instant?
+    public var until: VirtualInstant?
     /// The names of the affected agents.
     public var agents: [String]
     /// The reason why a deployment or an upgrade is waiting, such as `web-2, whose check service:web-2 is critical`.

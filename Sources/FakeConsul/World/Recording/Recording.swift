@@ -23,11 +23,11 @@ package struct Recording {
 
     /// Reads a recording. An incomplete end is ignored, because the process that wrote it may have been killed.
     ///
-    /// - Throws: `SettingError` if the bytes are not a recording, or are corrupt.
-    package init(_ bytes: [UInt8]) throws(SettingError) {
+    /// - Throws: `FakeConsulError` if the bytes are not a recording, or are corrupt.
+    package init(_ bytes: [UInt8]) throws(FakeConsulError) {
         guard bytes.starts(with: Self.magic) else {
             let isOther = bytes.starts(with: Self.magic.dropLast(2))
-            throw SettingError(
+            throw FakeConsulError(
                 isOther
                     ? "unsupported recording format: it was written by a different version of fake-consul"
                     : "not a fake-consul recording"
@@ -59,7 +59,7 @@ package struct Recording {
         self.inputs = inputs
     }
 
-    package func agents() throws(SettingError) -> [Testbed.Agent] {
+    package func agents() throws(FakeConsulError) -> [Testbed.Agent] {
         try plans().map {
             Testbed.Agent(
                 name: $0.name,
@@ -69,12 +69,12 @@ package struct Recording {
         }
     }
 
-    private func plans() throws(SettingError) -> [AgentPlan] {
+    private func plans() throws(FakeConsulError) -> [AgentPlan] {
         try origin.plan().world.agents + joinedPlans()
     }
 
     /// The plans of agents in processes of their own, in the order in which they joined, without their data.
-    func joinedPlans() throws(SettingError) -> [AgentPlan] {
+    func joinedPlans() throws(FakeConsulError) -> [AgentPlan] {
         var plans: [AgentPlan] = []
         for var record in joined {
             record.data = AgentData()
@@ -107,7 +107,7 @@ package struct Recording {
     }
 
     /// The management token in the recorded configuration; empty if there is none.
-    package func managementToken() throws(SettingError) -> String {
+    package func managementToken() throws(FakeConsulError) -> String {
         try plans().first?.configuration.acl.tokens.initialManagement ?? ""
     }
 
@@ -117,7 +117,7 @@ package struct Recording {
     }
 
     /// The Consul release that the agents started with, except for those in `agent_versions`.
-    package func release() throws(SettingError) -> ConsulRelease {
+    package func release() throws(FakeConsulError) -> ConsulRelease {
         do {
             return try firstConfiguration.load().simulation.release
         } catch {
@@ -132,8 +132,8 @@ package struct Recording {
         joined.first?.configuration ?? origin.configuration
     }
 
-    static func corruptionError(_ error: FormatError) -> SettingError {
-        SettingError("the recording is corrupt: \(error.message)")
+    static func corruptionError(_ error: FormatError) -> FakeConsulError {
+        FakeConsulError("the recording is corrupt: \(error.message)")
     }
 
     package var requests: [Request] {

@@ -24,7 +24,7 @@ package final class Replay {
     var prepare: (Input) -> Input = { $0 }
     var onEffect: (Effect) -> Void = { _ in }
 
-    package init(_ recording: Recording) throws(SettingError) {
+    package init(_ recording: Recording) throws(FakeConsulError) {
         self.recording = recording
         let (plan, cluster) = try recording.origin.plan()
         agents = try plan.agents + recording.joinedPlans()
@@ -77,8 +77,8 @@ package final class Replay {
     ///
     /// - Parameter limit: the time since the start at which to stop.
     /// - Returns: false at the limit or the end of the recording.
-    /// - Throws: `SettingError` if the recording is damaged.
-    package func step(upTo limit: Duration? = nil) throws(SettingError) -> Bool {
+    /// - Throws: `FakeConsulError` if the recording is damaged.
+    package func step(upTo limit: Duration? = nil) throws(FakeConsulError) -> Bool {
         guard position < recording.inputs.count else { return false }
 
         let (time, hash, input) = recording.inputs[position]
@@ -182,8 +182,8 @@ package final class Replay {
 
     /// Replays a whole recording and returns its history in JSON.
     ///
-    /// - Throws: `SettingError` if the bytes are not a recording, or are corrupt.
-    static func history(of file: [UInt8]) throws(SettingError) -> [UInt8] {
+    /// - Throws: `FakeConsulError` if the bytes are not a recording, or are corrupt.
+    static func history(of file: [UInt8]) throws(FakeConsulError) -> [UInt8] {
         let replay = try Replay(Recording(file))
         let world = replay.world
         world.cluster.journal.resize(to: Journal.maxCapacity)

@@ -27,7 +27,7 @@ struct WorldOrigin: BinaryRecord {
         io(&instanceAddresses.block, &instanceAddresses.port)
     }
 
-    func plan() throws(SettingError) -> (world: WorldPlan, cluster: ClusterPlan?) {
+    func plan() throws(FakeConsulError) -> (world: WorldPlan, cluster: ClusterPlan?) {
         if nodeIDs.isEmpty {
             return (WorldPlan(agents: [], seed: seed, isMultiProcess: true), nil)
         }

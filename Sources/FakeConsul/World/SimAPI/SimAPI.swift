@@ -97,20 +97,20 @@ struct SimCall {
 
     var query: QueryParameters { request.query }
 
-    func body() throws(FaultError) -> [UInt8] {
+    func body() throws(FakeConsulError) -> [UInt8] {
         if let fault = request.bodyError {
-            throw FaultError("invalid request body: \(fault.goMessage)")
+            throw FakeConsulError("invalid request body: \(fault.goMessage)")
         }
         return request.body
     }
 
     /// Returns a parameter that counts something, or the default if it is missing.
-    func count(_ name: String, default fallback: Int) throws(FaultError) -> Int {
+    func count(_ name: String, default fallback: Int) throws(FakeConsulError) -> Int {
         guard let text = query[name] else { return fallback }
         if let number = Int(text), number >= 0 {
             return number
         }
-        throw FaultError("\(name): must be a non-negative integer, not \(GoQuote.quote(text))")
+        throw FakeConsulError("\(name): must be a non-negative integer, not \(GoQuote.quote(text))")
     }
 
     /// Returns the body's JSON object. An empty body counts as `{}`.

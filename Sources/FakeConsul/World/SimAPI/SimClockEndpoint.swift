@@ -16,13 +16,13 @@ enum SimClockEndpoint {
         try fields.finish()
 
         if let rate, !VirtualClock.rates.contains(rate) {
-            throw FaultError("rate: must be from 0.001 to 1000000, not \(GoFloat.json(rate))")
+            throw FakeConsulError("rate: must be from 0.001 to 1000000, not \(GoFloat.json(rate))")
         }
 
         switch mode {
         case "paused":
             if rate != nil {
-                throw FaultError("rate: cannot be combined with mode paused")
+                throw FakeConsulError("rate: cannot be combined with mode paused")
             }
             return .command(.pause)
         case "running":
@@ -30,7 +30,7 @@ enum SimClockEndpoint {
         case nil:
             return .command(.resume(rate: try fields.required("mode", rate)))
         case let mode?:
-            throw FaultError("mode: must be running or paused, not \(GoQuote.quote(mode))")
+            throw FakeConsulError("mode: must be running or paused, not \(GoQuote.quote(mode))")
         }
     }
 
@@ -42,12 +42,12 @@ enum SimClockEndpoint {
         let heartbeats = try Heartbeats(clients, dead: try fields.texts("dead", upTo: 10_000) ?? [])
         try fields.finish()
         guard let duration else {
-            guard isToNextEvent else { throw FaultError("pass either by or to_next_event") }
+            guard isToNextEvent else { throw FakeConsulError("pass either by or to_next_event") }
             return .command(.advanceToNextEvent(heartbeats))
         }
 
         if isToNextEvent {
-            throw FaultError("pass either by or to_next_event")
+            throw FakeConsulError("pass either by or to_next_event")
         }
 
         return .command(.advance(by: duration, heartbeats))

@@ -42,7 +42,7 @@ enum SimFailureEndpoint {
 
     private static func list(_ call: SimCall) -> SimResult {
         let active = call.world.activeFailures
-        return .json(Failure.all.map { $0.state(isActive: active.contains($0.name)) })
+        return .json(FailureMode.all.map { $0.state(isActive: active.contains($0.name)) })
     }
 
     private static func produce(_ call: SimCall) throws -> SimResult {
@@ -51,17 +51,17 @@ enum SimFailureEndpoint {
         try fields.finish()
         let failure = try find(try fields.required("name", name))
 
-        do throws(SettingError) {
+        do throws(FakeConsulError) {
             try call.world.fail(failure)
         } catch {
-            throw FaultError(error.description)
+            throw FakeConsulError(error.description)
         }
 
         return .json(failure.state(isActive: true))
     }
 
     private static func endAll(_ call: SimCall) -> SimResult {
-        let ended = call.world.activeFailures.compactMap { Failure.named($0) }
+        let ended = call.world.activeFailures.compactMap { FailureMode.named($0) }
         for failure in ended {
             call.world.endFailure(failure.name)
         }
@@ -76,9 +76,9 @@ enum SimFailureEndpoint {
         return .json(failure.state(isActive: false))
     }
 
-    private static func find(_ name: String) throws -> Failure {
-        do throws(SettingError) {
-            return try Failure.find(name)
+    private static func find(_ name: String) throws -> FailureMode {
+        do throws(FakeConsulError) {
+            return try FailureMode.find(name)
         } catch {
             throw ConsulError.notFound(error.reason)
         }

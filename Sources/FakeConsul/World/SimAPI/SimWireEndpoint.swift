@@ -61,7 +61,7 @@ enum SimJournalEndpoint {
         return .json(reader.summary(match))
     }
 
-    private static func read(_ call: SimCall) throws(SettingError) -> (JournalReader, JournalMatch) {
+    private static func read(_ call: SimCall) throws(FakeConsulError) -> (JournalReader, JournalMatch) {
         let match = try JournalMatch(json: fields(of: call.query), at: "")
         let reader = call.world.journalReader
         try reader.check(match)

@@ -46,7 +46,7 @@ enum SimWorldEndpoint {
         try fields.finish()
 
         if names.isEmpty {
-            throw FaultError("agents: must name at least one agent")
+            throw FakeConsulError("agents: must name at least one agent")
         }
 
         return .command(.listen(try call.cluster.agents(named: names, in: "agents").map(\.number)))

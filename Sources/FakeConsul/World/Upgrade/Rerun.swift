@@ -45,14 +45,14 @@ package final class Rerun {
     ///   - agents: a different release for handling requests. The servers' state stays at `release`.
     ///   - reference: the run to follow; nil to replay the recording as it is.
     ///   - wanted: stop once these requests have responses; nil for all.
-    /// - Throws: `SettingError` if the recording is damaged.
+    /// - Throws: `FakeConsulError` if the recording is damaged.
     package init(
         _ recording: Recording,
         as release: ConsulRelease,
         agents: ConsulRelease? = nil,
         following reference: Rerun? = nil,
         until wanted: Set<Int>? = nil
-    ) throws(SettingError) {
+    ) throws(FakeConsulError) {
         var recording = recording
         self.release = agents ?? release
         servers = release

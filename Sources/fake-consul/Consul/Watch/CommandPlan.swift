@@ -285,7 +285,11 @@ final class PlanRunner: @unchecked Sendable {
                 timeout: request.timeout
             )
 
-            return PlanResponse(status: fetchResponse.status, index: fetchResponse.index, text: fetchResponse.text)
+            return PlanResponse(
+                status: fetchResponse.status,
+                index: fetchResponse.indexOrZero,
+                text: fetchResponse.text
+            )
         } catch {
             return PlanResponse(status: 0, index: 0, text: error.message)
         }

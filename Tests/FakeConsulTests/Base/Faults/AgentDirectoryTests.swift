@@ -27,7 +27,7 @@ struct AgentDirectoryTests {
         )
     }
 
-    private func names(_ selector: Selector, seed: UInt64 = 1) throws -> [String] {
+    private func names(_ selector: AgentSelector, seed: UInt64 = 1) throws -> [String] {
         var resolver = SelectorResolver(at: Self.world, random: SeededRandom(seed: seed))
         return try resolver.agents(selector).map { Self.world.members[$0].name }
     }
@@ -86,8 +86,8 @@ struct AgentDirectoryTests {
     @Test func selectorList_isTheUnionOfItsAgents() throws {
         try expectEqual(names("s1,s2"), ["s1", "s2"])
         try expectEqual(names(["s1", "s1", .clients]), ["s1", "c1", "c2"])
-        try expectEqual(names(["leader", "s3"] as Selector), ["s2", "s3", "s1.dc2"])
-        #expect(throws: FaultError.self) { try names("s1,s9") }
+        try expectEqual(names(["leader", "s3"] as AgentSelector), ["s2", "s3", "s1.dc2"])
+        #expect(throws: FakeConsulError.self) { try names("s1,s9") }
     }
 
     @Test func leaderSelector_isRejected_duringAnElection() {
@@ -108,13 +108,13 @@ struct AgentDirectoryTests {
         #expect { try names("leader@dc3") } throws: {
             "\($0)" == #"unknown datacenter "dc3"; the datacenters are dc1, dc2"#
         }
-        #expect(throws: FaultError.self) { try names(.clients.in("dc2")) }
+        #expect(throws: FakeConsulError.self) { try names(.clients.in("dc2")) }
     }
 
     @Test func minority_isRejected_withFewerThanTwoServers() {
         for members in [[Self.member("s1", leads: true)], [Self.member("c1")]] {
             var resolver = SelectorResolver(at: AgentDirectory(members: members), random: SeededRandom(seed: 1))
-            #expect(throws: FaultError.self) { try resolver.agents(.minority) }
+            #expect(throws: FakeConsulError.self) { try resolver.agents(.minority) }
         }
     }
 }

@@ -7,7 +7,7 @@ import Testing
 
 struct SelectorTests {
     @Test(arguments: [
-        ("leader", Selector.leader),
+        ("leader", AgentSelector.leader),
         ("followers@dc2", .followers.in("dc2")),
         ("s1", .named("s1")),
         ("s1.dc2", .named("s1.dc2")),
@@ -19,25 +19,25 @@ struct SelectorTests {
         ("clients", .clients),
         ("s1@dc2", .named("s1").in("dc2")),
     ])
-    func text_isReadAndWritten(_ text: String, _ selector: Selector) throws {
-        try expectEqual(Selector(text), selector)
+    func text_isReadAndWritten(_ text: String, _ selector: AgentSelector) throws {
+        try expectEqual(AgentSelector(text), selector)
         expectEqual(selector.description, text)
     }
 
     @Test(arguments: ["", "@dc1", "leader@"])
     func text_isRejected_whenTheNameIsEmpty(_ text: String) {
-        #expect(throws: FaultError.self) { try Selector(text) }
+        #expect(throws: FakeConsulError.self) { try AgentSelector(text) }
     }
 
     @Test func text_isRejected_whenItIsTooLong() {
         let text = String(repeating: "s", count: 1000)
-        #expect(throws: FaultError.self) { try Selector(text) }
-        let groups = [[Selector](repeating: .all, count: 1001)]
-        #expect(throws: FaultError.self) { try Injection(.partition(groups)).validate() }
+        #expect(throws: FakeConsulError.self) { try AgentSelector(text) }
+        let groups = [[AgentSelector](repeating: .all, count: 1001)]
+        #expect(throws: FakeConsulError.self) { try Injection(.partition(groups)).validate() }
     }
 
     @Test func literal_isTheTextForm() {
-        let selector: Selector = "leader@dc2"
+        let selector: AgentSelector = "leader@dc2"
         expectEqual(selector, .leader.in("dc2"))
     }
 }

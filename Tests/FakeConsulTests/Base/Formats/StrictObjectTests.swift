@@ -32,11 +32,11 @@ struct StrictObjectTests {
 
         let null = try object.text("null")
         expectNil(null)
-        #expect(throws: SettingError("unknown field; did you mean a?", field: "o")) { try object.finish() }
+        #expect(throws: FakeConsulError("unknown field; did you mean a?", field: "o")) { try object.finish() }
 
         let found = try object.object("o")
         var inner = try require(found)
-        #expect(throws: SettingError("must be an integer from 2 to 3, not 1", field: "o.i")) {
+        #expect(throws: FakeConsulError("must be an integer from 2 to 3, not 1", field: "o.i")) {
             try inner.integer("i", in: 2...3)
         }
 
@@ -45,11 +45,11 @@ struct StrictObjectTests {
 
     @Test func wrongKinds_areNamed() throws {
         var object = try object(#"{"a": 1, "l": ["x", 2], "long": ["1", "2", "3"]}"#)
-        #expect(throws: SettingError("must be a string, not 1", field: "a")) { try object.text("a") }
-        #expect(throws: SettingError("must be a string, not 2", field: "l[1]")) { try object.texts("l", upTo: 9) }
-        #expect(throws: SettingError("must have at most 2 elements", field: "long")) {
+        #expect(throws: FakeConsulError("must be a string, not 1", field: "a")) { try object.text("a") }
+        #expect(throws: FakeConsulError("must be a string, not 2", field: "l[1]")) { try object.texts("l", upTo: 9) }
+        #expect(throws: FakeConsulError("must have at most 2 elements", field: "long")) {
             try object.texts("long", upTo: 2)
         }
-        #expect(throws: SettingError.self) { try StrictObject(Array("{} x".utf8)) }
+        #expect(throws: FakeConsulError.self) { try StrictObject(Array("{} x".utf8)) }
     }
 }

@@ -140,7 +140,7 @@ struct WorldWireTests {
         world.advance(by: .seconds(5))
         expectEqual(world.closedListeners[0], false)
         expectEqual(world.send("GET", "/v1/kv/a").status, .ok)
-        #expect(throws: SettingError("unknown agent \"another\"; the agents are node1")) {
+        #expect(throws: FakeConsulError("unknown agent \"another\"; the agents are node1")) {
             try world.add(WireRule("", RequestMatch(agent: "another"), .refuse))
         }
     }
@@ -300,10 +300,10 @@ struct WorldWireTests {
 
     @Test func wrongRule_leavesTheWorldAsItWas() throws {
         let world = try world()
-        #expect(throws: SettingError.self) { try world.add(WireRule("x", .all)) }
+        #expect(throws: FakeConsulError.self) { try world.add(WireRule("x", .all)) }
 
         try world.add(WireRule("x", .all, .hang))
-        #expect(throws: SettingError(#"rule "x" already exists"#, field: "id")) {
+        #expect(throws: FakeConsulError(#"rule "x" already exists"#, field: "id")) {
             try world.add(WireRule("x", .all, .emptyList))
         }
         expectEqual(world.world.wire.ruleTable.entries.count, 1)

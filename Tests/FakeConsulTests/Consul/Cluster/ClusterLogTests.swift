@@ -51,7 +51,7 @@ struct ClusterLogTests {
     @Test func everyAgent_logsANewLeader() throws {
         let world = try TestWorld(servers: 3, clients: 1)
         let old = try require(world.leader)
-        let id = try world.inject(.partition([[Selector(stringLiteral: old.name)]]))
+        let id = try world.inject(.partition([[AgentSelector(stringLiteral: old.name)]]))
         world.advance(by: .seconds(30))
         let new = try require(world.cluster.agents.first { $0.isLeader && $0 !== old })
         let events = "New leader elected: payload=\(new.identity.nodeName)"

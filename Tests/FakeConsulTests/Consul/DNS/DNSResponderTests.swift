@@ -279,7 +279,7 @@ struct DNSResponderTests {
         )
 
         for (failure, code, flags) in [
-            (Failure.dnsFails, DNSResponseCode.serverFailure, DNSMessage.Flags.response),
+            (FailureMode.dnsFails, DNSResponseCode.serverFailure, DNSMessage.Flags.response),
             (.dnsNXDomain, .nameError, [.response, .authoritative]),
             (.dnsEmpty, .noError, [.response, .authoritative]),
             (.dnsCut, .noError, [.response, .authoritative, .truncated]),

@@ -111,7 +111,7 @@ struct AgentProcessClusterTests {
         try start(["-server", "-bootstrap"]).host.close()
         let path = folder.path + "/data/server_metadata.json"
         try Files.replace(path, with: Array(#"{"last_seen_unix":1700000000}"#.utf8), syncs: false)
-        #expect(throws: FakeConsul.StartError.self) { _ = try start(["-server", "-bootstrap"]) }
+        #expect(throws: FakeConsulError.self) { _ = try start(["-server", "-bootstrap"]) }
     }
 
     @Test func hostNodeID_isTheSameEachTime() throws {
@@ -144,7 +144,7 @@ struct AgentProcessClusterTests {
         var errorMessage = ""
         do {
             _ = try start(["-sim-ready-file=\(path)"])
-        } catch let error as FakeConsul.StartError {
+        } catch let error as FakeConsulError {
             errorMessage = error.description
         }
 

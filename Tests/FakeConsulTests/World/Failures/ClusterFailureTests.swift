@@ -151,7 +151,7 @@ struct ClusterFailureTests {
         expect(session, contains: "ID", "\(session)")
 
         for (failure, target, text) in [
-            (Failure.checksCritical, "/v1/agent/checks", "TTL expired"),
+            (FailureMode.checksCritical, "/v1/agent/checks", "TTL expired"),
             (.maintenance, "/v1/agent/checks", "_node_maintenance"),
             (.sessionGone, "/v1/session/list", "[]"),
             (.unknownService, "/v1/agent/services", "{}"),

@@ -9,7 +9,7 @@ import Testing
 struct FailureTests {
     /// A request and its expected response.
     struct Row: Sendable, CustomTestStringConvertible {
-        let failure: Failure
+        let failure: FailureMode
         var method = "GET"
         var target = "/v1/kv/a"
         var status = 200
@@ -268,8 +268,8 @@ struct FailureTests {
         expectEqual(body(early), "one")
     }
 
-    @Test(arguments: [Failure.watchesAbandoned, .thunderingHerd])
-    func allWatches_wakeTogether(_ failure: Failure) throws {
+    @Test(arguments: [FailureMode.watchesAbandoned, .thunderingHerd])
+    func allWatches_wakeTogether(_ failure: FailureMode) throws {
         let world = try world()
         let index = try require(world.index("/v1/kv/a"))
         let ids = (0..<5).map { world.submit("GET", "/v1/kv/a?index=\(index)&n=\($0)") }
@@ -309,7 +309,7 @@ struct FailureTests {
 
     @Test func waitJitterAndHashBlocking_keepConsulsBehavior() throws {
         let world = try world()
-        for failure in [Failure.waitJitter, .hashBlocking] {
+        for failure in [FailureMode.waitJitter, .hashBlocking] {
             try world.produce(failure)
         }
 
@@ -323,8 +323,8 @@ struct FailureTests {
         expect(world.isWaiting(world.submit("GET", "/v1/agent/service/web?hash=\(hash)")))
     }
 
-    @Test(arguments: [Failure.checksCritical, .criticalServicesGo])
-    func checks_areCritical(_ failure: Failure) throws {
+    @Test(arguments: [FailureMode.checksCritical, .criticalServicesGo])
+    func checks_areCritical(_ failure: FailureMode) throws {
         let world = try world()
         try world.produce(failure)
         let checks = world.text("GET", "/v1/agent/checks").text
@@ -369,7 +369,7 @@ struct FailureTests {
         expect(world.text("PUT", "/v1/kv/lock?acquire=\(session)").text, hasPrefix: "true")
 
         let index = try require(world.index("/v1/kv/lock"))
-        for failure in [Failure.sessionGone, .deadSession, .lockDelay, .lockLost] {
+        for failure in [FailureMode.sessionGone, .deadSession, .lockDelay, .lockLost] {
             try world.produce(failure)
         }
 
@@ -412,8 +412,8 @@ struct FailureTests {
         expect(world.world.cluster.faults.active.isEmpty)
     }
 
-    @Test(arguments: [Failure.slowResponses, .slowBody])
-    func responses_areSlow(_ failure: Failure) throws {
+    @Test(arguments: [FailureMode.slowResponses, .slowBody])
+    func responses_areSlow(_ failure: FailureMode) throws {
         let world = try world()
         try world.produce(failure)
         let start = world.now
@@ -446,21 +446,21 @@ struct FailureTests {
     // MARK: The catalogue
 
     @Test func everyFailureOfTheCatalogue_hasAName() {
-        let rows = Set(Failure.all.map(\.catalogID))
+        let rows = Set(FailureMode.all.map(\.catalogID))
         for number in 1...48 {
             expect(rows, contains: "C\(number)", "C\(number) has no name")
         }
 
-        expectEqual(Set(Failure.all.map(\.name)).count, Failure.all.count)
-        expectEqual(Failure.named("index-goes-back")?.catalogID, "C8")
-        expectEqual(Failure.named("C38")?.name, "html-page")
-        expectNil(Failure.named("nonsense"))
+        expectEqual(Set(FailureMode.all.map(\.name)).count, FailureMode.all.count)
+        expectEqual(FailureMode.named("index-goes-back")?.catalogID, "C8")
+        expectEqual(FailureMode.named("C38")?.name, "html-page")
+        expectNil(FailureMode.named("nonsense"))
     }
 
-    @Test(arguments: Failure.all.filter { $0.singleAgent != nil }.map(\.name))
+    @Test(arguments: FailureMode.all.filter { $0.singleAgent != nil }.map(\.name))
     func failure_canBeProducedAndEnded_againAndAgain(_ name: String) throws {
         let world = try world()
-        let failure = try require(Failure.named(name))
+        let failure = try require(FailureMode.named(name))
         for _ in 0..<3 {
             let setups = [try world.produce(failure), try world.produce(failure)]
             for setup in setups {
@@ -477,8 +477,8 @@ struct FailureTests {
 
     @Test func failure_thatALoneAgentCannotHave_isRejected() throws {
         let world = try world()
-        for failure in [Failure.gossipFlap, .staleFollower] {
-            #expect(throws: SettingError("\(failure.name) requires a cluster with multiple servers")) {
+        for failure in [FailureMode.gossipFlap, .staleFollower] {
+            #expect(throws: FakeConsulError("\(failure.name) requires a cluster with multiple servers")) {
                 try world.produce(failure)
             }
         }

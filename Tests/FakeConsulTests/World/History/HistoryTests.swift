@@ -36,7 +36,7 @@ struct HistoryTests {
 
     @Test func crash_endsWithAnotherLeader_andIsAFaultWithAnEnd() throws {
         let old = try require(world.leader)
-        try world.inject(.crash(Selector(old.name)), for: .seconds(30))
+        try world.inject(.crash(AgentSelector(old.name)), for: .seconds(30))
         world.embedded.advance(by: .seconds(20))
         let fault = try require(history()["faults"]?.elements.first)
         expectEqual(fault.text("what"), "crash")
@@ -62,7 +62,7 @@ struct HistoryTests {
 
         _ = world.send("PUT", "/v1/kv/a", "1", at: "c1")
         let first = try preferredServer()
-        try world.inject(.crash(Selector(first)))
+        try world.inject(.crash(AgentSelector(first)))
         _ = world.send("PUT", "/v1/kv/a", "2", at: "c1")
         try expectNotEqual(preferredServer(), first)
         try expectEqual(states(of: first).last, "down")
@@ -140,7 +140,7 @@ struct HistoryTests {
         let follower = world.follower.name
         _ = world.send("PUT", "/v1/kv/a", "old", at: "s1")
         world.embedded.advance(by: .seconds(1))
-        try world.inject(.lag(Selector(follower), by: .time(.seconds(30))))
+        try world.inject(.lag(AgentSelector(follower), by: .time(.seconds(30))))
         _ = world.send("PUT", "/v1/kv/a", "new", at: "s1")
         world.embedded.advance(by: .seconds(5))
         let response = try require(world.send("GET", "/v1/kv/a?stale&raw", at: follower))

@@ -42,7 +42,7 @@ struct SimClusterEndpointTests {
 
     @Test func manyWithTheSameProblem_shareALine() throws {
         let names = (51...70).map { "c\($0)" }.joined(separator: ",")
-        try world.inject(.crash(Selector(names)))
+        try world.inject(.crash(AgentSelector(names)))
         try expect(cluster() == (["s1", "s2", "s3"], ["c1 to c50: 50 running", "c51 to c70: 20 dead"]))
     }
 

@@ -143,13 +143,13 @@ struct SimDocumentEndpointTests {
             for left in required.indices {
                 var fewer = required
                 fewer.remove(at: left)
-                #expect(throws: FaultError.self) { try Injection(body: Array(Self.body(fewer).utf8)) }
+                #expect(throws: FakeConsulError.self) { try Injection(body: Array(Self.body(fewer).utf8)) }
             }
 
             let others = names.subtracting(members.map(\.name)).sorted()
             for other in others {
                 let more = members + [Schema.Member(other, other == "to" ? .selector : .any)]
-                #expect(throws: FaultError.self) { try Injection(body: Array(Self.body(more).utf8)) }
+                #expect(throws: FakeConsulError.self) { try Injection(body: Array(Self.body(more).utf8)) }
             }
         }
     }

@@ -19,7 +19,7 @@ struct SimFailureEndpointTests {
             return
         }
 
-        expectEqual(entries.count, Failure.all.count)
+        expectEqual(entries.count, FailureMode.all.count)
         expectEqual(entries.count { $0["active"] == .bool(true) }, 1)
         expectEqual(world.text("DELETE", "/sim/v1/failures/acl-not-found").status, 200)
         expectEqual(world.text("DELETE", "/sim/v1/failures/acl-not-found").status, 404)

@@ -40,7 +40,7 @@ package indirect enum Effect {
     /// that the network has changed for all instances.
     case adjustConnections(instance: Int?)
     /// Execute the command after all other effects, then send the response that the closure builds from its result.
-    case control(RequestID, ControlCommand, (Result<ClockState, FaultError>) -> Response)
+    case control(RequestID, ControlCommand, (Result<ClockState, FakeConsulError>) -> Response)
     /// The agent has left its cluster, or could not join one: exit its process with this status.
     case stop(agent: Int, status: Int32 = 0)
     /// Send this response to a DNS query. If it is nil, drop the query.
@@ -125,9 +125,9 @@ public struct ClockState: Hashable, Sendable {
     /// Virtual seconds per real second; zero while paused.
     public var rate: Double
     /// The virtual time.
-    public var now: Instant
+    public var now: VirtualInstant
     /// The time of the next event; nil if there is none.
-    public var nextEvent: Instant?
+    public var nextEvent: VirtualInstant?
 }
 
 extension ClockState {

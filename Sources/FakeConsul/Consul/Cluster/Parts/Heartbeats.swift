@@ -37,12 +37,12 @@ public struct Heartbeats: Hashable, Sendable {
 
 extension Heartbeats {
     /// Parses the string representation that the HTTP API and the command line use.
-    package init(_ text: String?, dead: [String]) throws(FaultError) {
+    package init(_ text: String?, dead: [String]) throws(FakeConsulError) {
         guard let clients = Clients(rawValue: text ?? "lapse") else {
-            throw FaultError("heartbeats: must be lapse, keep or all, not \(GoQuote.quote(text ?? ""))")
+            throw FakeConsulError("heartbeats: must be lapse, keep or all, not \(GoQuote.quote(text ?? ""))")
         }
         guard clients != .lapse || dead.isEmpty else {
-            throw FaultError("dead: requires heartbeats to be keep or all")
+            throw FakeConsulError("dead: requires heartbeats to be keep or all")
         }
 
         self.init(clients: clients, dead: Set(dead))

@@ -165,7 +165,7 @@ extension InstanceSettings {
         reader.read("body", into: &body)
         reader.read("starts_in", into: &startsIn)
         reader.read("delay", into: &delay)
-        let isTaken = Selector.keywords.contains { $0.word == service }
+        let isTaken = AgentSelector.keywords.contains { $0.word == service }
         try reject(if: isTaken, name + "the name is a reserved selector")
         try reject(if: !(1...65_535).contains(port), name + "port must be from 1 to 65535, not \(port)")
         try reject(

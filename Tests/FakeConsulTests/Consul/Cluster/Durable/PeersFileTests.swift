@@ -74,7 +74,7 @@ struct PeersFileTests {
         expect(!world.put("a", "1", at: leader))
         expectEqual(world.value(of: "a", at: leader), nil)
 
-        try world.inject(.recover(Selector(stringLiteral: leader)))
+        try world.inject(.recover(AgentSelector(stringLiteral: leader)))
         expectEqual(world.value(of: "a", at: leader), "1")
     }
 

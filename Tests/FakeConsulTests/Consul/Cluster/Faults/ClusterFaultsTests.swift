@@ -206,8 +206,8 @@ struct ClusterFaultsTests {
         let candidate = world.follower
         try expectEqual(world.cluster.forceElection(of: .named(candidate.name)), [candidate.name])
         expect(world.wait(.seconds(5)) { world.leader === candidate })
-        #expect(throws: FaultError.self) { try world.cluster.forceElection(of: .leader) }
-        #expect(throws: FaultError.self) { try world.cluster.forceElection(of: "c1") }
+        #expect(throws: FakeConsulError.self) { try world.cluster.forceElection(of: .leader) }
+        #expect(throws: FakeConsulError.self) { try world.cluster.forceElection(of: "c1") }
     }
 
     // MARK: Errors

@@ -7,7 +7,7 @@ import Testing
 
 /// Random faults in random order: whatever held, nothing of it is left once all is healed.
 struct FaultScheduleTests {
-    private static let selectors: [Selector] = [
+    private static let selectors: [AgentSelector] = [
         .leader,
         .followers,
         .follower,

@@ -123,7 +123,7 @@ struct FrozenServerTests {
         let world = try TestWorld(servers: 3, json: #"{"autopilot":{"cleanup_dead_servers":false}}"#)
         let leader = try require(world.leader)
         let follower = world.follower
-        let pause = try world.inject(.pause(Selector(stringLiteral: follower.name)))
+        let pause = try world.inject(.pause(AgentSelector(stringLiteral: follower.name)))
 
         for number in 0..<20 {
             expect(world.put("a", "\(number)", at: leader.name))

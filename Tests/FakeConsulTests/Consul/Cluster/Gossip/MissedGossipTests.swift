@@ -72,7 +72,7 @@ struct MissedGossipTests {
         let raft = try require(leader.server)
         let follower = world.follower
         let old = ServerID(follower.identity.nodeID)
-        try world.inject(.restart(Selector(stringLiteral: follower.name), wipingData: true))
+        try world.inject(.restart(AgentSelector(stringLiteral: follower.name), wipingData: true))
         let new = ServerID(follower.identity.nodeID)
         world.advance(by: .seconds(1))
         expect(!raft.raft.membership.latest.contains(old))

@@ -120,15 +120,20 @@ extension AgentIdentity {
 extension AgentConfiguration {
     /// Returns the configuration for in-process agents: `-dev`, overridden by `text` in HCL or JSON.
     ///
-    /// - Parameter simulation: settings for the `simulation` stanza, which override those in `text`.
+    /// - Parameters:
+    ///   - defaults: settings in HCL, which `text` overrides.
+    ///   - simulation: settings for the `simulation` stanza, which override those in `text`.
     static func development(
         _ text: String,
+        defaults: String = "",
         simulation: [String: ConfigurationTree.Value] = [:]
     ) throws(FormatError) -> AgentConfiguration {
         let format = ConfigurationFormat(guessing: text)
         let source = ConfigurationSource(name: "configuration", format: format, text: Array(text.utf8))
+        let base = ConfigurationSource(name: "options", format: .hcl, text: Array(defaults.utf8))
+        let files = defaults.isEmpty ? [source] : [base, source]
         let context = ConfigurationEnvironment(hostName: "node1", interfaces: NetworkInterfaces(addresses: []))
         let flags = AgentFlags.development(simulation: simulation)
-        return try load(Inputs(flags: flags, files: [source], environment: context)).configuration
+        return try load(Inputs(flags: flags, files: files, environment: context)).configuration
     }
 }

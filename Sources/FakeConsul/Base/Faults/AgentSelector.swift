@@ -8,7 +8,7 @@
 ///     .followers.in("dc2") // "followers@dc2"
 ///     .named("s1.dc2")     // "s1.dc2"
 ///     ["s1", .clients]     // "s1,clients"
-public struct Selector: Hashable, Sendable {
+public struct AgentSelector: Hashable, Sendable {
     /// The agents to choose within a datacenter.
     public enum Role: Hashable, Sendable {
         /// The leader. If two servers believe that they lead, the one with the later term.
@@ -35,7 +35,7 @@ public struct Selector: Hashable, Sendable {
         /// The agent with this name, and the service instances on its machine: `machine:c1`.
         case machine(String)
         /// All agents of several selectors.
-        case several([Selector])
+        case several([AgentSelector])
     }
 
     /// The agents to choose.
@@ -48,30 +48,30 @@ public struct Selector: Hashable, Sendable {
         self.datacenter = datacenter
     }
 
-    public static let leader = Selector(.leader)
-    public static let followers = Selector(.followers)
-    public static let follower = Selector(.follower)
-    public static let servers = Selector(.servers)
-    public static let clients = Selector(.clients)
-    public static let client = Selector(.client)
-    public static let all = Selector(.all)
-    public static let minority = Selector(.minority)
-    public static let majority = Selector(.majority)
+    public static let leader = AgentSelector(.leader)
+    public static let followers = AgentSelector(.followers)
+    public static let follower = AgentSelector(.follower)
+    public static let servers = AgentSelector(.servers)
+    public static let clients = AgentSelector(.clients)
+    public static let client = AgentSelector(.client)
+    public static let all = AgentSelector(.all)
+    public static let minority = AgentSelector(.minority)
+    public static let majority = AgentSelector(.majority)
 
-    public static func named(_ name: String) -> Selector {
-        Selector(.named(name))
+    public static func named(_ name: String) -> AgentSelector {
+        AgentSelector(.named(name))
     }
 
-    public static func machine(_ agent: String) -> Selector {
-        Selector(.machine(agent))
+    public static func machine(_ agent: String) -> AgentSelector {
+        AgentSelector(.machine(agent))
     }
 
     /// Returns the same selector, limited to one datacenter.
-    public func `in`(_ datacenter: String) -> Selector {
+    public func `in`(_ datacenter: String) -> AgentSelector {
         if case .several(let selectors) = role {
-            return Selector(.several(selectors.map { $0.in(datacenter) }))
+            return AgentSelector(.several(selectors.map { $0.in(datacenter) }))
         }
-        return Selector(role, datacenter: datacenter)
+        return AgentSelector(role, datacenter: datacenter)
     }
 
     private static let machinePrefix = "machine:"
@@ -89,20 +89,20 @@ public struct Selector: Hashable, Sendable {
     ]
 }
 
-extension Selector: CustomStringConvertible, ExpressibleByStringLiteral, ExpressibleByArrayLiteral {
+extension AgentSelector: CustomStringConvertible, ExpressibleByStringLiteral, ExpressibleByArrayLiteral {
     private static let maxLength = 512
 
     /// Parses the text form: a role or an agent's name, optionally with `@` and a datacenter. Commas separate several.
     ///
-    /// - Throws: `FaultError` if a name or a datacenter is empty.
-    public init(_ text: String) throws(FaultError) {
+    /// - Throws: `FakeConsulError` if a name or a datacenter is empty.
+    public init(_ text: String) throws(FakeConsulError) {
         guard text.utf8.count <= Self.maxLength else {
-            throw FaultError("a selector must be at most \(Self.maxLength) bytes long")
+            throw FakeConsulError("a selector must be at most \(Self.maxLength) bytes long")
         }
 
         let parts = text.split(separator: ",", omittingEmptySubsequences: false)
         if parts.count > 1 {
-            role = .several(try parts.map { (part) throws(FaultError) in try Selector(String(part)) })
+            role = .several(try parts.map { (part) throws(FakeConsulError) in try AgentSelector(String(part)) })
             datacenter = nil
             return
         }
@@ -110,9 +110,9 @@ extension Selector: CustomStringConvertible, ExpressibleByStringLiteral, Express
         let at = text.lastIndex(of: "@")
         let name = at.map { String(text[..<$0]) } ?? text
         datacenter = at.map { String(text[text.index(after: $0)...]) }
-        guard !name.isEmpty else { throw FaultError("a selector must not be empty") }
+        guard !name.isEmpty else { throw FakeConsulError("a selector must not be empty") }
         guard datacenter != "" else {
-            throw FaultError("\(GoQuote.quote(text)) needs a datacenter after the @")
+            throw FakeConsulError("\(GoQuote.quote(text)) needs a datacenter after the @")
         }
 
         let isMachine = name.hasPrefix(Self.machinePrefix)
@@ -123,14 +123,14 @@ extension Selector: CustomStringConvertible, ExpressibleByStringLiteral, Express
 
     /// Parses the text form. An invalid literal becomes a name that no agent has.
     public init(stringLiteral text: String) {
-        do throws(FaultError) {
-            self = try Selector(text)
+        do throws(FakeConsulError) {
+            self = try AgentSelector(text)
         } catch {
             self = .named(text)
         }
     }
 
-    public init(arrayLiteral selectors: Selector...) {
+    public init(arrayLiteral selectors: AgentSelector...) {
         self.init(.several(selectors))
     }
 
@@ -152,25 +152,13 @@ extension Selector: CustomStringConvertible, ExpressibleByStringLiteral, Express
     }
 }
 
-/// The error for an invalid request to the simulation, such as a fault for an unknown agent.
-///
-/// A rejected request changes nothing.
-public struct FaultError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// The reason, in a form that can be shown to users.
-    public let description: String
-
-    package init(_ description: String) {
-        self.description = description
-    }
-}
-
-extension Field<Selector> {
+extension Field<AgentSelector> {
     package static func selector(_ name: String, _ summary: String) -> Self {
         Self(name, .selector, summary, else: nil, write: { $1.string($0.description) }) { try $0.selector(name) }
     }
 }
 
-extension Field<[Selector]> {
+extension Field<[AgentSelector]> {
     package static func selectors(_ name: String, _ summary: String) -> Self {
         Self(
             name,
@@ -184,9 +172,9 @@ extension Field<[Selector]> {
     }
 }
 
-extension Field<[[Selector]]> {
+extension Field<[[AgentSelector]]> {
     package static func groups(_ name: String, _ summary: String) -> Self {
-        let write = { @Sendable (groups: [[Selector]], json: inout JSONWriter) in
+        let write = { @Sendable (groups: [[AgentSelector]], json: inout JSONWriter) in
             groups.map { $0.map(\.description) }.write(to: &json)
         }
         return Self(name, .list(.list(.selector)), summary, else: nil, write: write) { object in
@@ -194,14 +182,14 @@ extension Field<[[Selector]]> {
             guard case .array(let groups) = value else {
                 throw object.mismatch(name, "a list of lists of selectors", value)
             }
-            guard groups.count <= Selector.maxSelectors else { throw object.tooManySelectors(name) }
+            guard groups.count <= AgentSelector.maxSelectors else { throw object.tooManySelectors(name) }
 
             if groups.isEmpty {
                 throw object.error(name, "must have at least one group")
             }
 
             let selectors = try groups.map { try object.selectors($0, at: name) }
-            guard selectors.reduce(0, { $0 + $1.count }) <= Selector.maxSelectors else {
+            guard selectors.reduce(0, { $0 + $1.count }) <= AgentSelector.maxSelectors else {
                 throw object.tooManySelectors(name)
             }
 
@@ -235,40 +223,40 @@ extension Field<Duration?> {
     }
 }
 
-extension Selector {
+extension AgentSelector {
     /// The maximum number of selectors in one field. Resolving each takes a pass over all agents.
     fileprivate static let maxSelectors = 1_000
 }
 
 extension StrictObject {
-    mutating func selector(_ name: String) throws(SettingError) -> Selector? {
+    mutating func selector(_ name: String) throws(FakeConsulError) -> AgentSelector? {
         guard let text = try text(name) else { return nil }
         return try selector(text, at: name)
     }
 
-    private func selector(_ text: String, at name: String) throws(SettingError) -> Selector {
-        do throws(FaultError) {
-            return try Selector(text)
+    private func selector(_ text: String, at name: String) throws(FakeConsulError) -> AgentSelector {
+        do throws(FakeConsulError) {
+            return try AgentSelector(text)
         } catch {
             throw self.error(name, error.description)
         }
     }
 
-    fileprivate func tooManySelectors(_ name: String) -> SettingError {
-        error(name, "must have at most \(Selector.maxSelectors) selectors")
+    fileprivate func tooManySelectors(_ name: String) -> FakeConsulError {
+        error(name, "must have at most \(AgentSelector.maxSelectors) selectors")
     }
 
-    fileprivate func selectors(_ value: JSONValue, at name: String) throws(SettingError) -> [Selector] {
+    fileprivate func selectors(_ value: JSONValue, at name: String) throws(FakeConsulError) -> [AgentSelector] {
         guard case .array(let elements) = value else {
             throw error(name, "must be a list of selectors, not \(value.errorSummary): put it in [ ]")
         }
-        guard elements.count <= Selector.maxSelectors else { throw tooManySelectors(name) }
+        guard elements.count <= AgentSelector.maxSelectors else { throw tooManySelectors(name) }
 
         if elements.isEmpty {
             throw error(name, "must name at least one agent")
         }
 
-        return try elements.map { (element) throws(SettingError) in
+        return try elements.map { (element) throws(FakeConsulError) in
             guard case .string(let text) = element else {
                 throw error(name, "a selector must be a string, not \(element.errorSummary)")
             }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 /// A point in virtual time, in whole nanoseconds since 1970-01-01T00:00:00Z.
-public struct Instant: Hashable, Comparable, Sendable {
+public struct VirtualInstant: Hashable, Comparable, Sendable {
     /// Nanoseconds since the Unix epoch; negative before it.
     public var nanoseconds: Int64
 
@@ -10,49 +10,58 @@ public struct Instant: Hashable, Comparable, Sendable {
         self.nanoseconds = nanoseconds
     }
 
+    /// Monday, 2026-01-05, 09:00 UTC. A fixed date, so that a seed gives the same run on every day.
+    static let simulationStart = VirtualInstant(nanoseconds: 1_767_603_600_000_000_000)
+
+    /// A time that no clock reaches.
+    static let latest = VirtualInstant(nanoseconds: .max)
+
     /// Whole seconds since the Unix epoch, rounded down.
     public var seconds: Int64 {
         let (quotient, remainder) = nanoseconds.quotientAndRemainder(dividingBy: 1_000_000_000)
         return remainder < 0 ? quotient - 1 : quotient
     }
 
-    public static func < (a: Instant, b: Instant) -> Bool {
+    public static func < (a: VirtualInstant, b: VirtualInstant) -> Bool {
         a.nanoseconds < b.nanoseconds
     }
 
     /// Adds a duration to an instant. On overflow, the result is clamped to the earliest or latest possible instant.
-    public static func + (instant: Instant, duration: Duration) -> Instant {
+    public static func + (instant: VirtualInstant, duration: Duration) -> VirtualInstant {
         let (sum, overflow) = instant.nanoseconds.addingReportingOverflow(duration.nanoseconds)
         if overflow {
-            return Instant(nanoseconds: duration < .zero ? .min : .max)
+            return VirtualInstant(nanoseconds: duration < .zero ? .min : .max)
         }
-        return Instant(nanoseconds: sum)
+        return VirtualInstant(nanoseconds: sum)
     }
 
     /// Subtracts a duration from an instant.
-    public static func - (instant: Instant, duration: Duration) -> Instant {
+    public static func - (instant: VirtualInstant, duration: Duration) -> VirtualInstant {
         instant + (.zero - duration)
     }
 
     /// Returns the duration from the earlier to the later instant.
-    public static func - (later: Instant, earlier: Instant) -> Duration {
+    public static func - (later: VirtualInstant, earlier: VirtualInstant) -> Duration {
         .nanoseconds(later.nanoseconds &- earlier.nanoseconds)
     }
 }
 
-extension Instant: InstantProtocol {
-    public func advanced(by duration: Duration) -> Instant {
+/// The short name within this package. It is not public, because it would collide with the names of other modules.
+package typealias Instant = VirtualInstant
+
+extension VirtualInstant: InstantProtocol {
+    public func advanced(by duration: Duration) -> VirtualInstant {
         self + duration
     }
 
-    public func duration(to other: Instant) -> Duration {
+    public func duration(to other: VirtualInstant) -> Duration {
         other - self
     }
 }
 
 extension Duration {
     /// The duration in whole nanoseconds, clamped to ±292 years.
-    public var nanoseconds: Int64 {
+    package var nanoseconds: Int64 {
         // 128-bit division is slow. For up to two hours, 64 bits are enough, because 10⁹ is 2⁹ × 1,953,125.
         if let short = UInt64(exactly: attoseconds >> 9) {
             return Int64(short / 1_953_125)

@@ -10,7 +10,7 @@
 ///
 /// The simulation reproduces the cause where possible, such as a lost quorum. Otherwise, wire rules reproduce the
 /// responses that clients would get.
-public struct Failure: Sendable {
+public struct FailureMode: Sendable {
     /// The failure's name, such as `index-goes-back`.
     public let name: String
     /// The failure's ID in the catalog of known failures, such as `C8`. Several failures may share one.
@@ -26,7 +26,7 @@ public struct Failure: Sendable {
 
     /// All known failures, in the order of the catalog. They are in `failures.json`, where `{leader}` stands for the
     /// requests that need a leader.
-    public static let all: [Failure] = {
+    public static let all: [FailureMode] = {
         let leader =
             #""/v1/kv/*", "/v1/catalog/*", "/v1/health/*", "/v1/session/*", "/v1/txn", "/v1/acl/*", "#
             + #""/v1/config*", "/v1/connect/*", "/v1/coordinate/*", "/v1/discovery-chain/*", "/v1/internal/*", "#
@@ -38,7 +38,7 @@ public struct Failure: Sendable {
             omittingEmptySubsequences: false
         ).joined(separator: leader)
 
-        return (JSONValue.reading(Array(text.utf8))?.elements ?? []).map(Failure.init)
+        return (JSONValue.reading(Array(text.utf8))?.elements ?? []).map(FailureMode.init)
     }()
 
     private init(_ json: JSONValue) {
@@ -52,7 +52,7 @@ public struct Failure: Sendable {
         datacenters = steps("datacenters")
     }
 
-    private static func known(_ name: String) -> Failure {
+    private static func known(_ name: String) -> FailureMode {
         guard let failure = named(name) else { preconditionFailure("failures.json has no \(name)") }
         return failure
     }
@@ -126,14 +126,14 @@ public struct Failure: Sendable {
     }
 
     /// Returns the failure with this name, or the first one with this catalog ID.
-    public static func named(_ name: String) -> Failure? {
+    public static func named(_ name: String) -> FailureMode? {
         all.first { $0.name == name } ?? all.first { $0.catalogID == name }
     }
 
     /// Finds a failure by its name or catalog ID.
     ///
-    /// - Throws: `SettingError` with similar names if there is none.
-    package static func find(_ name: String) throws(SettingError) -> Failure {
+    /// - Throws: `FakeConsulError` with similar names if there is none.
+    package static func find(_ name: String) throws(FakeConsulError) -> FailureMode {
         if let failure = named(name) {
             return failure
         }
@@ -147,7 +147,7 @@ public struct Failure: Sendable {
         let best = near.map { related.isEmpty || related.contains($0) ? [$0] : [] } ?? []
         let hints = (best + related.filter { $0 != near }).prefix(6).joined(separator: ", ")
         let hint = hints.isEmpty ? "valid failures are " + names.joined(separator: ", ") : "did you mean \(hints)?"
-        throw SettingError("unknown failure \(GoQuote.quote(name)); \(hint)")
+        throw FakeConsulError("unknown failure \(GoQuote.quote(name)); \(hint)")
     }
 }
 

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: MIT
+
+extension FakeConsul {
+    /// The journal of the requests that agents have received.
+    public nonisolated var journal: RequestJournal { RequestJournal(consul: self) }
+
+    /// The most recent requests that agents have received, with their outcomes. It keeps 10,000 by default.
+    ///
+    /// ```swift
+    /// let writes = JournalMatch(RequestMatch(method: "PUT", path: "/v1/kv/*"))
+    /// #expect(await consul.journal.verify(writes, .exactly(1)).passed)
+    /// #expect(await consul.journal.verify(.all, .atMostPerSecond(5)).passed)
+    /// ```
+    public struct RequestJournal: Sendable {
+        let consul: FakeConsul
+
+        /// Returns the matching entries, oldest first.
+        public func entries(matching match: JournalMatch = .all) async -> [JournalEntry] {
+            await consul.run { $0.world.journalReader.entries(match) }
+        }
+
+        /// Returns the matching requests, grouped by client, method, status and path (ignoring numbers in the path).
+        ///
+        /// Use it to see at a glance which requests a program sends, how often, and how long it backs off after an
+        /// error.
+        public func summary(matching match: JournalMatch = .all) async -> [JournalGroup] {
+            await consul.run { $0.world.journalReader.summary(match) }
+        }
+
+        /// Checks whether the matching requests meet an expectation.
+        public func verify(
+            _ match: JournalMatch,
+            _ expectation: JournalExpectation
+        ) async -> JournalVerdict {
+            await consul.run { $0.world.journalReader.verify(JournalCheck(match, expectation)) }
+        }
+
+        /// The number of entries that have been dropped from the journal.
+        public var dropped: UInt64 {
+            get async {
+                await consul.run { $0.world.cluster.journal.dropped }
+            }
+        }
+
+        /// Sets the number of requests that the journal keeps, from 0 to 1,000,000.
+        public func setCapacity(_ capacity: Int) async {
+            await consul.run { $0.world.cluster.journal.resize(to: capacity) }
+        }
+
+        /// Removes all entries. The numbering of entries is not reset.
+        public func clear() async throws {
+            try await consul.run { consul in
+                try consul.runningHost().change(as: .control("DELETE", "/sim/v1/journal")) {
+                    $0.cluster.journal.clear()
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,189 @@
+// SPDX-License-Identifier: MIT
+
+extension FakeConsul {
+    /// The settings of a simulation.
+    ///
+    /// ```swift
+    /// let consul = try await FakeConsul.start(.init(servers: 3, instances: ["web": 2], acl: .denyByDefault))
+    /// ```
+    ///
+    /// The servers of a cluster are named `s1`, `s2` and so on, and its client agents `c1`, `c2` and so on. Outside the
+    /// first datacenter, names end with the datacenter: `s1.dc2`.
+    public struct Options: Sendable {
+        /// The number of servers. Nil for one, unless ``configuration`` or ``datacenters`` says otherwise.
+        public var servers: Int?
+        /// The number of client agents, all in the first datacenter.
+        public var clients: Int?
+        /// The numbers of servers and client agents in each datacenter, instead of ``servers`` and ``clients``.
+        public var datacenters: KeyValuePairs<String, Datacenter>
+        /// The number of simulated instances to run for each service, such as `["web": 5, "db": 2]`. They serve
+        /// requests and can fail.
+        public var instances: KeyValuePairs<String, Int>
+        /// Whether ACLs are enabled, and their default policy.
+        public var acl: ACLMode
+        /// Consul agent configuration in HCL or JSON, applied on top of the `-dev` defaults.
+        ///
+        /// Settings apply to every agent, but services and checks only to the first one. A cluster of several agents
+        /// uses production timings, including Consul's default `raft_multiplier` of 5.
+        public var configuration: String
+        /// The port of the first agent's HTTP API; 0 for any free port. Each subsequent agent's port is 1,000 higher,
+        /// or any free port if that would exceed 65,535.
+        public var port: Int
+        /// The random seed. Nil for the environment variable `FAKE_CONSUL_SEED` if it is set, or else a new seed.
+        public var seed: UInt64?
+        /// The Consul release to simulate; nil for the default.
+        public var consulVersion: ConsulRelease?
+        /// True to start before the agents have found each other and elected a leader.
+        public var startsCold: Bool
+        /// How the clock moves at first. With a manual clock, the same seed and the same calls give the same trace.
+        public var clock: ClockMode
+        /// The path of a file to record the run to, for `fake-consul replay`. A reset truncates the file.
+        public var recordingFile: String?
+        /// A directory in which `withFakeConsul` and the test integrations record each run to a new file. Nil for the
+        /// environment variable `FAKE_CONSUL_RECORDINGS`. If neither is set, nothing is recorded.
+        public var recordingDirectory: String?
+
+        /// Creates options. The defaults describe a single agent, like `consul agent -dev`.
+        public init(
+            servers: Int? = nil,
+            clients: Int? = nil,
+            datacenters: KeyValuePairs<String, Datacenter> = [:],
+            instances: KeyValuePairs<String, Int> = [:],
+            acl: ACLMode = .disabled,
+            configuration: String = "",
+            port: Int = 0,
+            seed: UInt64? = nil,
+            consulVersion: ConsulRelease? = nil,
+            startsCold: Bool = false,
+            clock: ClockMode = .running(),
+            recordingFile: String? = nil,
+            recordingDirectory: String? = nil
+        ) {
+            self.servers = servers
+            self.clients = clients
+            self.datacenters = datacenters
+            self.instances = instances
+            self.acl = acl
+            self.configuration = configuration
+            self.port = port
+            self.seed = seed
+            self.consulVersion = consulVersion
+            self.startsCold = startsCold
+            self.clock = clock
+            self.recordingFile = recordingFile
+            self.recordingDirectory = recordingDirectory
+        }
+    }
+
+    /// The size of a datacenter. An integer literal is a number of servers.
+    public struct Datacenter: Sendable, Equatable, ExpressibleByIntegerLiteral {
+        /// The number of servers.
+        public var servers: Int
+        /// The number of client agents.
+        public var clients: Int
+
+        /// Creates a datacenter with the given numbers of servers and client agents.
+        public init(servers: Int, clients: Int = 0) {
+            self.servers = servers
+            self.clients = clients
+        }
+
+        /// Creates a datacenter that has only servers.
+        public init(integerLiteral servers: Int) {
+            self.init(servers: servers)
+        }
+    }
+
+    /// Whether ACLs are enabled. If they are, ``FakeConsul/managementToken`` has all permissions.
+    public enum ACLMode: Hashable, Sendable {
+        /// ACLs are off, unless the configuration enables them.
+        case disabled
+        /// ACLs are on, and permit everything that no rule denies.
+        case allowByDefault
+        /// ACLs are on, and deny everything that no rule permits, as Consul recommends for production.
+        case denyByDefault
+    }
+
+    /// The secret of the management token if ``Options/acl`` enables ACLs. The agents use it for their own requests.
+    public static let managementToken = "00000000-0000-4000-8000-00000000c0de"
+
+    /// How virtual time passes.
+    public enum ClockMode: Hashable, Sendable {
+        /// The clock follows real time, at a rate of 0.001 to 1,000,000 virtual seconds per real second.
+        case running(rate: Double = 1)
+        /// The clock moves only when the test advances it or waits for a condition. Agents still respond to requests,
+        /// except those that wait for time to pass, such as blocking queries.
+        case manual
+    }
+}
+
+extension FakeConsul.Options {
+    /// Returns the configuration that all agents start from.
+    func agentConfiguration() throws(FakeConsulError) -> AgentConfiguration {
+        let datacenterSizes = datacenters.map { (name: $0, value: JSONValue.string("\($1.servers)+\($1.clients)")) }
+        let instanceCounts = instances.map { "\($0)=\($1)" }.joined(separator: ",")
+
+        var simulation: [String: ConfigurationTree.Value] = [:]
+        simulation["servers"] = servers.map { .int($0) }
+        simulation["clients"] = clients.map { .int($0) }
+        simulation["datacenters"] = datacenters.isEmpty ? nil : .value(.object(datacenterSizes))
+        simulation["instance_counts"] = instances.isEmpty ? nil : .string(instanceCounts)
+        simulation["consul_version"] = consulVersion.map { .string($0.description) }
+        simulation["cold_start"] = startsCold ? .bool(true) : nil
+        simulation["paused"] = clock == .manual ? .bool(true) : nil
+        simulation["record"] = recordingFile.map { .string($0) }
+
+        do throws(FormatError) {
+            return try .development(configuration, defaults: aclConfiguration, simulation: simulation)
+        } catch {
+            throw FakeConsulError(error.message)
+        }
+    }
+
+    private var aclConfiguration: String {
+        guard acl != .disabled else { return "" }
+
+        let token = FakeConsul.managementToken
+        return """
+            acl {
+              enabled = true
+              default_policy = "\(acl == .denyByDefault ? "deny" : "allow")"
+              tokens { initial_management = "\(token)"  agent = "\(token)"  replication = "\(token)" }
+            }
+            """
+    }
+
+    /// The value of `FAKE_CONSUL_SEED`, which repeats a failed run.
+    static func seedFromEnvironment() throws(FakeConsulError) -> UInt64? {
+        guard let text = Environment["FAKE_CONSUL_SEED"] else { return nil }
+        guard let seed = UInt64(text) else { throw FakeConsulError("must be a number", field: "FAKE_CONSUL_SEED") }
+        return seed
+    }
+
+    /// Returns a copy of the options for each seed, or only for `FAKE_CONSUL_SEED` if that is set.
+    package func forEachSeed(_ seeds: ClosedRange<UInt64>) throws(FakeConsulError) -> some Sequence<Self> {
+        guard seed == nil else { throw FakeConsulError("set either seed or seeds, not both") }
+
+        let seeds = try Self.seedFromEnvironment().map { $0...$0 } ?? seeds
+        return seeds.lazy.map { seed in
+            var options = self
+            options.seed = seed
+            return options
+        }
+    }
+
+    /// Returns the options with a new file in the recording directory, if there is one.
+    ///
+    /// - Parameter test: the test's name, as in `#function`.
+    package func recording(test: String) -> Self {
+        guard recordingFile == nil, let directory = recordingDirectory ?? Environment["FAKE_CONSUL_RECORDINGS"] else {
+            return self
+        }
+
+        let name = String(test.prefix { $0 != "(" }.prefix(60).map { $0.isLetter || $0.isNumber ? $0 : "_" })
+        var options = self
+        options.recordingFile =
+            "\(directory)/\(name)-\(hexadecimal(SystemRandomNumberGenerator.seed()).prefix(8)).simrec"
+        return options
+    }
+}

@@ -1,0 +1,246 @@
+// SPDX-License-Identifier: MIT
+
+extension FakeConsul {
+    /// Runs your own code inside the simulation, so that virtual time and the seed apply to it, too.
+    ///
+    /// ```swift
+    /// try await consul.simulate { sim in
+    ///     let workers = sim.clients.map { Worker(transport: $0.transport, clock: sim.clock) }
+    ///     for worker in workers {
+    ///         sim.spawn { try await worker.run() }
+    ///     }
+    ///
+    ///     sim.always("at most one leader") { workers.count(where: \.isLeader) <= 1 }
+    ///     try await sim.randomFaults(for: .seconds(600))
+    ///     try await sim.eventually("a leader", within: .seconds(60)) { workers.contains(where: \.isLeader) }
+    /// }
+    /// ```
+    ///
+    /// The body and its child tasks run one at a time, in an order that the seed picks. Whenever all of them wait, the
+    /// clock moves to the next event. When the body returns, the remaining tasks are cancelled.
+    ///
+    /// Each run gets a new cluster without ports. If the run fails, the body runs again several times to find the
+    /// shortest list of faults that causes the failure. So create all state, and set up all data, inside the body.
+    /// Afterwards you can inspect the cluster of the last run. See <doc:SimulationTesting>.
+    ///
+    /// - Parameters:
+    ///   - timeLimit: the virtual time after which a body that hasn't returned fails.
+    ///   - function: the test's name, for the command that repeats a failed run.
+    ///   - fileID: the caller's file, for error messages.
+    ///   - line: the caller's line, for error messages.
+    ///   - body: the test.
+    /// - Returns: the summary of the run.
+    /// - Throws: ``FakeConsulError`` with the code `simulationFailed` if the run fails, `outsideSimulation` if a task
+    ///   has left the simulation, or `invalidArgument` if the cluster has been used before; or `CancellationError`.
+    @discardableResult
+    public func simulate(
+        timeLimit: Duration = .seconds(3600),
+        function: String = #function,
+        fileID: StaticString = #fileID,
+        line: UInt = #line,
+        _ body: @escaping @Sendable (Simulation) async throws -> Void
+    ) async throws -> SimulationReport {
+        try checkIsUnused()
+        let settings = SimulationRun.Settings(timeLimit: timeLimit, faults: try Self.faultsFromEnvironment())
+
+        isSimulating = true
+        defer {
+            isSimulating = false
+            if isStopPending {
+                stop()
+            }
+        }
+
+        let test = SimulationTest(consul: self, body: body, callSite: CallSite(fileID, line))
+        let outcome = try await test.run(settings)
+        guard outcome.failure != nil else { return outcome.report }
+        throw try await test.diagnose(outcome, settings, name: String(function.prefix { $0 != "(" }))
+    }
+
+    /// Throws if something has happened to the cluster that the new cluster of `simulate` would silently lack.
+    private func checkIsUnused() throws(FakeConsulError) {
+        let host = try runningHost()
+        guard !host.isIsolated else { throw FakeConsulError("simulate can only be called once for each FakeConsul") }
+
+        let cluster = world.cluster
+        guard cluster.journal.total == 0, cluster.faults.active.isEmpty, wireRules.isEmpty else {
+            throw FakeConsulError("simulate starts a new cluster, so set up data and faults inside its body")
+        }
+    }
+
+    /// The value of `FAKE_CONSUL_FAULTS`: the numbers of the only faults to inject, or `none`.
+    private static func faultsFromEnvironment() throws(FakeConsulError) -> Set<Int>? {
+        guard let text = Environment["FAKE_CONSUL_FAULTS"] else { return nil }
+
+        let parts = text == "none" ? [] : text.split(separator: ",")
+        let numbers = parts.compactMap { Int($0) }
+        guard numbers.count == parts.count else {
+            throw FakeConsulError("must be numbers such as 2,5, or none", field: "FAKE_CONSUL_FAULTS")
+        }
+        return Set(numbers)
+    }
+
+    /// Runs the body once, on a new cluster.
+    fileprivate func runOnce(
+        _ test: SimulationTest,
+        _ settings: SimulationRun.Settings
+    ) async throws -> SimulationOutcome {
+        try Task.checkCancellation()
+        guard !isStopPending else { throw FakeConsulError.stopped }
+
+        restartInIsolation()
+        let run = SimulationRun(on: host, settings)
+        let outcome = await withTaskCancellationHandler {
+            await withUnsafeContinuation { continuation in
+                run.begin({ try await test.body(Simulation(consul: self, run: run)) }, at: test.callSite) {
+                    continuation.resume(returning: $0)
+                }
+            }
+        } onCancel: { [loop] in
+            loop.perform { run.fail(.cancelled) }
+        }
+
+        if outcome.failure?.isCancellation == true {
+            throw isStopPending ? FakeConsulError.stopped : CancellationError()
+        }
+        return outcome
+    }
+}
+
+/// The body of a call to `simulate`, which can run many times.
+private struct SimulationTest: Sendable {
+    let consul: FakeConsul
+    let body: @Sendable (FakeConsul.Simulation) async throws -> Void
+    let callSite: CallSite
+
+    /// The maximum number of runs in search of a shorter list of faults.
+    private static let maxShrinkRuns = 300
+
+    func run(_ settings: SimulationRun.Settings) async throws -> SimulationOutcome {
+        try await consul.runOnce(self, settings)
+    }
+
+    /// Checks that a failure repeats, shrinks its faults, and returns the error that reports it.
+    func diagnose(
+        _ first: SimulationOutcome,
+        _ settings: SimulationRun.Settings,
+        name: String
+    ) async throws -> FakeConsulError {
+        if let failure = first.failure, failure.kind == .escape {
+            return FakeConsulError(.outsideSimulation, "The run cannot be repeated, because \(failure.message)")
+        }
+
+        var settings = settings
+        settings.isRerun = true
+        let second = try await run(settings)
+        guard second.report == first.report, second.failure?.kind == first.failure?.kind else {
+            return FakeConsulError(
+                .simulationFailed,
+                first.text(of: nil) + "\n" + Self.notRepeatable,
+                report: first.report
+            )
+        }
+
+        let shortest = try await shrink(first, settings)
+        let numbers = shortest.report.faults.map { String($0.number) }.joined(separator: ",")
+        let isSubset = settings.faults != nil || shortest.report.faults != first.report.faults
+        let variables =
+            "FAKE_CONSUL_SEED=\(first.report.seed)"
+            + (isSubset ? " FAKE_CONSUL_FAULTS=" + (numbers.isEmpty ? "none" : numbers) : "")
+
+        return FakeConsulError(
+            .simulationFailed,
+            shortest.text(of: first.report.faults.count) + "\nRepeat it with: \(variables) swift test --filter \(name)",
+            report: shortest.report
+        )
+    }
+
+    /// Removes faults for as long as the run fails in the same way, and leaves the cluster in the state of that run.
+    private func shrink(
+        _ first: SimulationOutcome,
+        _ settings: SimulationRun.Settings
+    ) async throws -> SimulationOutcome {
+        var best = first
+        var faults = first.report.faults.map(\.number)
+        var tried: Set<[Int]> = [faults]
+        var isBestCurrent = true
+
+        func fails(with candidate: [Int]) async throws -> Bool {
+            guard tried.count <= Self.maxShrinkRuns, tried.insert(candidate).inserted else { return false }
+
+            var settings = settings
+            settings.faults = Set(candidate)
+            let outcome = try await run(settings)
+            isBestCurrent = outcome.failure?.kind == first.failure?.kind
+            if isBestCurrent {
+                best = outcome
+                faults = outcome.report.faults.map(\.number)
+            }
+            return isBestCurrent
+        }
+
+        // The last faults before a failure are its most likely cause.
+        for count in 0...3 where count < faults.count {
+            _ = try await fails(with: faults.suffix(count))
+        }
+
+        // Delta debugging: remove ever smaller parts. Removing one fault can make another one unnecessary.
+        var size = max(1, faults.count / 2)
+        while size > 0 {
+            let countBefore = faults.count
+            var start = 0
+            while start < faults.count {
+                if try await !fails(with: Array(faults.prefix(start) + faults.dropFirst(start + size))) {
+                    start += size
+                }
+            }
+            size = size == 1 && faults.count < countBefore ? 1 : size / 2
+        }
+
+        if !isBestCurrent {
+            var settings = settings
+            settings.faults = faults.count < first.report.faults.count ? Set(faults) : settings.faults
+            _ = try await run(settings)
+        }
+        return best
+    }
+
+    private static let notRepeatable = """
+        A second run with the same seed took a different course, so the seed may not reproduce this failure. Look for \
+        state that outlives the body, the real clock, UUIDs or random numbers that don't come from \
+        sim.makeRandomNumberGenerator(), and code that depends on the order of a Dictionary or a Set.
+        """
+}
+
+extension SimulationOutcome {
+    /// Describes a failed run.
+    ///
+    /// - Parameter total: the number of faults before shrinking; nil if they were not shrunk.
+    fileprivate func text(of total: Int?) -> String {
+        var lines = ["Seed \(report.seed) failed after \(Self.format(report.duration)): \(failure?.message ?? "")"]
+
+        if report.faults.isEmpty, let total, total > 0 {
+            lines.append("It also fails without any of the \(counted(total, "fault")).")
+        } else if !report.faults.isEmpty {
+            let isShrunk = total.map { $0 > report.faults.count } ?? false
+            lines.append(isShrunk ? "Faults that cause it (\(report.faults.count) of \(total ?? 0)):" : "Faults:")
+            lines += report.faults.map { "  \(Self.format($0.time))  \($0.summary)" }
+        }
+
+        if !lastRequests.isEmpty {
+            lines.append("Last requests:")
+            lines += lastRequests.map { entry in
+                let target = entry.path + (entry.query.isEmpty ? "" : "?" + entry.query)
+                let result = entry.status.map(String.init) ?? (entry.duration == nil ? "pending" : "no response")
+                return "  \(Self.format(entry.at - start))  \(entry.agent)  \(entry.method) \(target)  \(result)"
+            }
+        }
+
+        return lines.joined(separator: "\n")
+    }
+
+    /// Formats a time in seconds with three decimals: `12.300s`.
+    private static func format(_ time: Duration) -> String {
+        "\(time.milliseconds / 1000).\(String(1000 + time.milliseconds % 1000).dropFirst())s"
+    }
+}

@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: MIT
+
+extension FakeConsul {
+    /// The inside of a simulation, as the body of ``FakeConsul/simulate(timeLimit:function:fileID:line:_:)`` sees it.
+    ///
+    /// All tasks of a simulation share one thread, and alternate only where they suspend. The closures that you pass to
+    /// it therefore don't have to be `Sendable`, and can share the body's variables.
+    public struct Simulation: ConsulAPI {
+        /// The simulated Consul, for injecting faults and inspecting the cluster.
+        public let consul: FakeConsul
+
+        /// The clock for your code to sleep on.
+        public var clock: Clock { consul.clock }
+        /// A connection that sends each request to the first agent of the first datacenter that is alive.
+        public var transport: Transport { consul.transport }
+        /// The servers. Each has its own ``Agent/transport``.
+        public var servers: [Agent] { consul.servers }
+        /// The client agents. Each has its own ``Agent/transport``.
+        public var clients: [Agent] { consul.clients }
+        /// The executor of the simulation's tasks. Code that creates unstructured tasks must pass it to
+        /// `Task(executorPreference:)`.
+        public var executor: any TaskExecutor { run.scheduler }
+
+        package let run: SimulationRun
+
+        /// Starts a task, such as your service's main loop.
+        ///
+        /// The simulation fails if the task throws. When the body returns, the task is cancelled, and must end.
+        ///
+        /// - Returns: the task. Cancel it to stop it earlier; errors that it throws afterwards are ignored.
+        @discardableResult
+        public func spawn(
+            fileID: StaticString = #fileID,
+            line: UInt = #line,
+            _ operation: @escaping () async throws -> Void
+        ) -> Task<Void, Never> {
+            let callSite = CallSite(fileID, line)
+            guard run.admitsCurrentTask("called spawn", at: callSite) else { return Task {} }
+            return run.spawn("the task spawned at \(callSite)", operation)
+        }
+
+        /// Fails the simulation as soon as the condition is false. From now on, it is checked whenever a task suspends,
+        /// and after every event.
+        public func always(
+            _ name: String,
+            fileID: StaticString = #fileID,
+            line: UInt = #line,
+            _ condition: @escaping () -> Bool
+        ) {
+            let callSite = CallSite(fileID, line)
+            if run.admitsCurrentTask("called always", at: callSite) {
+                run.addInvariant(orFail: Self.violation(of: name, at: callSite), condition)
+            }
+        }
+
+        /// Fails the simulation as soon as the condition is false or throws. Use this form to read the state of actors.
+        ///
+        /// From now on, the condition is checked after every event, once all tasks wait. No other task runs during the
+        /// check, unless the condition itself sleeps or sends a request. Such a condition is checked every 100 ms.
+        public func always(
+            _ name: String,
+            fileID: StaticString = #fileID,
+            line: UInt = #line,
+            _ condition: @escaping () async throws -> Bool
+        ) {
+            let callSite = CallSite(fileID, line)
+            guard run.admitsCurrentTask("called always", at: callSite) else { return }
+
+            run.spawn("the invariant at \(callSite)") {
+                var checkedAt = clock.now
+                while try await awaitChange(after: checkedAt, until: nil) {
+                    checkedAt = clock.now
+                    guard try await condition() else { return run.fail(Self.violation(of: name, at: callSite)) }
+                }
+            }
+        }
+
+        /// Waits until the condition is true, and fails the simulation if that takes longer than the limit.
+        ///
+        /// The condition is checked after every event. If it sleeps or sends a request, it is checked every 100 ms.
+        ///
+        /// - Throws: any error of the condition, or `CancellationError` if the simulation has failed.
+        public func eventually(
+            _ name: String? = nil,
+            within limit: Duration,
+            fileID: StaticString = #fileID,
+            line: UInt = #line,
+            isolation: isolated (any Actor)? = #isolation,
+            _ condition: () async throws -> Bool
+        ) async throws {
+            let callSite = CallSite(fileID, line)
+            try run.checkCurrentTask(waitingFor: "a condition", at: callSite)
+
+            let subject = name.map(GoQuote.quote) ?? "the condition"
+            let message = "\(subject) was still false after \(GoDuration.format(limit))"
+            // A timer, because the condition itself may be waiting when the time is up.
+            let timer = run.fail(.check(message, at: callSite.description), after: limit)
+            defer { run.cancel(timer) }
+
+            var checkedAt = clock.now
+            while try await !condition() {
+                _ = try await awaitChange(after: checkedAt, until: .latest)
+                checkedAt = clock.now
+            }
+        }
+
+        /// Returns a new generator whose numbers depend only on the seed. Use it for your code's jitter and IDs.
+        public func makeRandomNumberGenerator(
+            fileID: StaticString = #fileID,
+            line: UInt = #line
+        ) -> some RandomNumberGenerator & Sendable {
+            let isInside = run.admitsCurrentTask("made a random number generator", at: CallSite(fileID, line))
+            return SeededGenerator(random: isInside ? run.makeRandom() : SeededRandom(seed: consul.seed))
+        }
+
+        /// Waits until a condition that was last checked at a given time is worth checking again.
+        ///
+        /// - Parameter deadline: nil if the caller only observes, and so doesn't keep the run from being stuck.
+        /// - Returns: false if the deadline has already passed.
+        func awaitChange(after checkedAt: Instant, until deadline: Instant?) async throws -> Bool {
+            let now = clock.now
+            guard now < deadline ?? .latest else { return false }
+
+            // The check has caused events of its own, so checking after every event would never let the client rest.
+            if now > checkedAt {
+                try await clock.sleep(until: min(now + Self.pollInterval, deadline ?? .latest))
+            }
+
+            try await consul.loop.suspend(for: "a condition", isPassive: deadline == nil) { [run] _, resume in
+                run.addObserver(until: deadline) { resume(.success(())) }
+                return {}
+            }
+            return true
+        }
+
+        private static let pollInterval = Duration.milliseconds(100)
+
+        private static func violation(of name: String, at callSite: CallSite) -> SimulationFailure {
+            .check("\(GoQuote.quote(name)) was violated", at: callSite.description)
+        }
+    }
+}
+
+private struct SeededGenerator: RandomNumberGenerator, Sendable {
+    var random: SeededRandom
+
+    mutating func next() -> UInt64 {
+        random.next()
+    }
+}

@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsulLibC
+
+/// Starts a simulated Consul, passes it to `body`, and stops it when `body` returns or throws.
+///
+/// ```swift
+/// try await withFakeConsul(.init(servers: 3, acl: .denyByDefault)) { consul in
+///     let client = MyConsulClient(consul.url)
+///     ...
+/// }
+/// ```
+///
+/// - Parameters:
+///   - options: the cluster's size and settings.
+///   - function: the test's name, used as the prefix of a recording's file name.
+///   - isolation: the actor that `body` runs on.
+///   - body: the test.
+/// - Returns: the result of `body`.
+/// - Throws: ``FakeConsulError`` if the simulation cannot start, or any error that `body` throws.
+public func withFakeConsul<Result>(
+    _ options: FakeConsul.Options = FakeConsul.Options(),
+    function: String = #function,
+    isolation: isolated (any Actor)? = #isolation,
+    _ body: (FakeConsul) async throws -> Result
+) async throws -> Result {
+    let consul = try await FakeConsul.start(options.recording(test: function))
+    return try await withCleanup({ await consul.stop() }) { try await body(consul) }
+}
+
+/// Runs `body` with a cluster of this many servers and client agents, and otherwise default options.
+public func withFakeConsul<Result>(
+    servers: Int,
+    clients: Int? = nil,
+    seed: UInt64? = nil,
+    function: String = #function,
+    isolation: isolated (any Actor)? = #isolation,
+    _ body: (FakeConsul) async throws -> Result
+) async throws -> Result {
+    try await withFakeConsul(.init(servers: servers, clients: clients, seed: seed), function: function, body)
+}
+
+/// Runs `body` once for each seed, each time with a new simulated Consul, until it throws.
+///
+/// If `body` throws, the seed is written to the standard error stream. If the environment variable `FAKE_CONSUL_SEED`
+/// is set, only that seed runs. Recordings are kept only for the seed that throws.
+public func withFakeConsul(
+    _ options: FakeConsul.Options = FakeConsul.Options(),
+    seeds: ClosedRange<UInt64>,
+    function: String = #function,
+    isolation: isolated (any Actor)? = #isolation,
+    _ body: (FakeConsul) async throws -> Void
+) async throws {
+    for options in try options.forEachSeed(seeds) {
+        try Task.checkCancellation()
+        try await withFakeConsul(options, function: function) { consul in
+            do {
+                try await body(consul)
+            } catch {
+                _ = try? Files.write(STDERR_FILENO, Array((consul.markTestFailed() + "\n").utf8), "stderr")
+                throw error
+            }
+            consul.removeRecordingIfPassed()
+        }
+    }
+}
+
+/// Runs `body` and then `cleanup`, even if `body` throws.
+func withCleanup<Result>(
+    _ cleanup: () async -> Void,
+    isolation: isolated (any Actor)? = #isolation,
+    _ body: () async throws -> Result
+) async rethrows -> Result {
+    do {
+        let result = try await body()
+        await cleanup()
+        return result
+    } catch {
+        await cleanup()
+        throw error
+    }
+}
+
+/// Support for test frameworks.
+extension FakeConsul {
+    /// True if the test has been marked as failed.
+    package nonisolated var hasTestFailed: Bool { hasFailed { $0 } }
+
+    /// Marks the test as failed, so that its recording is kept.
+    ///
+    /// - Returns: a hint for the test report, with the seed that reproduces the run and the command that replays the
+    ///   recording.
+    package nonisolated func markTestFailed() -> String {
+        hasFailed { $0 = true }
+        let message = "FakeConsul ran with FAKE_CONSUL_SEED=\(seed)"
+        return recording.isEmpty ? message : message + "; replay with: fake-consul replay \(recording)"
+    }
+
+    /// Ends the current run of `simulate`, if any, because the test framework has recorded a failure in it.
+    ///
+    /// - Parameter place: the failed expectation's file and line.
+    /// - Returns: false if the failure must not be reported, because the run only repeats one that has failed.
+    package nonisolated func failSimulation(_ message: String, at place: String) -> Bool {
+        guard let run = loop.simulation else { return true }
+        loop.perform { run.fail(.check(message, at: place)) }
+        return !run.settings.isRerun
+    }
+
+    /// Removes the recording of a finished test, unless the test has failed.
+    package nonisolated func removeRecordingIfPassed() {
+        if !recording.isEmpty, !hasTestFailed {
+            try? Files.remove(recording)
+        }
+    }
+}

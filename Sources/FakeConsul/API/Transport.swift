@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: MIT
+
+extension FakeConsul {
+    /// An in-process connection to an agent, which needs no socket. Give it to your code in place of an HTTP client.
+    ///
+    /// ```swift
+    /// let transport = try consul.agent("c1").transport
+    /// let response = try await transport.send("PUT", "/v1/kv/config/color", body: Array("blue".utf8))
+    /// ```
+    ///
+    /// Faults and wire rules apply to its requests, and the journal lists them, just like requests over a socket.
+    public struct Transport: Sendable {
+        let consul: FakeConsul
+        /// The agent's number; nil for any agent that is alive.
+        var agent: Int?
+        /// The ACL token for requests that don't set their own; empty for none.
+        var token = ""
+
+        func send(_ request: ClientRequest, at callSite: CallSite?) async throws -> ConsulResponse {
+            var request = request
+            request.agent = agent
+            request.token = token
+
+            let line = "\(request.method) \(request.target)"
+            return try await consul.loop.suspend(for: line, at: callSite) { [request] host, resume in
+                try ClientExchange(request, on: host, completion: resume).start()
+            }
+        }
+
+        /// Sends a request for a typed helper. A manual clock advances for as long as the request needs.
+        ///
+        /// A read that fails with a server error is retried while the datacenter has a leader, because the agent may
+        /// not have learned of an election yet.
+        ///
+        /// - Parameter isOptional: true if the status 404 is a result rather than an error.
+        /// - Throws: `FakeConsulError` for any other status than 200.
+        @discardableResult
+        func call(
+            _ method: String,
+            _ target: String,
+            body: [UInt8] = [],
+            isOptional: Bool = false
+        ) async throws -> ConsulResponse {
+            var request = ClientRequest(method, target, headers: [], body: body)
+            request.advancesClock = true
+            var response = try await send(request, at: nil)
+
+            let deadline = consul.clock.now + Self.retryPeriod
+            while method == "GET", response.status >= 500, consul.clock.now < deadline, await hasLeader {
+                try await consul.letTimePass(Self.retryInterval)
+                response = try await send(request, at: nil)
+            }
+
+            guard response.status == 200 || isOptional && response.status == 404 else {
+                throw FakeConsulError(.errorResponse, response.text.trimmingASCIISpaces(), status: response.status)
+            }
+            return response
+        }
+
+        private var hasLeader: Bool {
+            get async { await consul.leader(of: consul.agents[agent ?? 0].datacenter) != nil }
+        }
+
+        private static let retryPeriod = Duration.seconds(15)
+        private static let retryInterval = Duration.milliseconds(250)
+    }
+}
+
+/// Access to Consul's API without a socket: raw requests, and typed helpers to set up and inspect data.
+///
+/// An ``FakeConsul/Agent`` sends its requests to that agent. ``FakeConsul`` itself and a ``FakeConsul/Simulation`` send
+/// each one to the first agent of the first datacenter that is alive.
+///
+/// The helpers never hide an error: nil means that Consul responded with 404, and every other failure throws a
+/// ``FakeConsulError``. They don't wait for you to advance a manual clock. If there is no leader, the clock advances
+/// until one is elected, or until Consul gives up after seven seconds.
+public protocol ConsulAPI: Sendable {
+    /// The connection that requests use.
+    var transport: FakeConsul.Transport { get }
+}
+
+extension ConsulAPI {
+    /// Returns a connection that sends an ACL token with every request to an agent.
+    ///
+    /// ```swift
+    /// try await consul.withToken(FakeConsul.managementToken).kv.put("config/color", "blue")
+    /// ```
+    public func withToken(_ token: String) -> FakeConsul.Transport {
+        var transport = transport
+        transport.token = token
+        return transport
+    }
+
+    /// Sends a request, and waits for as long as the response takes. To give up earlier, cancel the task.
+    ///
+    /// - Parameters:
+    ///   - method: the HTTP method, such as `GET`.
+    ///   - target: the percent-encoded path and query, such as `/v1/kv/color?raw`. To call a service instance, pass
+    ///     a URL with the address and port that Consul lists for it, such as `http://127.64.0.1:8080/orders`.
+    ///     `http://localhost:8500` and `http://127.0.0.1:8500` stand for the transport's agent.
+    ///   - headers: the request's headers.
+    ///   - body: the request's body.
+    ///   - fileID: the caller's file, for error messages.
+    ///   - line: the caller's line, for error messages.
+    /// - Returns: the response, whatever its status. For an endless stream, such as the agent's log, only its head.
+    /// - Throws: ``FakeConsulError`` with the code `connectionRefused` or `connectionReset` if there is no complete
+    ///   response, or `CancellationError`.
+    @discardableResult
+    public func send(
+        _ method: String,
+        _ target: String,
+        headers: [(name: String, value: String)] = [],
+        body: [UInt8] = [],
+        fileID: StaticString = #fileID,
+        line: UInt = #line
+    ) async throws -> ConsulResponse {
+        try await transport.send(
+            ClientRequest(method, target, headers: headers, body: body),
+            at: CallSite(fileID, line)
+        )
+    }
+}
+
+extension FakeConsul.Transport: ConsulAPI {
+    /// The transport itself.
+    public var transport: FakeConsul.Transport { self }
+}
+
+extension FakeConsul: ConsulAPI {
+    /// A connection that sends each request to the first agent of the first datacenter that is alive.
+    public nonisolated var transport: Transport { Transport(consul: self) }
+}

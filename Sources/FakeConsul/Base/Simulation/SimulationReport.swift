@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: MIT
+
+/// The summary of one run of `simulate`.
+public struct SimulationReport: Hashable, Sendable {
+    /// A fault that `randomFaults` or a scenario injected.
+    public struct InjectedFault: Hashable, Sendable {
+        /// The fault's position among all faults that the seed yields, from 1. `FAKE_CONSUL_FAULTS` takes these numbers.
+        public let number: Int
+        /// The virtual time since the start of the run.
+        public let time: Duration
+        /// What happened, such as `crash c1 for 12s`.
+        public let summary: String
+    }
+
+    /// The seed of the run.
+    public let seed: UInt64
+    /// The length of the run, in virtual time.
+    public let duration: Duration
+    /// The injected faults, in order.
+    public let faults: [InjectedFault]
+    /// A hash of the cluster's events and of your code's requests, as sixteen hexadecimal digits. It is the same in
+    /// every run with the same seed.
+    public let traceHash: String
+}

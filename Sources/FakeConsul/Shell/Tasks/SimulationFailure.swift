@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: MIT
+
+/// The result of one run of the user's tasks.
+struct SimulationOutcome: Sendable {
+    let report: SimulationReport
+    /// The last requests before the failure.
+    let lastRequests: [JournalEntry]
+    /// The virtual time at which the run started.
+    let start: Instant
+    /// Nil if the run passed.
+    var failure: SimulationFailure?
+}
+
+/// The reason why a run failed.
+struct SimulationFailure: Sendable {
+    enum Kind: Equatable {
+        /// A failure that the seed repeats. Two runs with the same identity failed in the same way, even if the
+        /// details differ.
+        case repeatable(identity: String)
+        /// Part of the run took place outside the simulation.
+        case escape
+        /// The test was cancelled, or the simulation was stopped.
+        case cancellation
+    }
+
+    let kind: Kind
+    let message: String
+
+    var isCancellation: Bool { kind == .cancellation }
+
+    static let cancelled = SimulationFailure(kind: .cancellation, message: "the simulation was cancelled")
+
+    /// A failed check, such as an invariant or an expectation of the test framework.
+    static func check(_ message: String, at place: String) -> Self {
+        Self(kind: .repeatable(identity: place), message: "\(message) (\(place))")
+    }
+
+    static func thrown(_ error: any Error, by task: String) -> Self {
+        let code = (error as? FakeConsulError)?.code.description ?? ""
+        return Self(
+            kind: .repeatable(identity: "\(task) \(type(of: error)) \(code)"),
+            message: "\(task) threw \(type(of: error)): \(error)"
+        )
+    }
+
+    static func deadlock(_ waits: [String]) -> Self {
+        Self(
+            kind: .repeatable(identity: "deadlock"),
+            message: "every task is waiting, and no event can wake one:" + list(waits) + "\n" + cure
+        )
+    }
+
+    static func timeLimit(_ limit: Duration, _ waits: [String]) -> Self {
+        Self(
+            kind: .repeatable(identity: "time limit"),
+            message: "the body did not return within \(GoDuration.format(limit)) of virtual time:" + list(waits)
+                + "\nIf the test needs more time, pass a longer timeLimit to simulate."
+        )
+    }
+
+    static func busyLoop(jobs: Int) -> Self {
+        Self(
+            kind: .repeatable(identity: "busy loop"),
+            message: "tasks ran \(jobs) times without waiting for the clock or a response, so no time can pass. "
+                + "Look for a loop around Task.yield() or an actor call, and make it sleep on the simulation's clock."
+        )
+    }
+
+    static func ignoredCancellation(of tasks: [String]) -> Self {
+        Self(
+            kind: .repeatable(identity: "ignored cancellation"),
+            message: "these tasks kept running after they were cancelled:" + list(tasks)
+                + "\nA loop that catches every error must end on CancellationError, or check Task.isCancelled."
+        )
+    }
+
+    static func stillRunning(_ tasks: [String]) -> Self {
+        Self(
+            kind: .escape,
+            message: "these tasks, or tasks that they started, did not end when they were cancelled:" + list(tasks)
+                + "\n" + cure
+        )
+    }
+
+    static func escaped(_ action: String, at callSite: CallSite?, from origin: String?) -> Self {
+        let place = callSite.map { " at \($0)" } ?? ""
+        let parent = origin.map { " It comes from \($0)." } ?? ""
+        return Self(kind: .escape, message: "a task outside the simulation \(action)\(place).\(parent)\n" + cure)
+    }
+
+    static func resumedOutside(_ suspects: [String]) -> Self {
+        let hint = suspects.isEmpty ? "" : " These tasks may have been involved:" + list(suspects)
+        return Self(
+            kind: .escape,
+            message: "another thread resumed a task of the simulation, or called FakeConsul." + hint + "\n" + cure
+        )
+    }
+
+    private static let cure = """
+        Task { }, Task.detached, the main actor, Task.sleep and sockets are outside the simulation. Start tasks with a \
+        task group, async let, sim.spawn or Task(executorPreference: sim.executor), sleep on sim.clock, and send \
+        requests through a transport.
+        """
+
+    private static func list(_ lines: [String]) -> String {
+        let omitted = lines.count > maxLines ? ["and \(lines.count - maxLines) more"] : []
+        return (lines.prefix(maxLines) + omitted).map { "\n  " + $0 }.joined()
+    }
+
+    private static let maxLines = 20
+}

@@ -1,0 +1,406 @@
+// SPDX-License-Identifier: MIT
+
+/// One run of the user's tasks inside a simulation.
+///
+/// It runs jobs until every task waits, and then moves the clock to the next event. It ends when the body returns or
+/// something fails. Then it cancels the remaining tasks, and waits for them.
+///
+/// Must only be used on the event loop's thread, unless a member says otherwise.
+package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
+    /// Something that a task is waiting for.
+    struct Wait: Sendable {
+        let task: String
+        let subject: @Sendable () -> String
+        let isPassive: Bool
+        let cancel: @Sendable () -> Void
+    }
+
+    struct Settings {
+        /// The longest permitted run, in virtual time.
+        var timeLimit: Duration
+        /// The numbers of the faults to inject; nil for all.
+        var faults: Set<Int>?
+        /// True if the run repeats one that has failed, so that the test framework has already seen its failures.
+        var isRerun = false
+    }
+
+    private enum Phase {
+        case running, ending, ended
+    }
+
+    let host: Host
+    let scheduler: TaskScheduler
+    let settings: Settings
+    private let start: Instant
+    private var loop: EventLoop { host.loop }
+
+    private var phase = Phase.running
+    package var isRunning: Bool { phase == .running }
+    private var failure: SimulationFailure?
+    /// The first use of the simulation from outside. It supersedes any other failure, which may be its consequence.
+    private let escape = Locked<SimulationFailure?>(nil)
+    private var completion: ((SimulationOutcome) -> Void)?
+    private var isSliceScheduled = false
+    private var graceTimer: EventID?
+    private var hasBodyReturned = false
+    /// The state of the run when its tasks were cancelled. What they do afterwards is not part of it.
+    private var outcome: SimulationOutcome?
+    /// The tasks that weren't waiting for the simulation at that moment.
+    private var tasksOutside: [String] = []
+
+    private var lastID = 0
+    /// The spawned tasks that are still running, or have started tasks that are.
+    private var tasks: [Int: (name: String, handle: Task<Void, Never>)] = [:]
+    private var waits: [Int: Wait] = [:]
+    private var activeWaitCount = 0
+    private var observers: [(deadline: Instant?, wake: () -> Void)] = []
+    private var invariants: [(failure: SimulationFailure, holds: () -> Bool)] = []
+    private var jobsLeft = SimulationRun.maxJobsPerInstant
+
+    /// Both streams restart at every instant, so that a change at one instant doesn't shift all later choices.
+    private var orderRandom: SeededRandom
+    private var latencyRandom: SeededRandom
+    private var streamCount = 0
+    private var faultCount = 0
+    private var faults: [SimulationReport.InjectedFault] = []
+    private var requestHash = FNV1a()
+
+    /// The number of jobs that may run while the clock stands still, before the run fails as a busy loop.
+    private static let maxJobsPerInstant = 500_000
+    /// The same limit for each task that is waiting when it is cancelled.
+    private static let maxJobsToStop = 2_000
+    /// The number of instants after which the event loop gets a turn, so that it notices a cancellation.
+    private static let instantsPerSlice = 256
+    /// How long, in real time, a finished run waits for tasks that are outside its executor.
+    private static let gracePeriod = Duration.seconds(2)
+    /// The time that a request or a response takes between a client and its agent.
+    private static let latency = Duration.microseconds(50)..<Duration.milliseconds(1)
+
+    init(on host: Host, _ settings: Settings) {
+        self.host = host
+        self.settings = settings
+        scheduler = TaskScheduler(on: host.loop)
+        start = host.now
+        orderRandom = SeededRandom(seed: host.plan.seed, name: "task order")
+        latencyRandom = SeededRandom(seed: host.plan.seed, name: "client latency")
+    }
+
+    /// Starts the run, and calls `completion` when it has ended.
+    func begin(
+        _ body: @escaping @Sendable () async throws -> Void,
+        at callSite: CallSite,
+        completion: @escaping (SimulationOutcome) -> Void
+    ) {
+        self.completion = completion
+        host.completesRequestsEarly = false
+        scheduler.onJob = { self.scheduleSlice() }
+        loop.scheduler { $0 = self }
+
+        spawn("the body at \(callSite)") {
+            try await body()
+            self.loop.perform { self.hasBodyReturned = true }
+        }
+    }
+
+    func takeOver(_ job: JobQueue.Job) -> Bool {
+        scheduler.takeOver(job)
+    }
+
+    // MARK: Tasks
+
+    /// Starts a task. The run fails if the task throws before it is cancelled.
+    @discardableResult
+    func spawn(_ name: String, _ operation: @escaping () async throws -> Void) -> Task<Void, Never> {
+        let id = nextID()
+        // All tasks share one thread, and alternate only where they suspend, as on an actor.
+        nonisolated(unsafe) let operation = operation
+
+        // The new task must not keep its parent's marker alive.
+        let handle = SimulatedTask.current.withValue(nil) {
+            Task(executorPreference: scheduler) { @Sendable [self] in
+                let marker = SimulatedTask(name) { [self] in loop.perform { self.taskEnded(id) } }
+                do {
+                    try await SimulatedTask.current.withValue(marker, operation: operation)
+                } catch {
+                    if !Task.isCancelled {
+                        loop.perform { self.fail(.thrown(error, by: name)) }
+                    }
+                }
+            }
+        }
+
+        tasks[id] = (name, handle)
+        if phase != .running {
+            handle.cancel()
+        }
+        return handle
+    }
+
+    private func taskEnded(_ id: Int) {
+        tasks[id] = nil
+        scheduleSlice()
+    }
+
+    private func nextID() -> Int {
+        lastID += 1
+        return lastID
+    }
+
+    /// Registers a wait, and returns the closure that removes it. Cancels the wait if the run is ending.
+    func add(_ wait: Wait) -> (() -> Void)? {
+        guard phase == .running else {
+            wait.cancel()
+            return nil
+        }
+
+        let id = nextID()
+        let weight = wait.isPassive ? 0 : 1
+        waits[id] = wait
+        activeWaitCount += weight
+        return { [self] in
+            waits[id] = nil
+            activeWaitCount -= weight
+        }
+    }
+
+    /// Fails the run and throws, unless the caller is one of the run's tasks. May be called from any thread.
+    func checkCurrentTask(waitingFor subject: @autoclosure () -> String, at callSite: CallSite?) throws {
+        if !scheduler.isCurrent {
+            throw recordEscape("waited for \(subject())", at: callSite)
+        }
+    }
+
+    /// Fails the run and returns false, unless the caller is one of the run's tasks. May be called from any thread.
+    func admitsCurrentTask(_ action: String, at callSite: CallSite) -> Bool {
+        if !scheduler.isCurrent {
+            recordEscape(action, at: callSite)
+        }
+        return scheduler.isCurrent
+    }
+
+    /// Fails the run because a task outside it has used it. May be called from any thread.
+    @discardableResult
+    func recordEscape(_ action: String, at callSite: CallSite?) -> FakeConsulError {
+        let failure = SimulationFailure.escaped(action, at: callSite, from: SimulatedTask.current.get()?.name)
+        escape { $0 = $0 ?? failure }
+        loop.perform { self.fail(failure) }
+        return FakeConsulError(.outsideSimulation, failure.message)
+    }
+
+    // MARK: Checks
+
+    /// Checks a condition after every job and every event from now on.
+    func addInvariant(orFail failure: SimulationFailure, _ holds: @escaping () -> Bool) {
+        invariants.append((failure, holds))
+    }
+
+    private func checkInvariants() {
+        if phase == .running, let violated = invariants.first(where: { !$0.holds() }) {
+            fail(violated.failure)
+        }
+    }
+
+    /// Calls `wake` once the clock has moved and all tasks wait again, at the deadline at the latest.
+    func addObserver(until deadline: Instant?, _ wake: @escaping () -> Void) {
+        observers.append((deadline, wake))
+    }
+
+    /// Ends the run. Only the first failure counts.
+    func fail(_ failure: SimulationFailure) {
+        if phase == .running {
+            self.failure = failure
+            cancelTasks()
+        }
+    }
+
+    /// Ends the run if more than the given time passes before the returned timer is cancelled.
+    func fail(_ failure: SimulationFailure, after limit: Duration) -> EventID {
+        host.clock.schedule(at: host.now + limit + .nanoseconds(1)) { [weak self] in self?.fail(failure) }
+    }
+
+    func cancel(_ timer: EventID) {
+        host.clock.cancel(timer)
+    }
+
+    // MARK: Randomness and the trace
+
+    /// Returns a random stream that is independent of all others.
+    func makeRandom() -> SeededRandom {
+        streamCount += 1
+        return SeededRandom(seed: host.plan.seed, name: "simulation \(streamCount)")
+    }
+
+    func nextLatency() -> Duration {
+        latencyRandom.duration(in: Self.latency)
+    }
+
+    /// Numbers the next fault. Returns nil if this run leaves it out.
+    package func admitFault() -> Int? {
+        faultCount += 1
+        return settings.faults?.contains(faultCount) == false ? nil : faultCount
+    }
+
+    package func recordFault(_ number: Int, _ summary: String) {
+        faults.append(SimulationReport.InjectedFault(number: number, time: host.now - start, summary: summary))
+    }
+
+    /// Adds a request of the user's code to the trace hash.
+    func recordRequest(_ head: String, body: [UInt8]) {
+        requestHash.add("\((host.now - start).nanoseconds) \(head) \(body.count)\n".utf8)
+        requestHash.add(body)
+    }
+
+    // MARK: Running
+
+    private func scheduleSlice() {
+        if !isSliceScheduled, phase != .ended {
+            isSliceScheduled = true
+            loop.later(runSlice)
+        }
+    }
+
+    private func runSlice() {
+        for _ in 0..<Self.instantsPerSlice {
+            runJobs()
+            for observer in observers.takeAll() {
+                observer.wake()
+            }
+            runJobs()
+
+            guard phase == .running else {
+                isSliceScheduled = false
+                return finishIfTasksEnded()
+            }
+
+            if scheduler.hasForeignJob({ $0 }) || hasBodyReturned {
+                cancelTasks()
+            } else {
+                advanceClock()
+            }
+        }
+
+        // The event loop may run the host before the next slice, which must not change the order of jobs.
+        runJobs()
+        loop.later(runSlice)
+    }
+
+    private func runJobs() {
+        while phase != .ended {
+            // Jobs use the run, so the stream can't be borrowed from it.
+            var random = orderRandom
+            guard scheduler.runNextJob(using: &random) else { return }
+            orderRandom = random
+            checkInvariants()
+
+            jobsLeft -= 1
+            if jobsLeft > 0 {
+                continue
+            }
+
+            if phase == .running {
+                fail(.busyLoop(jobs: Self.maxJobsPerInstant))
+            } else {
+                finish(unlessFailed: .ignoredCancellation(of: taskNames))
+            }
+        }
+    }
+
+    private func advanceClock() {
+        let deadlines = observers.compactMap(\.deadline) + [host.nextEvent].compactMap { $0 }
+        guard activeWaitCount > 0, let next = deadlines.min() else { return fail(.deadlock(waitSummary)) }
+        guard next - start <= settings.timeLimit else { return fail(.timeLimit(settings.timeLimit, waitSummary)) }
+
+        if next > host.now {
+            let key = host.plan.seed &+ UInt64(truncatingIfNeeded: next.nanoseconds)
+            orderRandom = SeededRandom(seed: key)
+            latencyRandom = SeededRandom(seed: ~key)
+            jobsLeft = Self.maxJobsPerInstant
+            host.clock.skip(by: next - host.now)
+        }
+
+        host.run()
+        checkInvariants()
+    }
+
+    private var taskNames: [String] { tasks.sorted { $0.key < $1.key }.map(\.value.name) }
+
+    private var tasksWithoutWait: [String] {
+        let waiting = Set(waits.values.map(\.task))
+        return taskNames.filter { !waiting.contains($0) }
+    }
+
+    /// One line for each wait, and for each task that waits for something that the run doesn't know.
+    private var waitSummary: [String] {
+        let known = waits.sorted { $0.key < $1.key }.map(\.value).filter { !$0.isPassive }
+        return known.map { "\($0.task) waits for \($0.subject())" }
+            + tasksWithoutWait.map { "\($0) waits for another task, or for something outside the simulation" }
+    }
+
+    // MARK: Ending
+
+    private func cancelTasks() {
+        phase = .ending
+        jobsLeft = Self.maxJobsToStop * (1 + tasks.count + waits.count)
+
+        tasksOutside = tasksWithoutWait
+
+        var hash = requestHash
+        hash.add(host.world.cluster.trace.hash.utf8)
+        outcome = SimulationOutcome(
+            report: SimulationReport(
+                seed: host.plan.seed,
+                duration: host.now - start,
+                faults: faults,
+                traceHash: hexadecimal(hash.value)
+            ),
+            lastRequests: failure == nil ? [] : host.world.journalReader.entries(.all, limit: 8),
+            start: start
+        )
+
+        for (_, task) in tasks.sorted(by: { $0.key < $1.key }) {
+            task.handle.cancel()
+        }
+
+        // These belong to tasks that the user has started on the run's executor.
+        for (_, wait) in waits.sorted(by: { $0.key < $1.key }) {
+            wait.cancel()
+        }
+        scheduleSlice()
+    }
+
+    private func finishIfTasksEnded() {
+        guard phase == .ending else { return }
+
+        if tasks.isEmpty || escape({ $0 }) != nil || failure?.isCancellation == true {
+            return finish(unlessFailed: nil)
+        }
+
+        // Real time only decides how well the failure is explained: a task outside may be about to use the simulation.
+        graceTimer =
+            graceTimer
+            ?? loop.schedule(after: settings.isRerun ? .zero : Self.gracePeriod) { [self] in
+                finish(unlessFailed: .stillRunning(taskNames))
+            }
+    }
+
+    private func finish(unlessFailed lateFailure: SimulationFailure?) {
+        guard phase == .ending, var outcome else { return }
+
+        phase = .ended
+        if let graceTimer {
+            loop.cancel(graceTimer)
+        }
+
+        let resumedOutside = scheduler.hasForeignJob { $0 } ? SimulationFailure.resumedOutside(tasksOutside) : nil
+        let cancellation = failure?.isCancellation == true ? failure : nil
+        outcome.failure = cancellation ?? escape { $0 } ?? resumedOutside ?? failure ?? lateFailure
+
+        loop.scheduler { $0 = nil }
+        scheduler.close()
+        host.completesRequestsEarly = true
+        tasks = [:]
+        observers = []
+        invariants = []
+        completion.take()?(outcome)
+    }
+}
