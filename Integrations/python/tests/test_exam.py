@@ -32,3 +32,10 @@ def test_an_exam_finds_a_program_that_sends_too_many_requests(tmp_path):
 def test_an_exam_without_a_program_is_rejected():
     with pytest.raises(fake_consul.FakeConsulError, match="No program"):
         fake_consul.exam([])
+
+
+def test_an_exam_that_could_not_run_raises(tmp_path):
+    short = tmp_path / "short.hcl"
+    short.write_text('summary = "No faults."\nservers = 1\nduration = "1s"\n')
+    with pytest.raises(fake_consul.FakeConsulError, match="could not run"):
+        fake_consul.exam([str(tmp_path / "no-such-program")], only=[str(short)])

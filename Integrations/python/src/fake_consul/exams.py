@@ -44,6 +44,8 @@ def exam(
 
     The program finds Consul through `CONSUL_HTTP_ADDR`. `only` names test cases or scenario files. `state` is a shell
     command that prints the program's state. `options` are additional flags for `fake-consul exam`.
+
+    Raises `FakeConsulError` if a test case could not run.
     """
     with tempfile.TemporaryDirectory() as folder:
         report = os.path.join(folder, "exam.json")
@@ -57,6 +59,8 @@ def exam(
         )
         if not os.path.exists(report):
             raise FakeConsulError(run.stderr.strip())
+        if run.returncode not in (0, 2):  # 2 means that a verdict is `bad`.
+            raise FakeConsulError(f"{run.stdout.strip()}\n{run.stderr.strip()}")
         with open(report, encoding="utf-8") as file:
             found = json.load(file)
     verdicts = {case["name"]: case["verdict"] for case in found["test_cases"] if case["verdict"]}
