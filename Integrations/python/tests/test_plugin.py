@@ -78,6 +78,25 @@ def test_a_simulation_that_dies_fails_only_one_test(pytester):
     )
 
 
+def test_a_test_does_not_pass_if_its_simulation_has_died(pytester):
+    pytester.makepyfile(
+        """
+        import os, signal
+
+        def test_kills(consul_cluster):
+            os.killpg(consul_cluster._process._process.pid, signal.SIGKILL)
+            consul_cluster._process._process.wait()
+
+        def test_stops(consul):
+            consul.stop()
+        """
+    )
+
+    result = pytester.runpytest_subprocess()
+    result.assert_outcomes(failed=1, passed=1)
+    result.stdout.fnmatch_lines(["*The simulation exited unexpectedly*status -9*"])
+
+
 def test_workers_have_a_process_each(pytester):
     pytest.importorskip("xdist")
     pytester.makepyfile(

@@ -4,22 +4,29 @@
 from __future__ import annotations
 
 import json
-from typing import Any, Callable, TypeVar
+from typing import Any, TypeVar
 from urllib.parse import quote, urlencode
 
 from ._http import request
+from ._process import Process
 from .errors import FakeConsulError
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
 Json = dict[str, Any]
 
+# Advancing the clock by years takes a while. All other requests are much faster.
+_TIMEOUT = 300
+
+
+class Rejected(FakeConsulError):
+    """The control API responded with an error."""
+
 
 class Control:
-    def __init__(self, address: str, explain: Callable[[], str]) -> None:
-        """`explain` describes the state of the process if it stops responding."""
+    def __init__(self, address: str, process: Process) -> None:
         self._address = address
-        self._explain = explain
+        self._process = process
 
     def call(
         self, method: str, path: str, body: Json | None = None, *, query: Json | None = None
@@ -28,24 +35,25 @@ class Control:
             method, path + ("?" + urlencode(_without_none(query)) if query else ""), body
         )
         if status != 200:
-            raise FakeConsulError(text.strip())
+            raise Rejected(text.strip())
         return json.loads(text)
 
     def undo(self, path: str) -> None:
         """Deletes a fault, rule or failure. Succeeds if it has already ended."""
         status, text = self._send("DELETE", path, None)
         if status not in (200, 404):
-            raise FakeConsulError(text.strip())
+            raise Rejected(text.strip())
 
     def _send(self, method: str, target: str, body: Json | None) -> tuple[int, str]:
+        self._process.require_running()
         try:
             text = None if body is None else json.dumps(_without_none(body))
-            status, content = request(self._address, method, "/sim/v1" + target, text)
+            response = request(self._address, method, "/sim/v1" + target, text, timeout=_TIMEOUT)
         except OSError as error:
             raise FakeConsulError(
-                f"The simulation is not responding ({error}). {self._explain()}"
+                f"The simulation is not responding ({error}). {self._process.explain()}"
             ) from None
-        return status, content.decode()
+        return response.status, response.body.decode()
 
 
 def _without_none(fields: Json | None) -> Json:

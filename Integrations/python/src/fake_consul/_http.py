@@ -4,23 +4,33 @@
 from __future__ import annotations
 
 import http.client
+from typing import NamedTuple
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
-# Advancing the clock by years takes a while. All other requests are much faster.
-_TIMEOUT = 300
+
+class Response(NamedTuple):
+    status: int
+    body: bytes
+    headers: http.client.HTTPMessage
 
 
 def request(
-    address: str, method: str, target: str, body: str | bytes | None = None, *, token: str = ""
-) -> tuple[int, bytes]:
-    """Returns the response's status and body. Raises `OSError` if there is no response."""
-    connection = http.client.HTTPConnection(address, timeout=_TIMEOUT)
+    address: str,
+    method: str,
+    target: str,
+    body: str | bytes | None,
+    *,
+    timeout: float,
+    token: str = "",
+) -> Response:
+    """Returns the response. Raises `OSError` if there is none within `timeout` seconds."""
+    connection = http.client.HTTPConnection(address, timeout=timeout)
     try:
         data = body.encode() if isinstance(body, str) else body
         connection.request(method, target, data, {"X-Consul-Token": token})
         response = connection.getresponse()
-        return response.status, response.read()
+        return Response(response.status, response.read(), response.headers)
     except http.client.HTTPException as error:
         raise ConnectionError(repr(error)) from error
     finally:

@@ -34,6 +34,7 @@ class Process:
 
     def __init__(self, options: Sequence[str]) -> None:
         self._log = tempfile.TemporaryFile()
+        self._stopped = False
         with tempfile.TemporaryDirectory() as folder:
             ready = Path(folder) / "ready.json"
             command = [
@@ -73,6 +74,16 @@ class Process:
 
             self.ready = json.loads(ready.read_text())
 
+    @property
+    def has_died(self) -> bool:
+        """True if the process has exited without a call to `stop()`."""
+        return not self._stopped and self._process.poll() is not None
+
+    def require_running(self) -> None:
+        """Raises if the process has exited. Another simulation may have its ports by now."""
+        if self._process.poll() is not None:
+            raise FakeConsulError(f"The simulation is not responding. {self.explain()}")
+
     def explain(self) -> str:
         """Describes whether the process is running, or else its exit status and last log lines."""
         if self._process.poll() is None:
@@ -87,6 +98,7 @@ class Process:
 
     def stop(self) -> None:
         """Stops the process. Does nothing if it has already exited."""
+        self._stopped = True
         for pipe in (self._process.stdin, self._process.stdout):
             assert pipe is not None
             pipe.close()

@@ -53,7 +53,10 @@ class Clock:
         return self._advance(to_next_event=True)
 
     def sleep(self, duration: Duration) -> None:
-        """Waits for this much virtual time. A paused clock must be advanced by another thread."""
+        """Waits for this much virtual time. A paused clock must be advanced by another thread.
+
+        Raises `FakeConsulError` after five real minutes.
+        """
         self._control.call("POST", "/clock/sleep", {"for": duration_text(duration)})
 
     def _advance(self, **fields: Any) -> datetime:

@@ -8,6 +8,7 @@ from collections.abc import Iterator, MutableMapping
 from typing import Callable
 from urllib.parse import quote
 
+from ._http import Response
 from .errors import FakeConsulError
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
@@ -20,30 +21,43 @@ class KV(MutableMapping[str, bytes]):
 
         consul.kv["config/color"] = "blue"
         assert consul.kv["config/color"] == b"blue"
+
+    A key is missing only if Consul responds with 404. Any other error raises `FakeConsulError`.
     """
 
     def __init__(
-        self, request_leader: Callable[[str, str, str | bytes | None], tuple[int, bytes]]
+        self,
+        request_leader: Callable[[str, str, str | bytes | None], Response],
+        token: Callable[[], str],
     ) -> None:
         self._request_leader = request_leader
+        self._token = token
 
     def __getitem__(self, key: str) -> bytes:
-        status, value = self._call("GET", f"{quote(key)}?raw&consistent")
-        if status == 404:
+        response = self._read(f"{quote(key)}?raw&consistent")
+        if response.status == 404:
             raise KeyError(key)
-        return value
+        return response.body
 
     def __setitem__(self, key: str, value: str | bytes) -> None:
-        self._call("PUT", quote(key), value)
+        self._write("PUT", quote(key), value)
 
     def __delitem__(self, key: str) -> None:
         if key not in self:
             raise KeyError(key)
-        self._call("DELETE", quote(key))
+        self._write("DELETE", quote(key))
 
     def __iter__(self) -> Iterator[str]:
-        status, keys = self._call("GET", "?keys&consistent")
-        return iter([] if status == 404 else json.loads(keys))
+        response = self._read("?keys&consistent")
+        if response.status == 404:
+            return iter([])
+        if self._may_be_filtered(response):
+            raise FakeConsulError(
+                "The keys can't be listed, because ACLs hide keys from this token. "
+                "Set acl.tokens.initial_management."
+            )
+        keys: list[str] = json.loads(response.body)
+        return iter(keys)
 
     def __len__(self) -> int:
         return len(list(iter(self)))
@@ -51,12 +65,31 @@ class KV(MutableMapping[str, bytes]):
     def __repr__(self) -> str:
         return repr(dict(self))
 
-    def _call(
-        self, method: str, target: str, value: str | bytes | None = None
-    ) -> tuple[int, bytes]:
-        status, body = self._request_leader(method, "/v1/kv/" + target, value)
-        if status not in (200, 404):
-            raise FakeConsulError(
-                f"{method} /v1/kv/{target}: {status} {body.decode(errors='replace')}"
-            )
-        return status, body
+    def clear(self) -> None:
+        """Deletes all keys."""
+        self._write("DELETE", "?recurse")
+
+    def _may_be_filtered(self, response: Response) -> bool:
+        if response.headers["X-Consul-Results-Filtered-By-ACLs"] == "true":
+            return True
+        if self._token() or response.headers["X-Consul-Default-ACL-Policy"] != "deny":
+            return False
+        # Consul omits the first header for requests without a token, so check whether they may
+        # read an arbitrary key.
+        return self._read("fake-consul-acl-check", accepted=(200, 403, 404)).status == 403
+
+    def _read(self, target: str, accepted: tuple[int, ...] = (200, 404)) -> Response:
+        response = self._request_leader("GET", "/v1/kv/" + target, None)
+        if response.status not in accepted:
+            raise _error("GET", target, response)
+        return response
+
+    def _write(self, method: str, target: str, value: str | bytes | None = None) -> None:
+        response = self._request_leader(method, "/v1/kv/" + target, value)
+        if response.status != 200 or response.body.strip() != b"true":
+            raise _error(method, target, response)
+
+
+def _error(method: str, target: str, response: Response) -> FakeConsulError:
+    text = response.body.decode(errors="replace")
+    return FakeConsulError(f"{method} /v1/kv/{target}: {response.status} {text}")

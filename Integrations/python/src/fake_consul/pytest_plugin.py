@@ -89,8 +89,11 @@ def _start(request: pytest.FixtureRequest, **arguments: Any) -> Iterator[FakeCon
     """Starts a simulation for one test, with the arguments of its marker."""
     arguments["seed"] = request.config.getoption("--consul-seed")
     marker = request.node.get_closest_marker("fake_consul") or pytest.mark.fake_consul.mark
-    with start(*marker.args, **{**arguments, **marker.kwargs}) as simulation:
+    simulation = start(*marker.args, **{**arguments, **marker.kwargs})
+    try:
         yield from _serve(request, simulation)
+    finally:
+        simulation.stop()
 
 
 def _serve(request: pytest.FixtureRequest, simulation: FakeConsul) -> Iterator[FakeConsul]:
@@ -107,9 +110,13 @@ def _serve(request: pytest.FixtureRequest, simulation: FakeConsul) -> Iterator[F
 
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
-    """Adds the seed and the last requests to the report of a test that failed."""
+    """Fails a test whose simulation has died. Adds the seed and last requests to each failure."""
     outcome = yield
     report = outcome.get_result()
+    if report.when == "call" and report.passed:
+        for simulation in item.stash.get(_used, []):
+            if death := simulation._unexpected_exit():
+                report.outcome, report.longrepr = "failed", death
     if report.failed:
         for simulation in item.stash.get(_used, []):
             report.sections.append(("fake-consul", _describe(simulation, item.nodeid)))

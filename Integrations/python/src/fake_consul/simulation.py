@@ -9,10 +9,10 @@ import time
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any, Callable
+from typing import Any, Callable, TypeVar
 
-from ._control import Control, Undoable
-from ._http import request
+from ._control import Control, Rejected, Undoable
+from ._http import Response, request
 from ._process import Process
 from ._values import parse_time
 from .clock import Clock
@@ -23,6 +23,11 @@ from .kv import KV
 from .wire import Wire
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
+
+AGENT_TIMEOUT = 60
+"""The timeout of requests to agents, in real seconds."""
+
+T = TypeVar("T")
 
 
 @dataclass(frozen=True)
@@ -53,10 +58,17 @@ class Agents(dict[str, Agent]):
     def __missing__(self, name: str) -> Agent:
         try:
             (found,) = self._control.call("POST", "/listeners", {"agents": [name]})
-        except FakeConsulError as error:
+        except Rejected as error:
             raise KeyError(str(error)) from None
         self[name] = _agent(found)
         return self[name]
+
+    def get(self, name: str, default: Any = None, /) -> Any:
+        """Returns the agent, or `default` if the simulation has no agent with this name."""
+        try:
+            return self[name]
+        except KeyError:
+            return default
 
 
 def _agent(fields: dict[str, Any]) -> Agent:
@@ -128,12 +140,12 @@ class FakeConsul:
         self.seed = seed
         self.environment = self._process.environment
         self.address = self.environment["CONSUL_HTTP_ADDR"]
-        self._control = Control(self.environment["CONSUL_SIM_ADDR"], self._process.explain)
+        self._control = Control(self.environment["CONSUL_SIM_ADDR"], self._process)
         self.agents = Agents(self._control, self._process.ready["agents"])
         self.clock = Clock(self._control)
         self.faults = Faults(self._control)
         self.journal = Journal(self._control)
-        self.kv = KV(self._request_leader)
+        self.kv = KV(self._request_leader, self._token)
         self.wire = Wire(self._control)
 
     @property
@@ -162,21 +174,11 @@ class FakeConsul:
 
     def wait_until(self, condition: Callable[[], object], timeout: float = 30) -> None:
         """Waits until the condition is true. Raises `TimeoutError` after `timeout` real seconds."""
-        end = time.monotonic() + timeout
-        while not condition():
-            if time.monotonic() > end:
-                hint = (
-                    " The clock is paused."
-                    if self._control.call("GET", "/clock")["mode"] == "paused"
-                    else ""
-                )
-                raise TimeoutError(f"The condition was not met within {timeout}s.{hint}")
-            time.sleep(0.02)
+        self._wait_for(condition, timeout)
 
     def wait_for_leader(self, timeout: float = 30) -> str:
         """Waits until there is a leader, and returns its name."""
-        self.wait_until(lambda: self.leader, timeout)
-        return self.leader or ""
+        return self._wait_for(lambda: self.leader, timeout)
 
     def fail(self, name: str) -> Failure:
         """Injects a named failure, such as `no-leader`. `failures()` lists all names."""
@@ -198,7 +200,11 @@ class FakeConsul:
         tags: Sequence[str] = (),
         status: str = "passing",
     ) -> None:
-        """Registers or updates a service whose check is `passing`, `warning` or `critical`."""
+        """Registers or updates a service whose check is `passing`, `warning` or `critical`.
+
+        It uses the first running client agent of the first datacenter, or else the first running
+        server. As in Consul, the agent accepts the service without a leader, and syncs it later.
+        """
         check = {"TTL": "87600h", "Status": status}
         service = {
             "Name": name,
@@ -207,8 +213,8 @@ class FakeConsul:
             "Tags": list(tags),
             "Check": check,
         }
-        code, body = self._request(
-            self.address, "PUT", "/v1/agent/service/register", json.dumps(service)
+        code, body, _ = self._request(
+            self._running_agent(), "PUT", "/v1/agent/service/register", json.dumps(service)
         )
         if code != 200:
             raise FakeConsulError(
@@ -227,8 +233,42 @@ class FakeConsul:
     def __enter__(self) -> FakeConsul:
         return self
 
-    def __exit__(self, *_: object) -> None:
+    def __exit__(self, error_type: object, *_: object) -> None:
+        death = self._unexpected_exit()
         self.stop()
+        if death and error_type is None:
+            raise FakeConsulError(death)
+
+    def _unexpected_exit(self) -> str | None:
+        """Returns an error message if the process has exited without a call to `stop()`."""
+        if not self._process.has_died:
+            return None
+        return f"The simulation exited unexpectedly. {self._process.explain()}"
+
+    def _wait_for(self, find: Callable[[], T | None], timeout: float) -> T:
+        end = time.monotonic() + timeout
+        while not (found := find()):
+            self._process.require_running()
+            if time.monotonic() > end:
+                raise TimeoutError(
+                    f"The condition was not met within {timeout}s.{self._clock_hint()}"
+                )
+            time.sleep(0.02)
+        return found
+
+    def _clock_hint(self) -> str:
+        is_paused = self._control.call("GET", "/clock")["mode"] == "paused"
+        return " The clock is paused." if is_paused else ""
+
+    def _running_agent(self) -> Agent:
+        datacenter = next(iter(self.agents.values())).datacenter
+        local = (agent for agent in self.agents.values() if agent.datacenter == datacenter)
+        for agent in sorted(local, key=lambda agent: agent.is_server):
+            # Request each agent by name, because `cluster()` summarizes large clusters.
+            (state,) = self._control.call("GET", "/cluster", query={"agents": agent.name})["agents"]
+            if state["process"] == "running":
+                return agent
+        raise FakeConsulError(f"No agent is running in {datacenter}.")
 
     def _leader(self) -> dict[str, Any] | None:
         agents: list[dict[str, Any]] = self.cluster()["agents"]
@@ -238,22 +278,29 @@ class FakeConsul:
             for a in agents
             if a["leader"] and a["process"] == "running" and a["datacenter"] == datacenter
         )
-        return next(leaders, None)
+        # A deposed leader considers itself the leader until it learns of the new term.
+        return max(leaders, key=lambda agent: agent["raft"]["term"], default=None)
 
-    def _request_leader(
-        self, method: str, target: str, body: str | bytes | None
-    ) -> tuple[int, bytes]:
+    def _token(self) -> str:
+        return self.environment.get("CONSUL_HTTP_TOKEN", "")
+
+    def _request_leader(self, method: str, target: str, body: str | bytes | None) -> Response:
         leader = self._leader()
         if leader is None:
             raise FakeConsulError("There is no leader. Wait for one with wait_for_leader().")
-        return self._request(leader["http"], method, target, body)
+        return self._request(self.agents[leader["name"]], method, target, body)
 
     def _request(
-        self, address: str, method: str, target: str, body: str | bytes | None
-    ) -> tuple[int, bytes]:
-        return request(
-            address, method, target, body, token=self.environment.get("CONSUL_HTTP_TOKEN", "")
-        )
+        self, agent: Agent, method: str, target: str, body: str | bytes | None
+    ) -> Response:
+        try:
+            return request(
+                agent.address, method, target, body, timeout=AGENT_TIMEOUT, token=self._token()
+            )
+        except OSError as error:
+            raise FakeConsulError(
+                f"{method} {target}: {agent.name} did not respond ({error}).{self._clock_hint()}"
+            ) from None
 
 
 def start(
