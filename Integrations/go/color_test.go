@@ -23,7 +23,7 @@ func TestColor(t *testing.T) {
 		t.Fatal(err)
 	}
 	pair, _, err := client.KV().Get("config/color", nil)
-	if err != nil || string(pair.Value) != "blue" {
+	if err != nil || pair == nil || string(pair.Value) != "blue" {
 		t.Fatalf("got %v, %v", pair, err)
 	}
 }

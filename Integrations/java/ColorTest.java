@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: MIT
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import java.io.IOException;
 import java.net.URI;
 import java.net.http.*;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 class ColorTest {
@@ -21,14 +23,18 @@ class ColorTest {
             if (response.statusCode() == 200) {
                 return response.body();
             }
+            if (response.statusCode() < 500) {
+                throw new IOException(response.statusCode() + " " + response.body());
+            }
             Thread.sleep(100);
         }
     }
 
     @Test
+    @Timeout(60)
     void colorCanBeReadAfterTheLeaderIsLost() throws Exception {
         var blue = HttpRequest.BodyPublishers.ofString("blue");
-        client.send(color.PUT(blue).build(), HttpResponse.BodyHandlers.discarding());
+        assertEquals("true", client.send(color.PUT(blue).build(), HttpResponse.BodyHandlers.ofString()).body());
         consul.sim("/faults", "{\"kind\":\"crash\",\"selector\":\"leader\"}");
         assertEquals("blue", readColor());
     }

@@ -2,7 +2,9 @@
 import java.io.*;
 import java.net.URI;
 import java.net.http.*;
+import java.time.Duration;
 import java.util.*;
+import java.util.concurrent.*;
 import org.junit.jupiter.api.extension.*;
 
 /** A JUnit 5 extension: a simulated Consul for the tests of a class. Its data is reset before each test. */
@@ -23,9 +25,11 @@ public final class FakeConsul implements BeforeAllCallback, BeforeEachCallback, 
     @Override
     public void beforeAll(ExtensionContext context) throws IOException {
         process = new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.INHERIT).start();
-        String line = process.inputReader().readLine();
+        String line = CompletableFuture.supplyAsync(() -> process.inputReader().lines().findFirst().orElse(null))
+            .completeOnTimeout(null, 60, TimeUnit.SECONDS).join();
         if (line == null) {
-            throw new IOException("fake-consul did not start; see its standard error");
+            process.toHandle().destroyForcibly();
+            throw new IOException("fake-consul exited or has no leader after 60s; see its standard error");
         }
         address = line.split(" ")[0];
         control = line.split(" ")[1];
@@ -38,14 +42,22 @@ public final class FakeConsul implements BeforeAllCallback, BeforeEachCallback, 
 
     @Override
     public void afterAll(ExtensionContext context) throws Exception {
+        if (control == null) {
+            return; // beforeAll has failed.
+        }
         process.getOutputStream().close();
-        process.waitFor();
+        if (!process.waitFor(60, TimeUnit.SECONDS)) {
+            process.destroyForcibly();
+        }
+        if (process.waitFor() != 0) {
+            throw new IOException("fake-consul exited with status " + process.exitValue());
+        }
     }
 
     /** Posts to the control API: {@code sim("/faults", "{\"kind\":\"crash\",\"selector\":\"leader\"}")}. */
     public String sim(String path, String json) throws IOException, InterruptedException {
         var request = HttpRequest.newBuilder(URI.create("http://" + control + "/sim/v1" + path))
-            .POST(HttpRequest.BodyPublishers.ofString(json)).build();
+            .timeout(Duration.ofMinutes(5)).POST(HttpRequest.BodyPublishers.ofString(json)).build();
         var response = HttpClient.newHttpClient().send(request, HttpResponse.BodyHandlers.ofString());
         if (response.statusCode() != 200) {
             throw new IOException(response.body());

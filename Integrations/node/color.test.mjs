@@ -8,10 +8,14 @@ const color = `http://${process.env.CONSUL_HTTP_ADDR}/v1/kv/config/color`;
 
 // The code under test. It must retry while there is no leader.
 async function readColor() {
+  const signal = AbortSignal.timeout(60_000);
   for (;;) {
-    const response = await fetch(`${color}?raw`);
+    const response = await fetch(`${color}?raw`, { signal });
     if (response.ok) {
       return response.text();
+    }
+    if (response.status < 500) {
+      throw new Error(`${response.status} ${await response.text()}`);
     }
     await setTimeout(100);
   }
@@ -28,7 +32,8 @@ async function sim(path, body) {
 beforeEach(() => sim("/reset", {}));
 
 test("the color can be read after the leader is lost", async () => {
-  await fetch(color, { method: "PUT", body: "blue" });
+  const put = await fetch(color, { method: "PUT", body: "blue" });
+  assert.equal(await put.text(), "true");
   await sim("/faults", { kind: "crash", selector: "leader" });
   assert.equal(await readColor(), "blue");
 });

@@ -7,10 +7,14 @@ from urllib.request import urlopen
 
 def read_color():
     """The code under test. It must retry while there is no leader."""
+    url = f"http://{os.environ['CONSUL_HTTP_ADDR']}/v1/kv/config/color?raw"
+    deadline = time.monotonic() + 60
     while True:
         try:
-            return urlopen(f"http://{os.environ['CONSUL_HTTP_ADDR']}/v1/kv/config/color?raw").read()
-        except HTTPError:
+            return urlopen(url, timeout=60).read()
+        except HTTPError as error:
+            if error.code < 500 or time.monotonic() > deadline:
+                raise
             time.sleep(0.1)
 
 
