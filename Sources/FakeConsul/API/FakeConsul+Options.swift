@@ -42,6 +42,8 @@ extension FakeConsul {
         /// A directory in which `withFakeConsul` and the test integrations record each run to a new file. Nil for the
         /// environment variable `FAKE_CONSUL_RECORDINGS`. If neither is set, nothing is recorded.
         public var recordingDirectory: String?
+        /// The name of the test that uses the simulation, for the command that repeats it; nil if it is unknown.
+        var testName: String?
 
         /// Creates options. The defaults describe a single agent, like `consul agent -dev`.
         public init(
@@ -172,16 +174,17 @@ extension FakeConsul.Options {
         }
     }
 
-    /// Returns the options with a new file in the recording directory, if there is one.
+    /// Returns the options for a test, with a new file in the recording directory if there is one.
     ///
     /// - Parameter test: the test's name, as in `#function`.
     package func recording(test: String) -> Self {
+        var options = self
+        options.testName = test
         guard recordingFile == nil, let directory = recordingDirectory ?? Environment["FAKE_CONSUL_RECORDINGS"] else {
-            return self
+            return options
         }
 
         let name = String(test.prefix { $0 != "(" }.prefix(60).map { $0.isLetter || $0.isNumber ? $0 : "_" })
-        var options = self
         options.recordingFile =
             "\(directory)/\(name)-\(hexadecimal(SystemRandomNumberGenerator.seed()).prefix(8)).simrec"
         return options

@@ -25,7 +25,7 @@ extension FakeConsul {
     ///
     /// - Parameters:
     ///   - timeLimit: the virtual time after which a body that hasn't returned fails.
-    ///   - function: the test's name, for the command that repeats a failed run.
+    ///   - function: the test's name for the command that repeats a failed run, unless the simulation knows it.
     ///   - fileID: the caller's file, for error messages.
     ///   - line: the caller's line, for error messages.
     ///   - body: the test.
@@ -41,7 +41,7 @@ extension FakeConsul {
         _ body: @escaping @Sendable (Simulation) async throws -> Void
     ) async throws -> SimulationReport {
         try checkIsUnused()
-        let settings = SimulationRun.Settings(timeLimit: timeLimit, faults: try Self.faultsFromEnvironment())
+        let settings = SimulationRun.Settings(timeLimit: timeLimit, faults: try faultsFromEnvironment())
 
         isSimulating = true
         defer {
@@ -54,7 +54,7 @@ extension FakeConsul {
         let test = SimulationTest(consul: self, body: body, callSite: CallSite(fileID, line))
         let outcome = try await test.run(settings)
         guard outcome.failure != nil else { return outcome.report }
-        throw try await test.diagnose(outcome, settings, name: String(function.prefix { $0 != "(" }))
+        throw try await test.diagnose(outcome, settings, name: String((testName ?? function).prefix { $0 != "(" }))
     }
 
     /// Throws if something has happened to the cluster that the new cluster of `simulate` would silently lack.
@@ -69,8 +69,13 @@ extension FakeConsul {
     }
 
     /// The value of `FAKE_CONSUL_FAULTS`: the numbers of the only faults to inject, or `none`.
-    private static func faultsFromEnvironment() throws(FakeConsulError) -> Set<Int>? {
+    private func faultsFromEnvironment() throws(FakeConsulError) -> Set<Int>? {
         guard let text = Environment["FAKE_CONSUL_FAULTS"] else { return nil }
+
+        // The numbers belong to one seed. With any other, they would only make the test weaker.
+        guard try Options.seedFromEnvironment() == seed else {
+            throw FakeConsulError("requires FAKE_CONSUL_SEED=\(seed), or must be unset", field: "FAKE_CONSUL_FAULTS")
+        }
 
         let parts = text == "none" ? [] : text.split(separator: ",")
         let numbers = parts.compactMap { Int($0) }

@@ -44,13 +44,15 @@ public actor FakeConsul {
     public nonisolated let seed: UInt64
     /// The path of the recording; empty for none.
     nonisolated let recording: String
+    /// The name of the test that uses the simulation; nil if it is unknown.
+    let testName: String?
     /// True if the test that uses the simulation has failed.
     nonisolated let hasFailed = Locked(false)
 
     /// The thread on which the simulation runs.
     public nonisolated var unownedExecutor: UnownedSerialExecutor { loop.asUnownedSerialExecutor() }
 
-    private init(_ plan: WorldPlan, _ configuration: AgentConfiguration, port: Int) throws(IOError) {
+    private init(_ plan: WorldPlan, _ configuration: AgentConfiguration, _ options: Options) throws(IOError) {
         var plan = plan
         plan.recording = try RecordingFile.open(configuration.simulation)
         let loop = EventLoop()
@@ -59,7 +61,7 @@ public actor FakeConsul {
 
         do throws(IOError) {
             try host.openTLS(configuration)
-            agents = try Self.listen(host, configuration.simulation, port: port)
+            agents = try Self.listen(host, configuration.simulation, port: options.port)
         } catch {
             host.close()
             throw error
@@ -74,6 +76,7 @@ public actor FakeConsul {
         seed = plan.seed
         simAddress = host.listeners.controlAddress
         recording = configuration.simulation.recording
+        testName = options.testName
         time = host.clock.shared
         loop.startThread()
     }
@@ -113,7 +116,7 @@ public actor FakeConsul {
 
         let consul: FakeConsul
         do throws(IOError) {
-            consul = try FakeConsul(plan, configuration, port: options.port)
+            consul = try FakeConsul(plan, configuration, options)
         } catch {
             throw FakeConsulError(.startFailed, error.message)
         }

@@ -290,7 +290,7 @@ struct SimulationTests {
                         {
                             refusingAgents.insert(agent.name)
                         }
-                        try await sim.clock.sleep(for: .seconds(1))
+                        try await sim.clock.sleep(for: .seconds(10))
                     }
                 }
             }
@@ -363,6 +363,14 @@ struct SimulationEscapeTests {
     @Test func realSleep_isReportedWithTheCure() async throws {
         let error = try await simulationError { _ in try await Task.sleep(for: .seconds(100_000)) }
         expect(error.reason, contains: "sleep on sim.clock")
+    }
+
+    @Test func taskInARealSleep_isNamed_whenAConditionIsNotMet() async throws {
+        let error = try await simulationError { sim in
+            sim.spawn { try await Task.sleep(for: .seconds(100_000)) }
+            try await sim.eventually(within: .seconds(5)) { false }
+        }
+        expect(error.reason, contains: "such as Task.sleep:\n  the task spawned at SimulationTests.swift:")
     }
 
     @Test func taskOnTheExecutor_staysInside() async throws {

@@ -96,6 +96,15 @@ struct SimulationFailure: Sendable {
         )
     }
 
+    /// Returns the failure with a list of tasks that may have missed their turn, because they were in a real sleep.
+    func mentioning(_ idleTasks: [String]) -> Self {
+        guard !idleTasks.isEmpty else { return self }
+
+        let hint =
+            "\nThese tasks were waiting for another task, or for something outside the simulation such as Task.sleep:"
+        return Self(kind: kind, message: message + hint + Self.list(idleTasks))
+    }
+
     private static let cure = """
         Task { }, Task.detached, the main actor, Task.sleep and sockets are outside the simulation. Start tasks with a \
         task group, async let, sim.spawn or Task(executorPreference: sim.executor), sleep on sim.clock, and send \

@@ -215,7 +215,10 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
 
     /// Ends the run if more than the given time passes before the returned timer is cancelled.
     func fail(_ failure: SimulationFailure, after limit: Duration) -> EventID {
-        host.clock.schedule(at: host.now + limit + .nanoseconds(1)) { [weak self] in self?.fail(failure) }
+        host.clock.schedule(at: host.now + limit + .nanoseconds(1)) { [weak self] in
+            guard let self else { return }
+            fail(failure.mentioning(tasksWithoutWait))
+        }
     }
 
     func cancel(_ timer: EventID) {
