@@ -48,7 +48,7 @@ extension AgentProcess {
         do throws(IOError) {
             try Files.requireReplaceable(path)
         } catch {
-            throw FakeConsulError(errorMessage(ofReadyFile: error))
+            throw FakeConsulError(.startFailed, errorMessage(ofReadyFile: error))
         }
     }
 

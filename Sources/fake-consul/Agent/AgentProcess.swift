@@ -54,14 +54,14 @@ final class AgentProcess {
             log = try ProcessLog(of: host, configuration)
             try host.openTLS(configuration)
         } catch {
-            throw FakeConsulError(error.message)
+            throw FakeConsulError(.startFailed, error.message)
         }
 
         do throws(IOError) {
             try listen()
             try host.startReplication(configuration)
         } catch {
-            throw FakeConsulError("Failed to start listeners: \(error.message)")
+            throw FakeConsulError(.startFailed, "Failed to start listeners: \(error.message)")
         }
 
         host.startAuditAndMetrics(configuration)

@@ -14,29 +14,31 @@ struct FakeConsulAgentsTests {
         expectEqual(agent.name, "node1")
         expect(agent.isServer)
         expectEqual(agent.datacenter, "dc1")
-        expectEqual(agent.url, consul.url)
+        try expectEqual(agent.url, consul.url)
         expectEqual(agent.address, consul.address)
         expectEqual(agent.clusterAddress, "127.0.0.1")
         await expectEqual(consul.leader, "node1")
-        expectEqual(consul.first.name, "node1")
-        expectEqual(consul.agent("node1").url, consul.url)
+        expectEqual(consul.servers[0].name, "node1")
+        try expectEqual(consul.agent("node1").url, consul.url)
 
         await consul.stop()
-        await expectNil(consul.leader)
+        await expectEqual(consul.leader, "node1")
     }
 
     @Test func everyAgent_hasANameAndAnAddress() async throws {
         let consul = try await FakeConsul.start(
-            datacenters: ["west": .init(servers: 1, clients: 2), "east": 1],
-            configuration: #"node_meta { a = "b" }"#
+            .init(
+                datacenters: ["west": .init(servers: 1, clients: 2), "east": 1],
+                configuration: #"node_meta { a = "b" }"#
+            )
         )
         expectEqual(consul.agents.map(\.name), ["s1", "c1", "c2", "s1.east"])
         expectEqual(consul.agents.map(\.node), ["s1", "c1", "c2", "s1"])
         expectEqual(consul.agents.map(\.datacenter), ["west", "west", "west", "east"])
         expectEqual(consul.agents.map(\.isServer), [true, false, false, true])
         expectEqual(Set(consul.agents.map(\.address)).count, 4)
-        expectEqual(consul.url(of: "c1"), consul.agents[1].url)
-        expectNil(consul.url(of: "s9"))
+        try expectEqual(consul.agent("c1").url, consul.agents[1].url)
+        expectNil(try? consul.agent("s9"))
         await expectEqual(consul.leader, "s1")
         await expectEqual(consul.leader(of: "east"), "s1.east")
         await expectNil(consul.leader(of: "north"))
@@ -45,13 +47,13 @@ struct FakeConsulAgentsTests {
     }
 
     @Test func agentWithoutAPort_respondsInSwift_andGetsOneWhenAsked() async throws {
-        let consul = try await FakeConsul.start(clients: 60)
-        expectNotEqual(consul.agent("c50").address, "")
-        expect(consul.agent("c51").address.isEmpty)
-        await expect(consul.agent("c51").kv.put("k", "v"))
+        let consul = try await FakeConsul.start(.init(clients: 60))
+        try expectNotEqual(consul.agent("c50").address, "")
+        try expect(consul.agent("c51").address.isEmpty)
+        try await consul.agent("c51").kv.put("k", "v")
 
         let agent = try await consul.listen(at: "c51")
-        expectEqual(consul.url(of: "c51"), agent.url)
+        try expectEqual(consul.agent("c51").url, agent.url)
         expect(agent.dnsAddress != nil)
         try await expectEqual(consul.listen(at: "c51").url, agent.url)
 
@@ -61,18 +63,22 @@ struct FakeConsulAgentsTests {
     @Test func agentWithAToken_sendsIt() async throws {
         let secret = "e95b599e-166e-7d80-08ad-aee76e7ddf19"
         let consul = try await FakeConsul.start(
-            configuration: """
-                acl { enabled = true
-                default_policy = "deny"
-                tokens { initial_management = "\(secret)" } }
-                """
+            .init(
+                configuration: """
+                    acl { enabled = true
+                    default_policy = "deny"
+                    tokens { initial_management = "\(secret)" } }
+                    """
+            )
         )
 
-        let bearer = consul.first.withToken(secret)
-        await expectEqual(consul.kv.put("k", "v"), false)
-        await expect(bearer.kv.put("k", "v"))
-        await expectEqual(bearer.kv.get("k")?.text, "v")
-        await expectEqual(
+        let bearer = consul.withToken(secret)
+        let error = await expectError(.errorResponse) { try await consul.kv.put("k", "v") }
+        expectEqual(error?.status, 403)
+
+        try await bearer.kv.put("k", "v")
+        try await expectEqual(bearer.kv.get("k")?.text, "v")
+        try await expectEqual(
             bearer.send("GET", "/v1/kv/k", headers: [("X-Consul-Token", "none")]).text,
             "ACL not found"
         )
@@ -81,25 +87,25 @@ struct FakeConsulAgentsTests {
     }
 
     @Test func calls_goToTheNamedAgent() async throws {
-        let consul = try await FakeConsul.start(datacenters: ["dc1": 1, "dc2": 1])
-        let other = consul.agent("s1.dc2")
-        await consul.kv.put("k", "one")
-        await other.kv.put("k", "two")
-        await expectEqual(consul.kv.get("k")?.text, "one")
-        await expectEqual(other.kv.get("k")?.text, "two")
-        await expectEqual(consul.send("GET", "/v1/kv/k?raw", to: "s1.dc2").text, "two")
+        let consul = try await FakeConsul.start(.init(datacenters: ["dc1": 1, "dc2": 1]))
+        let other = try consul.agent("s1.dc2")
+        try await consul.kv.put("k", "one")
+        try await other.kv.put("k", "two")
+        try await expectEqual(consul.kv.get("k")?.text, "one")
+        try await expectEqual(other.kv.get("k")?.text, "two")
+        try await expectEqual(other.send("GET", "/v1/kv/k?raw").text, "two")
 
         try await other.register(.init("web"))
         try await other.setCheck("service:web", .critical, output: "down")
-        await expect(other.send("GET", "/v1/health/service/web").text, contains: "down")
-        await expectEqual(consul.send("GET", "/v1/agent/services").text, "{}")
+        try await expect(other.send("GET", "/v1/health/service/web").text, contains: "down")
+        try await expectEqual(consul.send("GET", "/v1/agent/services").text, "{}")
 
         try await other.deregister(service: "web")
-        await expectEqual(other.send("GET", "/v1/agent/services").text, "{}")
+        try await expectEqual(other.send("GET", "/v1/agent/services").text, "{}")
 
-        await #expect(throws: FakeConsul.RequestError.self) { try await other.deregister(service: "web") }
-        await consul.reset()
-        await expectNil(other.kv.get("k"))
+        await expectError(.errorResponse) { try await other.deregister(service: "web") }
+        try await consul.reset()
+        try await expectNil(other.kv.get("k"))
 
         await consul.stop()
     }
@@ -109,18 +115,18 @@ struct FakeConsulAgentsTests {
             let consul = try await FakeConsul.start(servers: 3, clients: 2, seed: seed)
             let leader = try require(await consul.leader)
             expect(consul.agents.contains { $0.name == leader && $0.isServer })
-            await expect(consul.agent("c1").kv.put("k", "v"))
+            try await consul.agent("c1").kv.put("k", "v")
 
-            await consul.advance(by: .seconds(1))
+            try await consul.advance(by: .seconds(1))
             for name in ["s1", "s2", "s3", "c1", "c2"] {
-                await expectEqual(consul.agent(name).kv.get("k")?.text, "v")
-                let nodes = await consul.send("GET", "/v1/catalog/nodes", to: name).text
+                try await expectEqual(consul.agent(name).kv.get("k")?.text, "v")
+                let nodes = try await consul.agent(name).send("GET", "/v1/catalog/nodes").text
                 for node in ["s1", "s2", "s3", "c1", "c2"] {
                     expect(nodes, contains: "\"Node\": \"\(node)\"")
                 }
             }
 
-            let stale = await consul.send("GET", "/v1/kv/k?stale&raw", to: "s2")
+            let stale = try await consul.agent("s2").send("GET", "/v1/kv/k?stale&raw")
             expectEqual(stale.text, "v")
 
             await consul.stop()
@@ -133,7 +139,7 @@ struct FakeConsulAgentsTests {
         var consul: FakeConsul?
         while consul == nil, port < 20_010 {
             port += 1
-            consul = try? await FakeConsul.start(clients: 1, port: port)
+            consul = try? await FakeConsul.start(.init(clients: 1, port: port))
         }
 
         let cluster = try require(consul)
@@ -145,7 +151,7 @@ struct FakeConsulAgentsTests {
     @Test func impossibleClusters_areRejected() async throws {
         func errorMessage(_ servers: Int?, _ clients: Int?, _ text: String = "") async -> String? {
             do {
-                await (try FakeConsul.start(servers: servers, clients: clients, configuration: text)).stop()
+                await (try FakeConsul.start(.init(servers: servers, clients: clients, configuration: text))).stop()
                 return nil
             } catch {
                 return error.description
@@ -165,30 +171,32 @@ struct FakeConsulAgentsTests {
 
     @Test func coldStart_hasNoLeaderYet_andPausedStart_stopsTheClock() async throws {
         let consul = try await FakeConsul.start(
-            clients: 1,
-            configuration: "simulation { paused = true }",
-            seed: 1,
-            startsCold: true
+            .init(
+                clients: 1,
+                configuration: "simulation { paused = true }",
+                seed: 1,
+                startsCold: true
+            )
         )
         await expectNil(consul.leader)
 
         let before = await consul.now
         await expectEqual(consul.now, before)
 
-        await consul.advance(by: .seconds(30))
+        try await consul.advance(by: .seconds(30))
         await expectEqual(consul.leader, "s1")
 
         await consul.stop()
     }
 
     @Test func everyAgentOfAPausedCluster_acceptsRegistrations() async throws {
-        try await withFakeConsul(servers: 3, clients: 1, seed: 42, paused: true) { consul in
+        try await withFakeConsul(.init(servers: 3, clients: 1, seed: 42, clock: .manual)) { consul in
             let before = consul.clock.now
             for info in consul.agents {
-                let agent = consul.agent(info.name)
+                let agent = try consul.agent(info.name)
                 try await agent.register(.init("web"))
                 try await agent.setCheck("service:web", .critical)
-                await expect(agent.send("GET", "/v1/agent/services").text, contains: "web")
+                try await expect(agent.send("GET", "/v1/agent/services").text, contains: "web")
                 try await agent.deregister(service: "web")
             }
 
@@ -197,9 +205,9 @@ struct FakeConsulAgentsTests {
     }
 
     @Test func hundredAgents_areStarted() async throws {
-        let consul = try await FakeConsul.start(clients: 99)
+        let consul = try await FakeConsul.start(.init(clients: 99))
         expectEqual(consul.agents.count, 100)
-        await expect(consul.agent("c99").kv.put("k", "v"))
+        try await consul.agent("c99").kv.put("k", "v")
         await consul.stop()
     }
 }

@@ -23,7 +23,7 @@ struct FakeConsulClockTests {
     }
 
     @Test func sleepers_wakeInTheOrderOfTheirDeadlines_eachAtItsTime() async throws {
-        try await withFakeConsul(seed: 1, paused: true) { consul in
+        try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
             let clock = consul.clock
             let start = consul.clock.now
             let diary = Diary()
@@ -41,18 +41,18 @@ struct FakeConsulClockTests {
             try await consul.wait(for: .sleepers(3), within: .unlimited)
             expectEqual(clock.now, start)
 
-            await consul.advance(by: .seconds(25))
+            try await consul.advance(by: .seconds(25))
             await expectEqual(diary.entries, ["10 at 10.0 seconds", "20 at 20.0 seconds"])
             expectEqual(clock.now, start + .seconds(25))
 
-            await consul.advance(by: .seconds(5))
+            try await consul.advance(by: .seconds(5))
             try await all
             await expectEqual(diary.entries.last, "30 at 30.0 seconds")
         }
     }
 
     @Test func advance_ends_whenAClientNeverWaits() async throws {
-        try await withFakeConsul(seed: 1, paused: true) { consul in
+        try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
             let clock = consul.clock
             let start = consul.clock.now
             let client = Task {
@@ -63,7 +63,7 @@ struct FakeConsulClockTests {
             }
 
             try await consul.wait(for: .sleepers(1), within: .unlimited)
-            await consul.advance(by: .seconds(10))
+            try await consul.advance(by: .seconds(10))
             expectEqual(clock.now, start + .seconds(10))
 
             client.cancel()
@@ -72,37 +72,37 @@ struct FakeConsulClockTests {
     }
 
     @Test func lockOfAClientThatSleepsInVirtualTime_outlivesAnAdvance() async throws {
-        try await withFakeConsul(servers: 3, seed: 1, paused: true) { consul in
+        try await withFakeConsul(.init(servers: 3, seed: 1, clock: .manual)) { consul in
             let session = try await session(in: consul)
-            await expect(consul.send("PUT", "/v1/kv/lock?acquire=" + session).text, hasPrefix: "true")
+            try await expect(consul.send("PUT", "/v1/kv/lock?acquire=" + session).text, hasPrefix: "true")
 
             let client = Task(executorPreference: executor(of: consul)) {
                 while true {
                     try await consul.clock.sleep(for: .seconds(5))
-                    await consul.send("PUT", "/v1/session/renew/" + session)
+                    try await consul.send("PUT", "/v1/session/renew/" + session)
                 }
             }
 
             try await consul.wait(for: .sleepers(1), within: .unlimited)
             let before = consul.clock.now
-            await consul.advance(by: .seconds(300))
+            try await consul.advance(by: .seconds(300))
             expectAtLeast(consul.clock.now, before + .seconds(300))
-            await expectEqual(consul.kv.get("lock")?.session, session)
+            try await expectEqual(consul.kv.get("lock")?.session, session)
 
             client.cancel()
             await #expect(throws: CancellationError.self) { try await client.value }
-            await consul.advance(by: .seconds(30))
-            await expectNil(consul.kv.get("lock")?.session)
+            try await consul.advance(by: .seconds(30))
+            try await expectNil(consul.kv.get("lock")?.session)
         }
     }
 
     private func session(in consul: FakeConsul) async throws -> String {
-        let response = await consul.send("PUT", "/v1/session/create", body: Array(#"{"TTL": "10s"}"#.utf8))
+        let response = try await consul.send("PUT", "/v1/session/create", body: Array(#"{"TTL": "10s"}"#.utf8))
         return try require(JSONValue.reading(response.body)?["ID"]?.text)
     }
 
     @Test func sleep_endsImmediately_whenItsTaskIsCancelled() async throws {
-        try await withFakeConsul(paused: true) { consul in
+        try await withFakeConsul(.init(clock: .manual)) { consul in
             for waits in [true, false] {
                 let sleeper = Task { try await consul.clock.sleep(for: .seconds(5)) }
                 if waits {
@@ -112,7 +112,7 @@ struct FakeConsulClockTests {
                 await #expect(throws: CancellationError.self) { try await sleeper.value }
             }
 
-            await #expect(throws: FakeConsul.WaitError.self) {
+            await expectError(.timedOut) {
                 try await consul.wait(for: .sleepers(1), within: .milliseconds(50))
             }
             try await consul.clock.sleep(until: consul.clock.now)
@@ -121,7 +121,7 @@ struct FakeConsulClockTests {
 
     @Test func sleep_ends_whenTheSimulationDoes() async throws {
         for isDropped in [true, false] {
-            var consul: FakeConsul? = try await FakeConsul.start(paused: true)
+            var consul: FakeConsul? = try await FakeConsul.start(.init(clock: .manual))
             let clock = try require(consul?.clock)
             let sleeper = Task { try await clock.sleep(for: .seconds(5)) }
             try await consul?.wait(for: .sleepers(1), within: .unlimited)
@@ -138,12 +138,12 @@ struct FakeConsulClockTests {
 
     @Test func runningClock_wakesSleepers_andIsMovedToo() async throws {
         try await withFakeConsul { consul in
-            await consul.resume(rate: 1000)
+            try await consul.setClock(.running(rate: 1000))
             try await consul.clock.sleep(for: .seconds(20))
-            await consul.resume()
+            try await consul.setClock(.running())
             let realStart = ContinuousClock.now
             let before = consul.clock.now
-            await consul.advance(by: .seconds(3600))
+            try await consul.advance(by: .seconds(3600))
             let passed = before.duration(to: consul.clock.now)
             expectAtLeast(passed, .seconds(3600))
             expectLessThan(passed, .seconds(3601) + realStart.duration(to: .now))
@@ -155,13 +155,15 @@ struct FakeConsulClockTests {
     func sameSeedAndCalls_giveTheSameTrace(servers: Int) async throws {
         func play() async throws -> String {
             try await withFakeConsul(
-                servers: servers,
-                clients: servers / 2,
-                seed: 42,
-                paused: true
+                .init(
+                    servers: servers,
+                    clients: servers / 2,
+                    seed: 42,
+                    clock: .manual
+                )
             ) { consul in
                 for number in 0..<10 {
-                    await consul.kv.put("key-\(number % 3)", String(number))
+                    try await consul.kv.put("key-\(number % 3)", String(number))
                 }
 
                 try await consul.register(.init("web"))
@@ -171,11 +173,11 @@ struct FakeConsulClockTests {
                 }
 
                 try await consul.wait(for: .leader, within: .seconds(30))
-                await consul.advance(by: .seconds(20))
-                await consul.healAll()
+                try await consul.advance(by: .seconds(20))
+                try await consul.healAll()
                 try await consul.advanceToNextEvent()
-                await consul.agents.last.map { consul.agent($0.name) }?.kv.put("last", "1")
-                await consul.advance(by: .seconds(60))
+                try await consul.agent(require(consul.agents.last).name).kv.put("last", "1")
+                try await consul.advance(by: .seconds(60))
                 return await consul.trace.hash
             }
         }

@@ -12,26 +12,27 @@ struct FakeConsulFaultsTests {
     private struct Stop: Error {}
 
     @Test func fault_isInjectedAndUndone() async throws {
-        let consul = try await FakeConsul.start(seed: 1)
-        await consul.pause()
+        let consul = try await FakeConsul.start(.init(seed: 1))
+        try await consul.setClock(.manual)
         let crash = try await consul.inject(.crash(.leader), for: .seconds(30))
         await expectEqual(consul.cluster.agents.map(\.process), [.dead])
-        await expectEqual(consul.faults.map(\.id), [crash.id])
-        expectEqual(crash.state.agents.count, 1)
+        await expectEqual(consul.faults.map(\.id.description), [crash.id])
+        expectEqual(crash.agents.count, 1)
 
         await crash.undo()
         await expectEqual(consul.cluster.agents.map(\.process), [.running])
-        await expectEqual(consul.undo(crash.id), false)
+        await crash.undo()
+        await expect(consul.faults.isEmpty)
 
         try await consul.inject(.crash(.all), for: .seconds(30))
-        await consul.advance(by: .seconds(30))
+        try await consul.advance(by: .seconds(30))
         await expect(consul.faults.isEmpty)
 
         await consul.stop()
     }
 
     @Test func withFault_undoesItEvenWhenTheBodyThrows() async throws {
-        let consul = try await FakeConsul.start(seed: 1)
+        let consul = try await FakeConsul.start(.init(seed: 1))
         await #expect(throws: Stop.self) {
             try await consul.withFault(.pause(.leader)) {
                 await expectEqual(consul.cluster.agents.map(\.process), [.frozen])
@@ -48,20 +49,20 @@ struct FakeConsulFaultsTests {
     }
 
     @Test func errors_areThrown_andNothingChanges() async throws {
-        let consul = try await FakeConsul.start(seed: 1)
-        await #expect(throws: FakeConsulError.self) { try await consul.inject(.crash("s9")) }
-        await #expect(throws: FakeConsulError.self) {
+        let consul = try await FakeConsul.start(.init(seed: 1))
+        await expectError(.invalidArgument) { try await consul.inject(.crash("s9")) }
+        await expectError(.invalidArgument) {
             try await consul.inject(.lag(.leader, by: .entries(0)))
         }
         await expect(consul.faults.isEmpty)
 
-        await consul.healAll()
+        try await consul.healAll()
         await consul.stop()
-        await #expect(throws: FakeConsulError.self) { try await consul.inject(.crash(.leader)) }
+        await expectError(.stopped) { try await consul.inject(.crash(.leader)) }
     }
 
     @Test func clock_goesToTheNextEvent() async throws {
-        let consul = try await FakeConsul.start(seed: 1, paused: true)
+        let consul = try await FakeConsul.start(.init(seed: 1, clock: .manual))
         let before = await consul.now
         let after = try await consul.advanceToNextEvent()
         let now = await consul.now
@@ -69,7 +70,7 @@ struct FakeConsulFaultsTests {
         expectEqual(now, after)
         await expectEqual(consul.trace.hash.count, 16)
 
-        await consul.resume()
+        try await consul.setClock(.running())
         try await expectGreaterThan(consul.advanceToNextEvent(), after)
 
         await consul.stop()
@@ -78,7 +79,7 @@ struct FakeConsulFaultsTests {
     // MARK: Over a socket
 
     @Test func controlCommands_respondOnceTheyAreDone() async throws {
-        let consul = try await FakeConsul.start(seed: 1)
+        let consul = try await FakeConsul.start(.init(seed: 1))
         let client = try AgentClient(address: consul.simAddress)
         try expectEqual(
             client.send("PUT", "/sim/v1/clock", Array(#"{"mode":"paused"}"#.utf8)).status,
@@ -100,21 +101,21 @@ struct FakeConsulFaultsTests {
     }
 
     @Test func reset_getsAResponse_andForgetsFaultsAndState() async throws {
-        let consul = try await FakeConsul.start(seed: 1)
-        await expect(consul.kv.put("a", "1"))
+        let consul = try await FakeConsul.start(.init(seed: 1))
+        try await consul.kv.put("a", "1")
 
         try await consul.inject(.fillDisk(.leader))
         let client = try AgentClient(address: consul.simAddress)
         try expectEqual(client.send("POST", "/sim/v1/reset").status, 200)
-        await expectNil(consul.kv.get("a"))
+        try await expectNil(consul.kv.get("a"))
         await expect(consul.faults.isEmpty)
-        await expectEqual(consul.send("POST", "/sim/v1/reset").status, 404)
+        try await expectEqual(consul.send("POST", "/sim/v1/reset").status, 404)
 
         await consul.stop()
     }
 
     @Test func simulationAddress_staysOpen_whenAllAgentsAreDown() async throws {
-        let consul = try await FakeConsul.start(seed: 1)
+        let consul = try await FakeConsul.start(.init(seed: 1))
         let client = try AgentClient(address: consul.simAddress)
         let body = Array(#"{"kind":"crash","selector":"all"}"#.utf8)
         let response = try client.send("POST", "/sim/v1/faults", body)

@@ -17,57 +17,57 @@ struct FakeConsulHeartbeatsTests {
         at agent: FakeConsul.Agent
     ) async throws -> String {
         let body = Array(#"{"Name": "\#(name)", "TTL": "10s", "LockDelay": "0s"}"#.utf8)
-        let response = await agent.send("PUT", "/v1/session/create", body: body)
+        let response = try await agent.send("PUT", "/v1/session/create", body: body)
         let session = try require(JSONValue.reading(response.body)?["ID"]?.text)
-        await expect(agent.send("PUT", "/v1/kv/\(key)?acquire=\(session)").text, hasPrefix: "true")
+        try await expect(agent.send("PUT", "/v1/kv/\(key)?acquire=\(session)").text, hasPrefix: "true")
         return session
     }
 
-    private func renew(_ session: String, at agent: FakeConsul.Agent) async {
-        await expectEqual(agent.send("PUT", "/v1/session/renew/" + session).status, 200)
+    private func renew(_ session: String, at agent: FakeConsul.Agent) async throws {
+        try await expectEqual(agent.send("PUT", "/v1/session/renew/" + session).status, 200)
     }
 
     @Test(arguments: [1, 3])
     func lockOfAHealthyClient_outlivesAnAdvance_thatOfADeadOneDoesNot(servers: Int) async throws {
-        try await withFakeConsul(servers: servers, seed: 7, paused: true) { consul in
-            let healthy = try await lock("healthy", for: "worker-1", at: consul.first)
-            let dead = try await lock("dead", for: "worker-2", at: consul.first)
+        try await withFakeConsul(.init(servers: servers, seed: 7, clock: .manual)) { consul in
+            let healthy = try await lock("healthy", for: "worker-1", at: consul.servers[0])
+            let dead = try await lock("dead", for: "worker-2", at: consul.servers[0])
             for session in [healthy, dead] {
-                await renew(session, at: consul.first)
+                try await renew(session, at: consul.servers[0])
             }
 
             await #expect(
                 throws: FakeConsulError(#"dead: no session or TTL check is named "worker2"; did you mean worker-2?"#)
             ) { try await consul.advance(by: .seconds(60), heartbeats: .keep(except: ["worker2"])) }
             try await consul.advance(by: .seconds(60), heartbeats: .keep(except: ["worker-2"]))
-            await expectEqual(consul.kv.get("healthy")?.session, healthy)
-            await expectNil(consul.kv.get("dead")?.session)
+            try await expectEqual(consul.kv.get("healthy")?.session, healthy)
+            try await expectNil(consul.kv.get("dead")?.session)
 
             // The healthy client has its whole TTL left, and loses the lock without further heartbeats.
-            await consul.advance(by: .seconds(15))
-            await expectEqual(consul.kv.get("healthy")?.session, healthy)
+            try await consul.advance(by: .seconds(15))
+            try await expectEqual(consul.kv.get("healthy")?.session, healthy)
 
-            await consul.advance(by: .seconds(30))
-            await expectNil(consul.kv.get("healthy")?.session)
+            try await consul.advance(by: .seconds(30))
+            try await expectNil(consul.kv.get("healthy")?.session)
         }
     }
 
     @Test func neverRenewedSession_survivesAnAdvance_onlyWithHeartbeatsAll() async throws {
         let isHeld = [(Heartbeats.lapse, false), (.keep, false), (.all, true), (.all(except: []), true)]
         for (heartbeats, isHeld) in isHeld {
-            try await withFakeConsul(seed: 1, paused: true) { consul in
-                let session = try await lock("lock", for: "worker", at: consul.first)
+            try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
+                let session = try await lock("lock", for: "worker", at: consul.servers[0])
                 try await consul.advance(by: .seconds(60), heartbeats: heartbeats)
-                await expectEqual(consul.kv.get("lock")?.session, isHeld ? session : nil)
+                try await expectEqual(consul.kv.get("lock")?.session, isHeld ? session : nil)
             }
         }
     }
 
     @Test func checksThatClientsUpdate_stayAsTheyAre() async throws {
-        try await withFakeConsul(seed: 1, paused: true) { consul in
+        try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
             for name in ["web", "db", "new"] {
                 let body = #"{"Name": "\#(name)", "Check": {"TTL": "10s", "Status": "passing"}}"#
-                await consul.send("PUT", "/v1/agent/service/register", body: Array(body.utf8))
+                try await consul.send("PUT", "/v1/agent/service/register", body: Array(body.utf8))
             }
 
             for name in ["web", "db"] {
@@ -75,10 +75,10 @@ struct FakeConsulHeartbeatsTests {
             }
 
             // A running clock can be advanced, too. At this rate, the TTL lasts for hours of real time.
-            await consul.resume(rate: 0.001)
+            try await consul.setClock(.running(rate: 0.001))
             try await consul.advance(by: .seconds(60), heartbeats: .keep(except: ["service:db"]))
-            await consul.pause()
-            let checks = JSONValue.reading(await consul.send("GET", "/v1/agent/checks").body)
+            try await consul.setClock(.manual)
+            let checks = JSONValue.reading(try await consul.send("GET", "/v1/agent/checks").body)
             expectEqual(checks?["service:web"]?["Status"]?.text, "warning")
             expectEqual(checks?["service:db"]?["Status"]?.text, "critical")
             expectEqual(checks?["service:new"]?["Status"]?.text, "critical")
@@ -86,26 +86,26 @@ struct FakeConsulHeartbeatsTests {
     }
 
     @Test func heartbeats_needAResponsiveAgent() async throws {
-        try await withFakeConsul(servers: 3, clients: 2, seed: 3, paused: true) { consul in
-            let c1 = consul.agent("c1")
-            let c2 = consul.agent("c2")
+        try await withFakeConsul(.init(servers: 3, clients: 2, seed: 3, clock: .manual)) { consul in
+            let c1 = try consul.agent("c1")
+            let c2 = try consul.agent("c2")
             let session = try await lock("lock", for: "worker", at: c1)
             let other = try await lock("other", for: "worker", at: c2)
-            await renew(session, at: c1)
-            await renew(other, at: c2)
+            try await renew(session, at: c1)
+            try await renew(other, at: c2)
 
             // The servers need longer than the TTL to notice that an agent is gone, so only the heartbeats count.
             try await consul.inject(.pause("c1"))
             try await consul.advance(by: .seconds(25), heartbeats: .keep)
-            await expectNil(consul.kv.get("lock")?.session)
-            await expectEqual(consul.kv.get("other")?.session, other)
+            try await expectNil(consul.kv.get("lock")?.session)
+            try await expectEqual(consul.kv.get("other")?.session, other)
         }
     }
 
     // MARK: Over HTTP
 
     private func sleepers(of consul: isolated FakeConsul) -> Int {
-        consul.host?.clock.sleeperCount ?? 0
+        consul.host.clock.sleeperCount
     }
 
     /// Returns a client that is sleeping for ten seconds of virtual time.
@@ -123,10 +123,10 @@ struct FakeConsulHeartbeatsTests {
     }
 
     @Test func sleepingClient_getsAResponseAtItsTime_whileAnotherAdvancesTheClock() async throws {
-        try await withFakeConsul(paused: true) { consul in
+        try await withFakeConsul(.init(clock: .manual)) { consul in
             let start = consul.clock.now
             let client = try await sleepingClient(in: consul)
-            await consul.advance(by: .seconds(30))
+            try await consul.advance(by: .seconds(30))
             expectEqual(
                 wakeTime(of: client),
                 Timestamp.rfc3339(nanoseconds: (start + .seconds(10)).nanoseconds)
@@ -135,36 +135,36 @@ struct FakeConsulHeartbeatsTests {
     }
 
     @Test func sleepingClient_keepsSleeping_afterAReset() async throws {
-        try await withFakeConsul(paused: true) { consul in
+        try await withFakeConsul(.init(clock: .manual)) { consul in
             let client = try await sleepingClient(in: consul)
-            await consul.reset()
+            try await consul.reset()
             await expectEqual(sleepers(of: consul), 1)
-            await consul.advance(by: .seconds(10))
+            try await consul.advance(by: .seconds(10))
             expectNotEqual(wakeTime(of: client), nil)
         }
     }
 
     @Test func sleeper_isRemoved_whenItsClientHangsUp() async throws {
-        try await withFakeConsul(paused: true) { consul in
+        try await withFakeConsul(.init(clock: .manual)) { consul in
             _ = try await sleepingClient(in: consul)
             try await consul.wait(within: .unlimited) { await sleepers(of: consul) == 0 }
         }
     }
 
     @Test func heartbeats_areKeptOverHTTP() async throws {
-        try await withFakeConsul(seed: 1, paused: true) { consul in
-            let session = try await lock("lock", for: "worker", at: consul.first)
-            await renew(session, at: consul.first)
+        try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
+            let session = try await lock("lock", for: "worker", at: consul.servers[0])
+            try await renew(session, at: consul.servers[0])
             let client = try AgentClient(address: consul.simAddress)
             let before = consul.clock.now
             let body = Heartbeats.keep.json(advancingBy: .seconds(60))
             try expectEqual(client.send("POST", "/sim/v1/clock/advance", body).status, 200)
             expectAtLeast(consul.clock.now, before + .seconds(60))
-            await expectEqual(consul.kv.get("lock")?.session, session)
+            try await expectEqual(consul.kv.get("lock")?.session, session)
 
             let dead = try Heartbeats("keep", dead: ["worker"]).json(advancingBy: .seconds(60))
             try expectEqual(client.send("POST", "/sim/v1/clock/advance", dead).status, 200)
-            await expectNil(consul.kv.get("lock")?.session)
+            try await expectNil(consul.kv.get("lock")?.session)
         }
     }
 }

@@ -12,32 +12,34 @@ struct FakeConsulRecordingTests {
     @Test func callsFromSwift_replay() async throws {
         let file = FileManager.default.temporaryDirectory.appendingPathComponent("\(UUID()).simrec").path
         defer { try? FileManager.default.removeItem(atPath: file) }
-        let consul = try await FakeConsul.start(servers: 3, clients: 1, seed: 7, paused: true, recording: file)
-        await consul.kv.put("lost", "with the reset")
-        await consul.reset()
+        let consul = try await FakeConsul.start(
+            .init(servers: 3, clients: 1, seed: 7, clock: .manual, recordingFile: file)
+        )
+        try await consul.kv.put("lost", "with the reset")
+        try await consul.reset()
         try await consul.register(.init("web", port: 80))
         try await consul.inject(.crash(.leader), for: .seconds(40))
         try await consul.advance(by: .seconds(60), heartbeats: .keep)
-        await consul.undo(try await consul.inject(.pause(.leader)).id)
+        try await consul.inject(.pause(.leader)).undo()
         try await consul.inject(.crash("s1"))
-        await consul.healAll()
+        try await consul.healAll()
         _ = try await consul.forceElection()
-        try await consul.wire.add(WireRule("gone", RequestMatch(method: "DELETE"), .reset()))
+        let gone = try await consul.inject(WireRule("gone", RequestMatch(method: "DELETE"), .reset()))
         let keys = RequestMatch(path: "/v1/kv/*")
-        try await consul.wire.add(WireRule("cut", keys, .reset(), probability: Ratio(1, in: 2)))
-        await expect(consul.wire.remove("gone"))
+        try await consul.inject(WireRule("cut", keys, .reset(), probability: Ratio(1, in: 2)))
+        await gone.undo()
 
-        try await consul.fail(.indexZero)
-        await consul.journal.clear()
-        await consul.resume(rate: 50)
+        try await consul.inject(.indexZero)
+        try await consul.journal.clear()
+        try await consul.setClock(.running(rate: 50))
 
         for number in 0..<20 {
-            await consul.kv.put("\(number)", "x")
+            try await consul.kv.put("\(number)", "x")
         }
 
         try await consul.wait(for: .leader, within: .unlimited)
         try await consul.inject(.slow(.followers, latency: .milliseconds(50)))
-        await consul.pause()
+        try await consul.setClock(.manual)
         let hash = await consul.trace.hash
         let seen = await consul.journal.entries().count
         await consul.stop()
@@ -58,8 +60,8 @@ struct FakeConsulRecordingTests {
     }
 
     @Test func fileThatCannotBeWritten_isRejectedAtTheStart() async throws {
-        let error = await #expect(throws: FakeConsulError.self) {
-            try await FakeConsul.start(recording: "/dev/null/run.simrec")
+        let error = await expectError(.startFailed) {
+            try await FakeConsul.start(.init(recordingFile: "/dev/null/run.simrec"))
         }
         expect(error?.description.contains("/dev/null") ?? false)
     }

@@ -17,13 +17,13 @@ struct FakeConsulScopeTests {
 
     @Test func scope_returnsWhatTheBodyReturns_andStopsTheSimulation() async throws {
         let (consul, value) = try await withFakeConsul(servers: 3, seed: 7) { consul in
-            await consul.kv.put("k", "v")
-            return (consul, await consul.kv.get("k")?.text)
+            try await consul.kv.put("k", "v")
+            return (consul, try await consul.kv.get("k")?.text)
         }
         expectEqual(value, "v")
         expectEqual(consul.seed, 7)
         expectEqual(consul.agents.count, 3)
-        await expectEqual(consul.send("GET", "/v1/kv/k").status, 0)
+        await expectError(.stopped) { try await consul.send("GET", "/v1/kv/k") }
     }
 
     @Test func scope_stopsTheSimulation_evenWhenTheBodyThrows() async throws {
@@ -34,7 +34,7 @@ struct FakeConsulScopeTests {
                 throw Stop()
             }
         }
-        await expectEqual(consul?.send("GET", "/v1/kv/k").status, 0)
+        await expectError(.stopped) { try await consul?.send("GET", "/v1/kv/k") }
 
         await #expect(throws: FakeConsulError.self) {
             try await withFakeConsul(servers: 0) { _ in
@@ -68,7 +68,7 @@ struct FakeConsulScopeTests {
                 expectNil(leader)
             }
 
-            try await consul.wire.during(WireRule("", .all, .reset())) {
+            try await consul.withFault(WireRule("", .all, .reset())) {
                 try await expect(leader(of: consul) != nil)
             }
         }
@@ -82,8 +82,8 @@ struct FakeConsulScopeTests {
 
     @Test func droppedSimulation_closesItsPorts_whileAClientIsBlocked() async throws {
         for _ in 0..<50 {
-            var consul: FakeConsul? = try await FakeConsul.start(paused: true)
-            await consul?.kv.put("k", "v")
+            var consul: FakeConsul? = try await FakeConsul.start(.init(clock: .manual))
+            try await consul?.kv.put("k", "v")
             let index = try require(await consul?.send("GET", "/v1/kv/k").header("X-Consul-Index"))
             let port = try TestClient.port(of: consul?.address)
             let client = try TestClient(port: port)

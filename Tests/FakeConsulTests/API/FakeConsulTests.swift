@@ -19,8 +19,8 @@ struct FakeConsulTests {
     }()
 
     @Test func directWrite_isSeenOverTheWire() async throws {
-        let consul = try await FakeConsul.start(seed: 1)
-        await expect(consul.kv.put("config/color", "blue"))
+        let consul = try await FakeConsul.start(.init(seed: 1))
+        try await consul.kv.put("config/color", "blue")
         let (data, response) = try await Self.session.data(from: try url(consul, "/v1/kv/config/color?raw"))
         expectEqual((response as? HTTPURLResponse)?.statusCode, 200)
         expectEqual(String(decoding: data, as: UTF8.self), "blue")
@@ -36,31 +36,31 @@ struct FakeConsulTests {
         let pair = try require(await consul.kv.get("a b"))
         expectEqual(pair.text, "x")
         expectEqual(pair.flags, 7)
-        await expectEqual(consul.kv.list().map(\.key), ["a b"])
+        try await expectEqual(consul.kv.list().map(\.key), ["a b"])
 
-        await consul.kv.delete("a b")
-        await expectNil(consul.kv.get("a b"))
+        try await consul.kv.delete("a b")
+        try await expectNil(consul.kv.get("a b"))
 
         await consul.stop()
     }
 
     @Test func pausedClock_movesOnlyByAdvance() async throws {
-        let consul = try await FakeConsul.start(seed: 3)
-        await consul.pause()
+        let consul = try await FakeConsul.start(.init(seed: 3))
+        try await consul.setClock(.manual)
         let before = await consul.now
-        await consul.kv.put("k", "v")
+        try await consul.kv.put("k", "v")
         await expectEqual(consul.now, before)
 
-        await consul.advance(by: .seconds(30))
+        try await consul.advance(by: .seconds(30))
         await expectEqual(consul.now, before + .seconds(30))
 
         await consul.stop()
     }
 
     @Test func blockingQuery_timesOutInVirtualTime() async throws {
-        let consul = try await FakeConsul.start(seed: 4)
-        await consul.kv.put("k", "v")
-        await consul.pause()
+        let consul = try await FakeConsul.start(.init(seed: 4))
+        try await consul.kv.put("k", "v")
+        try await consul.setClock(.manual)
         let index = try require(await consul.send("GET", "/v1/kv/k").header("X-Consul-Index"))
         async let response = consul.send("GET", "/v1/kv/k?index=\(index)&wait=5m")
 
@@ -68,34 +68,34 @@ struct FakeConsulTests {
             await Task.yield()
         }
 
-        await consul.advance(by: .seconds(320))
-        await expectEqual(response.status, 200)
+        try await consul.advance(by: .seconds(320))
+        try await expectEqual(response.status, 200)
 
         await consul.stop()
     }
 
     @Test func reset_deletesAllKeys() async throws {
-        let consul = try await FakeConsul.start(seed: 5)
-        await consul.kv.put("k", "v")
-        await consul.reset()
-        await expectNil(consul.kv.get("k"))
-        await expect(consul.kv.put("k", "w"))
+        let consul = try await FakeConsul.start(.init(seed: 5))
+        try await consul.kv.put("k", "v")
+        try await consul.reset()
+        try await expectNil(consul.kv.get("k"))
+        try await consul.kv.put("k", "w")
 
         await consul.stop()
-        await expectEqual(consul.send("GET", "/v1/kv/k").status, 0)
+        await expectError(.stopped) { try await consul.send("GET", "/v1/kv/k") }
     }
 
     @Test func simulations_shareNoData() async throws {
         var worlds: [FakeConsul] = []
         for number in 0..<20 {
             let consul = try await FakeConsul.start()
-            await consul.kv.put("n", String(number))
+            try await consul.kv.put("n", String(number))
             worlds.append(consul)
         }
 
         expectEqual(Set(worlds.map(\.address)).count, 20)
         for (number, consul) in worlds.enumerated() {
-            await expectEqual(consul.kv.get("n")?.text, String(number))
+            try await expectEqual(consul.kv.get("n")?.text, String(number))
             await consul.stop()
         }
     }
@@ -103,7 +103,7 @@ struct FakeConsulTests {
     @Test func takenPort_isRejectedWithConsulsMessage() async throws {
         let consul = try await FakeConsul.start()
         let port = try require(Int(consul.address.split(separator: ":")[1]))
-        await #expect { try await FakeConsul.start(port: port) } throws: {
+        await #expect { try await FakeConsul.start(.init(port: port)) } throws: {
             "\($0)".contains("bind: address already in use")
         }
         await consul.stop()

@@ -19,7 +19,7 @@ struct FakeConsulWaitingTests {
 
     @Test func pausedClock_isMovedUntilThereIsALeader_andNoFurther() async throws {
         func timeWithoutLeader() async throws -> Duration {
-            try await withFakeConsul(servers: 3, seed: 7, paused: true) { consul in
+            try await withFakeConsul(.init(servers: 3, seed: 7, clock: .manual)) { consul in
                 let before = consul.clock.now
                 try await consul.wait(for: .leader)
                 expectEqual(consul.clock.now, before)
@@ -36,7 +36,7 @@ struct FakeConsulWaitingTests {
     }
 
     @Test func missingLeader_isReported_withTheStateOfTheServers() async throws {
-        try await withFakeConsul(servers: 3, seed: 7, paused: true) { consul in
+        try await withFakeConsul(.init(servers: 3, seed: 7, clock: .manual)) { consul in
             for server in ["s1", "s2"] {
                 try await consul.inject(.crash(.named(server)))
             }
@@ -58,7 +58,7 @@ struct FakeConsulWaitingTests {
 
     @Test func leader_isWaitedForWhileTheClockRuns() async throws {
         try await withFakeConsul(servers: 3, seed: 7) { consul in
-            await consul.resume(rate: 20)
+            try await consul.setClock(.running(rate: 20))
             try await consul.inject(.crash(.leader))
             try await consul.wait(for: .leader, within: .unlimited)
             await expect(consul.leader != nil)
@@ -67,7 +67,7 @@ struct FakeConsulWaitingTests {
 
     /// The client needs real time while the clock is paused.
     @Test func healthyInstances_areWaitedForWhileAClientRegistersThem() async throws {
-        try await withFakeConsul(paused: true) { consul in
+        try await withFakeConsul(.init(clock: .manual)) { consul in
             let client = Task {
                 try await Task.sleep(for: .milliseconds(100))
                 try await consul.register(.init("web"))
@@ -89,7 +89,7 @@ struct FakeConsulWaitingTests {
     }
 
     @Test func wait_endsWhenTheClosureReturnsTrue() async throws {
-        try await withFakeConsul(seed: 1, paused: true) { consul in
+        try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
             let before = consul.clock.now
             try await consul.wait(until: "a minute is over", within: .seconds(90)) {
                 consul.clock.now >= before + .seconds(60)
@@ -115,36 +115,36 @@ struct FakeConsulWaitingTests {
 
     /// Without a leader, these requests need virtual time, and nothing else advances the clock.
     @Test func directCalls_andConditions_doNotHangOnAPausedClock() async throws {
-        try await withFakeConsul(servers: 3, seed: 7, paused: true) { consul in
+        try await withFakeConsul(.init(servers: 3, seed: 7, clock: .manual)) { consul in
             for server in ["s1", "s2"] {
                 try await consul.inject(.crash(.named(server)))
             }
 
-            await consul.advance(by: .seconds(20))
-            let survivor = consul.agent("s3")
+            try await consul.advance(by: .seconds(20))
+            let survivor = try consul.agent("s3")
             let before = consul.clock.now
-            await expectEqual(survivor.kv.put("k", "v"), false)
+            await expectError(.errorResponse) { try await survivor.kv.put("k", "v") }
             expectAtLeast(consul.clock.now, before + .seconds(5))
 
             try await consul.wait(until: "the write succeeds", within: .unlimited) {
                 if consul.clock.now > before + .seconds(20) {
-                    await consul.healAll()
+                    try await consul.healAll()
                 }
-                return await survivor.send("PUT", "/v1/kv/k").status == 200
+                return try await survivor.send("PUT", "/v1/kv/k").status == 200
             }
         }
     }
 
     @Test func blockedClients_areWaitedFor_withoutMovingThePausedClock() async throws {
-        try await withFakeConsul(paused: true) { consul in
-            await consul.kv.put("k", "v")
+        try await withFakeConsul(.init(clock: .manual)) { consul in
+            try await consul.kv.put("k", "v")
             let before = consul.clock.now
             async let response = consul.send("GET", "/v1/kv/k?index=1000000&wait=5m")
             try await consul.wait(for: .blockedQueries(1), within: .unlimited)
             expectEqual(consul.clock.now, before)
 
-            await consul.advance(by: .seconds(320))
-            await expectEqual(response.status, 200)
+            try await consul.advance(by: .seconds(320))
+            try await expectEqual(response.status, 200)
         }
     }
 
@@ -155,6 +155,6 @@ struct FakeConsulWaitingTests {
         await #expect(throws: CancellationError.self) { try await waiter.value }
         async let message = message { try await consul.wait(for: .healthy("web"), within: .unlimited) }
         await consul.stop()
-        await expectEqual(message, "no healthy instance of web within 1h0m0s: the simulation was stopped")
+        await expectEqual(message, "the simulation was stopped")
     }
 }

@@ -21,12 +21,14 @@ struct CommandContractTests {
 
         // The recorded agent had just started. Here, the first command may be slow to start.
         let consul = try await FakeConsul.start(
-            configuration: configuration.canonical,
-            consulVersion: ConsulRelease(contract.release),
-            paused: true
+            .init(
+                configuration: configuration.canonical,
+                consulVersion: ConsulRelease(contract.release),
+                clock: .manual
+            )
         )
 
-        let status = await consul.first.send("GET", "/v1/catalog/nodes")
+        let status = try await consul.send("GET", "/v1/catalog/nodes")
         let start = status.headers.first { $0.name == "X-Consul-Index" }.flatMap { UInt64($0.value) } ?? 0
         var run = CommandRun(
             address: consul.address,
@@ -48,7 +50,7 @@ struct CommandContractTests {
                     let method = step.request["method"]?.text ?? "GET"
                     let path = step.request["path"]?.text ?? ""
                     let status = step.expected?["status"]?.integer
-                    await expectEqual(consul.first.send(method, path, body: body).status, status)
+                    try await expectEqual(consul.send(method, path, body: body).status, status)
                 }
             } catch {
                 let arguments = step.json["args"]?.elements.compactMap(\.text) ?? []

@@ -30,18 +30,20 @@ struct SameSeedTests {
     @Test func sameSeed_givesTheSameTrace_throughTheShell() async throws {
         func hash() async throws -> String {
             let consul = try await FakeConsul.start(
-                configuration: #"{"simulation": {"servers": 3, "paused": true}}"#,
-                seed: 5
+                .init(
+                    configuration: #"{"simulation": {"servers": 3, "paused": true}}"#,
+                    seed: 5
+                )
             )
 
             for number in 0..<5 {
-                await consul.kv.put("key-\(number)", "value")
+                try await consul.kv.put("key-\(number)", "value")
             }
 
             try await consul.inject(.crash(.leader))
-            await consul.advance(by: .seconds(30))
-            await consul.healAll()
-            await consul.advance(by: .seconds(30))
+            try await consul.advance(by: .seconds(30))
+            try await consul.healAll()
+            try await consul.advance(by: .seconds(30))
             let hash = await consul.trace.hash
             await consul.stop()
             return hash

@@ -52,8 +52,10 @@ struct CommandReleaseTests {
     @Test func token_getsAName_andKeepsItInAnUpdate() async throws {
         let secret = ACLWorld.management
         let consul = try await FakeConsul.start(
-            configuration: #"{"acl":{"enabled":true,"tokens":{"initial_management":"\#(secret)"}}}"#,
-            consulVersion: .v2_0
+            .init(
+                configuration: #"{"acl":{"enabled":true,"tokens":{"initial_management":"\#(secret)"}}}"#,
+                consulVersion: .v2_0
+            )
         )
 
         func token(_ verb: String, _ flags: String...) async throws -> String {
@@ -109,7 +111,7 @@ struct CommandReleaseTests {
     }
 
     @Test func configurationEntries_haveTheFieldsOfTheRelease() async throws {
-        let consul = try await FakeConsul.start(configuration: #"simulation { consul_version = "1.22" }"#)
+        let consul = try await FakeConsul.start(.init(configuration: #"simulation { consul_version = "1.22" }"#))
         folder.write(Array(#"Kind = "mesh" ValidateClusters = true"#.utf8), to: "mesh.hcl")
         let old = try await run("config", "write", "mesh.hcl", release: "1.16", at: consul)
         expect(old.errors, contains: #"invalid config key "ValidateClusters""#, "\(old)")
@@ -127,10 +129,12 @@ struct CommandReleaseTests {
     @Test func templatedPolicies_comeFromFiles_andAreReplaced() async throws {
         let secret = "e95b599e-166e-7d80-08ad-aee76e7ddf19"
         let consul = try await FakeConsul.start(
-            configuration: """
-                acl { enabled = true tokens { initial_management = "\(secret)" } }
-                simulation { consul_version = "1.22" }
-                """
+            .init(
+                configuration: """
+                    acl { enabled = true tokens { initial_management = "\(secret)" } }
+                    simulation { consul_version = "1.22" }
+                    """
+            )
         )
 
         let templates = "TemplatedPolicy \"builtin/service\" { name = \"web\" }\nTemplatedPolicy \"builtin/dns\" {}"
@@ -174,7 +178,7 @@ struct CommandReleaseTests {
 
     @Test func decodedSnapshot_hasNoValues_asInConsul() async throws {
         let consul = try await FakeConsul.start()
-        await consul.kv.put("a", "b")
+        try await consul.kv.put("a", "b")
         try await expectEqual(run("snapshot", "save", "a.snap", at: consul).status, 0)
 
         let lines = try await run("snapshot", "decode", "a.snap").output.split(separator: "\n")

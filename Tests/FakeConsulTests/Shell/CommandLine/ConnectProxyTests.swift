@@ -29,7 +29,7 @@ final class ConnectProxyTests {
              "LocalServiceAddress": "\(host)", "LocalServicePort": \(application)}}
             """
 
-        let response = await consul.send("PUT", "/v1/agent/service/register", body: Array(proxy.utf8))
+        let response = try await consul.send("PUT", "/v1/agent/service/register", body: Array(proxy.utf8))
         try require(response.status == 200, "\(response.text)")
         let options = [
             ["-sidecar-for=db-1"],
@@ -91,7 +91,7 @@ final class ConnectProxyTests {
         // More than the proxy queues for one side.
         let value = (0..<80_000).map { "\($0) " }.joined()
         try expect(sendRequest("/v1/kv/k", putting: value), contains: "200 OK")
-        await expectEqual(consul.kv.get("k")?.text, value)
+        try await expectEqual(consul.kv.get("k")?.text, value)
         try expect(sendRequest("/v1/kv/k?raw"), hasSuffix: "\r\n\r\n" + value)
     }
 
@@ -111,10 +111,10 @@ final class ConnectProxyTests {
 
     @Test func deniedIntention_blocks() async throws {
         let intention = "/v1/connect/intentions/exact?source=web&destination=db"
-        let denial = await consul.send("PUT", intention, body: Array(#"{"Action": "deny"}"#.utf8))
+        let denial = try await consul.send("PUT", intention, body: Array(#"{"Action": "deny"}"#.utf8))
         expectEqual(denial.status, 200)
         try expectEqual(sendRequest("/v1/status/leader"), "")
-        await expectEqual(consul.send("DELETE", intention).status, 200)
+        try await expectEqual(consul.send("DELETE", intention).status, 200)
         try expect(sendRequest("/v1/status/leader"), contains: "200 OK")
     }
 
@@ -122,7 +122,7 @@ final class ConnectProxyTests {
         try await consul.wait(for: .healthy("web-proxy"), within: .unlimited)
         proxies[1].terminate()
         try await consul.wait(until: "the proxy is deregistered", within: .unlimited) {
-            await consul.send("GET", "/v1/agent/service/web-proxy").status == 404
+            try await consul.send("GET", "/v1/agent/service/web-proxy").status == 404
         }
     }
 }

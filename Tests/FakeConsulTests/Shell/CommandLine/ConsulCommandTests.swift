@@ -28,7 +28,7 @@ struct ConsulCommandTests {
 
     private func startWithACLs() async throws -> FakeConsul {
         let tokens = "tokens { initial_management = \"\(Self.secret)\" }"
-        return try await .start(configuration: "acl { enabled = true default_policy = \"deny\" \(tokens) }")
+        return try await .start(.init(configuration: "acl { enabled = true default_policy = \"deny\" \(tokens) }"))
     }
 
     // MARK: Reaching an agent
@@ -48,12 +48,14 @@ struct ConsulCommandTests {
 
         let server = folder.path + "/dc1-server-consul-0"
         let consul = try await FakeConsul.start(
-            configuration: """
-                ports { https = 0 grpc = -1 }
-                limits { https_handshake_timeout = "1h" }
-                tls { defaults { ca_file = "\(folder.path)/consul-agent-ca.pem" verify_incoming = true
-                  cert_file = "\(server).pem" key_file = "\(server)-key.pem" } }
-                """
+            .init(
+                configuration: """
+                    ports { https = 0 grpc = -1 }
+                    limits { https_handshake_timeout = "1h" }
+                    tls { defaults { ca_file = "\(folder.path)/consul-agent-ca.pem" verify_incoming = true
+                      cert_file = "\(server).pem" key_file = "\(server)-key.pem" } }
+                    """
+            )
         )
 
         let address = try require(consul.agents[0].httpsAddress)
@@ -61,7 +63,7 @@ struct ConsulCommandTests {
         let put = ["kv", "put", "-http-addr=https://" + address] + client
         let written = try await run(put + ["-ca-file=consul-agent-ca.pem", "a", "b"])
         expectEqual(written.output, "Success! Data written to: a\n", "\(written)")
-        await expectEqual(consul.kv.get("a")?.text, "b")
+        try await expectEqual(consul.kv.get("a")?.text, "b")
         try await expect(
             run(put + ["a", "c"]).errors,
             hasSuffix: "certificate signed by unknown authority\n"
@@ -233,7 +235,7 @@ struct ConsulCommandTests {
             run(["kv", "put", "a//b", "2"], at: consul).output,
             "Success! Data written to: a//b\n"
         )
-        await expectEqual(consul.kv.get("a/b")?.text, "1")
+        try await expectEqual(consul.kv.get("a/b")?.text, "1")
 
         await consul.stop()
     }
@@ -243,7 +245,7 @@ struct ConsulCommandTests {
         let pairs = #"[{"Key":"b//c/","Value":"MQ==","Flags":7},{"key":"/d","value":""}]"#
         let imported = try await run(["kv", "import", "-prefix=a/", pairs], at: consul)
         expectEqual(imported.output, "Imported: a/b/c/\nImported: a/d\n", "\(imported)")
-        await expectEqual(consul.kv.get("a/b/c/")?.text, "1")
+        try await expectEqual(consul.kv.get("a/b/c/")?.text, "1")
         try await expect(
             run(["kv", "import", "{}"], at: consul).errors,
             hasPrefix: "Cannot unmarshal data: json: "
@@ -266,7 +268,7 @@ struct ConsulCommandTests {
         expectEqual(late.status, 1)
         expectEqual(late.errors, "Error! Too many arguments (expected 1 or 2, got 3)\n")
         try await expectEqual(run(["kv", "put", "a", "-5"], at: consul).status, 0)
-        await expectEqual(consul.kv.list().map(\.text), ["-5"])
+        try await expectEqual(consul.kv.list().map(\.text), ["-5"])
         try await expectEqual(
             run(["kv", "put", "/a", "b"], at: consul).errors,
             "Error! Failed writing data: Invalid key. Key must not begin with a '/': /a\n"
@@ -326,19 +328,19 @@ struct ConsulCommandTests {
     @Test func snapshot_restoresBinaryValues() async throws {
         let consul = try await FakeConsul.start()
         let bytes = (0..<100_000).map { UInt8(truncatingIfNeeded: $0 &* $0 >> 3) }
-        await expect(consul.kv.put("bytes", bytes: bytes, flags: 7))
+        try await consul.kv.put("bytes", bytes: bytes, flags: 7)
 
         let saved = try await run(["snapshot", "save", "s.snap"], at: consul)
         expect(saved.output, hasPrefix: "Saved and verified snapshot to index ", "\(saved)")
 
-        await consul.kv.put("bytes", "others")
-        await consul.kv.put("new", "value")
+        try await consul.kv.put("bytes", "others")
+        try await consul.kv.put("new", "value")
         try await expectEqual(
             run(["snapshot", "restore", "s.snap"], at: consul).output,
             "Restored snapshot\n"
         )
 
-        let pairs = await consul.kv.list()
+        let pairs = try await consul.kv.list()
         expectEqual(pairs.map(\.key), ["bytes"])
         expectEqual(pairs.first?.value, bytes)
         expectEqual(pairs.first?.flags, 7)
@@ -367,7 +369,7 @@ struct ConsulCommandTests {
         expectEqual(services["db-1"]?["Meta"]?["some_key"], .string("x"))
 
         try await consul.wait(for: .healthy("web"), within: .unlimited)
-        await expect(consul.send("GET", "/v1/health/checks/web").text, contains: #""CheckID": "up""#)
+        try await expect(consul.send("GET", "/v1/health/checks/web").text, contains: #""CheckID": "up""#)
 
         let removed = try await run(["services", "deregister", "services.hcl"], at: consul)
         expectEqual(
@@ -375,7 +377,7 @@ struct ConsulCommandTests {
             "Deregistered service: web\nDeregistered service: db-1\n",
             "\(removed)"
         )
-        await expectEqual(consul.send("GET", "/v1/agent/services").text, "{}")
+        try await expectEqual(consul.send("GET", "/v1/agent/services").text, "{}")
 
         await consul.stop()
     }
@@ -399,7 +401,7 @@ struct ConsulCommandTests {
         let read = ["acl", "token", "read", "-format=json", "-accessor-id=" + id]
         try await expectEqual(run(read, at: consul, environment: environment).output, created)
         expectEqual(token["Description"], .string("Ours"))
-        await expect(consul.first.withToken(secret).kv.put("a", "b"))
+        try await consul.withToken(secret).kv.put("a", "b")
 
         await consul.stop()
     }

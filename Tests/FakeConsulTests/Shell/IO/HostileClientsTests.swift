@@ -44,7 +44,7 @@ struct HostileClientsTests {
     // MARK: Incomplete requests
 
     @Test func halfOpenConnections_doNotBlockOthers() async throws {
-        let consul = try await FakeConsul.start(seed: 1)
+        let consul = try await FakeConsul.start(.init(seed: 1))
         var open: [TestClient] = []
         for text in [
             "",
@@ -71,8 +71,8 @@ struct HostileClientsTests {
             ),
             200
         )
-        await expectEqual(consul.kv.get("whole")?.text, "v")
-        await expectNil(consul.kv.get("half"))
+        try await expectEqual(consul.kv.get("whole")?.text, "v")
+        try await expectNil(consul.kv.get("half"))
 
         withExtendedLifetime(open) {}
         await consul.stop()
@@ -81,7 +81,7 @@ struct HostileClientsTests {
     /// Consul's handler gets `unexpected EOF` from the body, and returns that error to a client that has only
     /// half-closed.
     @Test func shortBody_isNotWritten() async throws {
-        let consul = try await FakeConsul.start(seed: 1)
+        let consul = try await FakeConsul.start(.init(seed: 1))
         let client = try client(of: consul)
         try client.send(put("short", "abc", length: 10))
         client.endOutput()
@@ -95,34 +95,34 @@ struct HostileClientsTests {
             gone.reset()
         }
 
-        await expect(consul.kv.put("after", "v"))
-        await expectEqual(consul.kv.list().map(\.key), ["after"])
+        try await consul.kv.put("after", "v")
+        try await expectEqual(consul.kv.list().map(\.key), ["after"])
 
         await consul.stop()
     }
 
     @Test func longBody_isTheBeginningOfTheNextRequest() async throws {
-        let consul = try await FakeConsul.start(seed: 1)
+        let consul = try await FakeConsul.start(.init(seed: 1))
         let response = try exchange(put("long", "abcdef junk\r\n\r\n", length: 3), with: consul)
         expectEqual(status(response), 200)
         expect(response, contains: "\r\n\r\ntrue")
         expect(response, hasSuffix: "Connection: close\r\n\r\n400 Bad Request", "\(response)")
-        await expectEqual(consul.kv.get("long")?.text, "abc")
+        try await expectEqual(consul.kv.get("long")?.text, "abc")
 
         await consul.stop()
     }
 
     @Test(arguments: ["zz", "-1", "fffffffffffffffff", "", " ", "3 x", "3\r\nabcX"])
     func badChunks_areNotWritten(_ size: String) async throws {
-        let consul = try await FakeConsul.start(seed: 1)
+        let consul = try await FakeConsul.start(.init(seed: 1))
         let head = "PUT /v1/kv/chunks HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n"
         let client = try client(of: consul)
         try client.send(head + size + "\r\nabc\r\n0\r\n\r\n")
         client.endOutput()
         let response = client.readToEnd()
         expectEqual(status(response), 500, "\(response)")
-        await expectNil(consul.kv.get("chunks"))
-        await expect(consul.kv.put("after", "v"))
+        try await expectNil(consul.kv.get("chunks"))
+        try await consul.kv.put("after", "v")
 
         await consul.stop()
     }
@@ -130,7 +130,7 @@ struct HostileClientsTests {
     // MARK: A hundred megabytes
 
     @Test func hugeBody_isRejectedImmediately_whenItsLengthIsDeclared() async throws {
-        let consul = try await FakeConsul.start(seed: 1)
+        let consul = try await FakeConsul.start(.init(seed: 1))
         let client = try client(of: consul)
         try client.send("PUT /v1/kv/x HTTP/1.1\r\nHost: x\r\nContent-Length: 104857600\r\n\r\n")
         let response = client.read(until: "kv_max_value_size.")
@@ -140,7 +140,7 @@ struct HostileClientsTests {
             contains: "Request body(104857600 bytes) too large, max size: 524288 bytes. See ",
             "\(response)"
         )
-        await expectNil(consul.kv.get("x"))
+        try await expectNil(consul.kv.get("x"))
 
         await consul.stop()
     }
@@ -148,7 +148,7 @@ struct HostileClientsTests {
     /// The server keeps reading for a moment, so that the client sees the response.
     @Test(.retried(ifSlowerThan: .milliseconds(500)))
     func endlessChunks_areRejected() async throws {
-        let consul = try await FakeConsul.start(seed: 1)
+        let consul = try await FakeConsul.start(.init(seed: 1))
         let client = try client(of: consul)
         try client.send("PUT /v1/kv/x HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n")
         let chunk = "10000\r\n" + String(repeating: "x", count: 0x10000) + "\r\n"
@@ -158,8 +158,8 @@ struct HostileClientsTests {
         expectEqual(status(response), 413, "\(response)")
         expect(response, hasSuffix: "Max allowed is 524288 bytes.", "\(response)")
         await expect(eventually { (try? client.send(last)) == nil }, "the connection is still open")
-        await expectNil(consul.kv.get("x"))
-        await expect(consul.kv.put("after", "v"))
+        try await expectNil(consul.kv.get("x"))
+        try await consul.kv.put("after", "v")
 
         await consul.stop()
     }
@@ -168,8 +168,10 @@ struct HostileClientsTests {
 
     @Test func slowConnections_doNotStopOthers() async throws {
         let consul = try await FakeConsul.start(
-            configuration: "limits { http_max_conns_per_client = 4000 }",
-            seed: 1
+            .init(
+                configuration: "limits { http_max_conns_per_client = 4000 }",
+                seed: 1
+            )
         )
 
         var slow: [TestClient] = []
@@ -195,7 +197,7 @@ struct HostileClientsTests {
             expectEqual(status(client.readToEnd()), 200)
         }
 
-        await expectEqual(consul.kv.list().count, 70)
+        try await expectEqual(consul.kv.list().count, 70)
         withExtendedLifetime(slow) {}
         await consul.stop()
     }
@@ -206,9 +208,11 @@ struct HostileClientsTests {
     @Test(arguments: [false, true])
     func abandonedQueries_countAsConnections_untilTheyEnd(resets: Bool) async throws {
         let consul = try await FakeConsul.start(
-            configuration: "limits { http_max_conns_per_client = 5 }",
-            seed: 1,
-            paused: true
+            .init(
+                configuration: "limits { http_max_conns_per_client = 5 }",
+                seed: 1,
+                clock: .manual
+            )
         )
 
         let leader = "GET /v1/status/leader HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"
@@ -230,7 +234,7 @@ struct HostileClientsTests {
             }
         }
 
-        await consul.kv.put("k", "v")
+        try await consul.kv.put("k", "v")
         let index = try require(await consul.send("GET", "/v1/kv/k").header("X-Consul-Index"))
 
         // Streaming health queries end with their clients, and so leave room for the others.
@@ -238,15 +242,15 @@ struct HostileClientsTests {
         try await abandon("/v1/kv/k?index=\(index)")
         expectEqual(status(try client(of: consul).readToEnd()), 429)
 
-        await consul.kv.put("k", "w")
+        try await consul.kv.put("k", "w")
         await expect(eventually { status((try? exchange(leader, with: consul)) ?? "") == 200 })
 
         await consul.stop()
     }
 
     @Test func blockedQueries_goWithTheirClients() async throws {
-        let consul = try await FakeConsul.start(seed: 1, paused: true)
-        await consul.kv.put("k", "v")
+        let consul = try await FakeConsul.start(.init(seed: 1, clock: .manual))
+        try await consul.kv.put("k", "v")
         let index = try require(await consul.send("GET", "/v1/kv/k").header("X-Consul-Index"))
         for reset in [false, true] {
             do {
@@ -266,7 +270,7 @@ struct HostileClientsTests {
             await expect(eventually { await consul.blockedQueries == 0 })
         }
 
-        await expect(consul.kv.put("k", "w"))
+        try await consul.kv.put("k", "w")
         await consul.stop()
     }
 }

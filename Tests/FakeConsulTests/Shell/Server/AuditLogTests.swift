@@ -11,7 +11,7 @@ struct AuditLogTests {
 
     /// Sends requests over a socket to an agent with an audit log, and returns the log's lines.
     private func lines(_ hcl: String, _ requests: [String]) async throws -> [JSONValue] {
-        let consul = try await FakeConsul.start(configuration: "audit { enabled = true \(hcl) }", seed: 1)
+        let consul = try await FakeConsul.start(.init(configuration: "audit { enabled = true \(hcl) }", seed: 1))
         let port = try TestClient.port(of: consul.address)
         for request in requests {
             let client = try TestClient(port: port)
@@ -77,8 +77,10 @@ struct AuditLogTests {
     }
 
     @Test func agent_starts_whenTheSinkCannotBeOpened() async throws {
-        let consul = try await FakeConsul.start(configuration: #"audit { enabled = true file_path = "/dev/null/x" }"#)
-        await expectEqual(consul.first.send("GET", "/v1/status/leader").status, 200)
+        let consul = try await FakeConsul.start(
+            .init(configuration: #"audit { enabled = true file_path = "/dev/null/x" }"#)
+        )
+        try await expectEqual(consul.send("GET", "/v1/status/leader").status, 200)
         await consul.stop()
     }
 

@@ -16,9 +16,11 @@ struct FakeConsulHTTPSTests {
 
     @Test func everyAgent_respondsOverTLS() async throws {
         let consul = try await FakeConsul.start(
-            servers: 2,
-            configuration: TLSFixtures.configuration(),
-            seed: 1
+            .init(
+                servers: 2,
+                configuration: TLSFixtures.configuration(),
+                seed: 1
+            )
         )
 
         for agent in consul.agents {
@@ -40,7 +42,7 @@ struct FakeConsulHTTPSTests {
             limits { https_handshake_timeout = "1h" }
             """
 
-        let consul = try await FakeConsul.start(configuration: configuration)
+        let consul = try await FakeConsul.start(.init(configuration: configuration))
         let address = try require(consul.agents[0].httpsAddress)
         try expect(sendRequest(address, "/v1/status/leader", as: "client"), contains: "\"127.0.0.1:8300\"")
         expectEqual((try? sendRequest(address, "/v1/status/leader")) ?? "", "")
@@ -51,12 +53,14 @@ struct FakeConsulHTTPSTests {
     @Test func certificateExpiry_isAMetric_thatChangesHourly() async throws {
         let telemetry = #"telemetry { prometheus_retention_time = "1h"  disable_hostname = true }"#
         let consul = try await FakeConsul.start(
-            configuration: TLSFixtures.configuration() + telemetry,
-            paused: true
+            .init(
+                configuration: TLSFixtures.configuration() + telemetry,
+                clock: .manual
+            )
         )
 
         func secondsLeft() async throws -> Int {
-            let text = await consul.send("GET", "/v1/agent/metrics?format=prometheus").text
+            let text = try await consul.send("GET", "/v1/agent/metrics?format=prometheus").text
             return Int(try require(Scrape(text)["consul_agent_tls_cert_expiry"]))
         }
 
@@ -65,10 +69,10 @@ struct FakeConsulHTTPSTests {
         let now = await consul.now
         expectLessThan(abs(start - Int(4_949_141_076 - now.seconds)), 1000)
 
-        await consul.advance(by: .seconds(1800))
+        try await consul.advance(by: .seconds(1800))
         try await expectEqual(secondsLeft(), start)
 
-        await consul.advance(by: .seconds(86_400 * 3))
+        try await consul.advance(by: .seconds(86_400 * 3))
         expectLessThan(abs(start - (try await secondsLeft()) - 86_400 * 3), 4000)
 
         await consul.stop()
@@ -86,16 +90,18 @@ struct FakeConsulHTTPSTests {
         try put("server")
         let files = #"cert_file = "\#(folder.path)/agent.pem" key_file = "\#(folder.path)/agent-key.pem""#
         let consul = try await FakeConsul.start(
-            configuration: """
-                ports { https = 0 grpc = -1 }
-                limits { https_handshake_timeout = "1h" }
-                tls { defaults { \(files) } }
-                """
+            .init(
+                configuration: """
+                    ports { https = 0 grpc = -1 }
+                    limits { https_handshake_timeout = "1h" }
+                    tls { defaults { \(files) } }
+                    """
+            )
         )
         let port = try TestClient.port(of: consul.agents[0].httpsAddress)
         _ = try TLSTestClient(port: port, to: "server.dc1.consul")
         try put("server2")
-        await expectEqual(consul.send("PUT", "/v1/agent/reload").status, 200)
+        try await expectEqual(consul.send("PUT", "/v1/agent/reload").status, 200)
 
         _ = try TLSTestClient(port: port, to: "server2.dc1.consul")
         expectNil(try? TLSTestClient(port: port, to: "server.dc1.consul"))
@@ -106,7 +112,7 @@ struct FakeConsulHTTPSTests {
     @Test func brokenCertificates_areRejectedAtTheStart() async {
         let configuration =
             "ports { https = 0 grpc = -1 } tls { defaults { cert_file = \"/absent\" key_file = \"/absent\" } }"
-        await #expect { _ = try await FakeConsul.start(configuration: configuration) } throws: { error in
+        await #expect { _ = try await FakeConsul.start(.init(configuration: configuration)) } throws: { error in
             "\(error)" == "Failed to load cert/key pair: open /absent: no such file or directory"
         }
     }
@@ -115,7 +121,7 @@ struct FakeConsulHTTPSTests {
         let configuration = """
             ports { grpc = -1 } tls { defaults { cert_file = "/absent" key_file = "/absent" verify_incoming = true } }
             """
-        let consul = try await FakeConsul.start(configuration: configuration)
+        let consul = try await FakeConsul.start(.init(configuration: configuration))
         expectNil(consul.agents[0].httpsAddress)
         await consul.stop()
     }

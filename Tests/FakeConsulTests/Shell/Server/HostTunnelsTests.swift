@@ -11,13 +11,15 @@ import Testing
 struct HostTunnelsTests {
     private func start(forward: String) async throws -> (consul: FakeConsul, instances: [SocketAddress]) {
         let consul = try await FakeConsul.start(
-            configuration: """
-                simulation { instances "web" { count = 2  forward = "\(forward)"  check { ttl = "1h" } } }
-                """
+            .init(
+                configuration: """
+                    simulation { instances "web" { count = 2  forward = "\(forward)"  check { ttl = "1h" } } }
+                    """
+            )
         )
 
         let addresses = await consul.run { consul in
-            (consul.host?.world.cluster.instances.all ?? []).compactMap {
+            consul.host.world.cluster.instances.all.compactMap {
                 SocketAddress(ip: $0.address.description, port: UInt16($0.port))
             }
         }

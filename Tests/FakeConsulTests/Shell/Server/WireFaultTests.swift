@@ -12,11 +12,11 @@ struct WireFaultTests {
         _ actions: WireAction...,
         match: RequestMatch = .all
     ) async throws -> (FakeConsul, TestClient) {
-        let consul = try await FakeConsul.start(seed: 1)
-        await consul.kv.put("a", "a value")
+        let consul = try await FakeConsul.start(.init(seed: 1))
+        try await consul.kv.put("a", "a value")
         var rule = WireRule("fault", match)
         rule.actions = actions
-        try await consul.wire.add(rule)
+        try await consul.inject(rule)
         return (consul, try client(of: consul))
     }
 
@@ -29,11 +29,11 @@ struct WireFaultTests {
     }
 
     private func response(_ actions: WireAction...) async throws -> String {
-        let consul = try await FakeConsul.start(seed: 1)
-        await consul.kv.put("a", "a value")
+        let consul = try await FakeConsul.start(.init(seed: 1))
+        try await consul.kv.put("a", "a value")
         var rule = WireRule("fault")
         rule.actions = actions
-        try await consul.wire.add(rule)
+        try await consul.inject(rule)
         let client = try client(of: consul)
         try client.send(get("/v1/kv/a?raw"))
         let text = client.readToEnd()
@@ -53,8 +53,8 @@ struct WireFaultTests {
     }
 
     @Test func garbage_isNoHTTP() async throws {
-        let consul = try await FakeConsul.start(seed: 1)
-        try await consul.wire.add(WireRule("", .all, .garbage(bytes: 40)))
+        let consul = try await FakeConsul.start(.init(seed: 1))
+        try await consul.inject(WireRule("", .all, .garbage(bytes: 40)))
         let client = try client(of: consul)
         try client.send(get("/v1/kv/a"))
         let text = client.readToEnd()
@@ -72,14 +72,16 @@ struct WireFaultTests {
     }
 
     @Test func hang_isSilent_untilTheRuleGoes() async throws {
-        let (consul, client) = try await fake(.hang)
+        let consul = try await FakeConsul.start(.init(seed: 1))
+        let rule = try await consul.inject(WireRule("fault", .all, .hang))
+        let client = try client(of: consul)
         try client.send(get("/v1/kv/a"))
 
         while await consul.journal.entries(matching: JournalMatch(rule: "fault")).isEmpty {
             await Task.yield()
         }
 
-        await consul.wire.remove("fault")
+        await rule.undo()
         expectEqual(client.readToEnd(), "")
 
         await consul.stop()
@@ -88,24 +90,24 @@ struct WireFaultTests {
     @Test func refuse_closesThePort_andOpensItAgain() async throws {
         let (consul, client) = try await fake(.refuse)
         expectEqual(client.readToEnd(), "")
-        await expectEqual(consul.send("GET", "/v1/kv/a").status, 0)
+        await expectError(.connectionRefused) { try await consul.send("GET", "/v1/kv/a") }
 
         let refused = try self.client(of: consul)
         try? refused.send(get("/v1/kv/a"))
         expectEqual(refused.readToEnd(), "")
 
-        await consul.wire.removeAll()
+        try await consul.healAll()
         let again = try self.client(of: consul)
         try again.send(get("/v1/kv/a?raw"))
         expect(again.read(until: "a value"), hasSuffix: "a value")
 
-        await consul.wire.removeAll()
+        try await consul.healAll()
         await consul.stop()
     }
 
     @Test func reset_opensARefusedPort() async throws {
         let (consul, _) = try await fake(.refuse)
-        await consul.reset()
+        try await consul.reset()
         let again = try client(of: consul)
         try again.send(get("/v1/status/leader"))
         expect(again.read(until: "8300\""), contains: "200 OK")
@@ -114,19 +116,19 @@ struct WireFaultTests {
 
     @Test func drip_comesInItsChunks_withALength() async throws {
         let (consul, client) = try await fake(.drip(bytes: 2, every: .seconds(1)))
-        await consul.pause()
+        try await consul.setClock(.manual)
         try client.send(get("/v1/kv/a?raw"))
         let head = client.read(until: "\r\na ")
         expect(head, contains: "Content-Length: 7\r\n")
         expect(head, hasSuffix: "\r\n\r\na ")
 
-        await consul.advance(by: .seconds(1))
+        try await consul.advance(by: .seconds(1))
         expectEqual(client.read(until: "va"), "va")
 
-        await consul.advance(by: .seconds(2))
+        try await consul.advance(by: .seconds(2))
         expectEqual(client.read(until: "lue"), "lue")
 
-        await consul.wire.removeAll()
+        try await consul.healAll()
         try client.send(get("/v1/kv/a?raw"))
         expect(client.read(until: "a value"), hasSuffix: "a value")
 
@@ -135,17 +137,21 @@ struct WireFaultTests {
 
     @Test func callerInProcess_seesWhatAClientWouldRead() async throws {
         let (consul, _) = try await fake(.reset(), match: RequestMatch(path: "/v1/kv/a"))
-        await expectEqual(consul.send("GET", "/v1/kv/a").status, 0)
+        await expectError(.connectionReset) { try await consul.send("GET", "/v1/kv/a") }
 
-        try await consul.wire.during(
+        try await consul.withFault(
             WireRule(
                 "",
                 RequestMatch(path: "/v1/status/leader"),
                 .reset(afterBytes: 4)
             )
-        ) { await expectEqual(consul.send("GET", "/v1/status/leader").text, "\"127") }
-        await expect(consul.send("GET", "/v1/status/leader").text, contains: "8300\"")
-        await expectEqual(consul.wire.rules.map(\.applied), [1])
+        ) {
+            let error = await expectError(.connectionReset) { try await consul.send("GET", "/v1/status/leader") }
+            expect(error?.reason ?? "", hasPrefix: "node1 closed the connection after 4 of ")
+        }
+
+        try await expect(consul.send("GET", "/v1/status/leader").text, contains: "8300\"")
+        await expectEqual(consul.wireRules.map(\.applied), [1])
 
         await consul.stop()
     }

@@ -180,11 +180,11 @@ struct ClusterFailureTests {
     }
 
     @Test func fake_failsByName_andEnds() async throws {
-        let consul = try await FakeConsul.start(seed: 1)
-        let failure = try await consul.fail(.aclNotFound)
-        await expectEqual(consul.send("GET", "/v1/kv/a").text, "ACL not found")
-        await failure.end()
-        await expectEqual(consul.send("GET", "/v1/kv/a").status, 404)
+        let consul = try await FakeConsul.start(.init(seed: 1))
+        let failure = try await consul.inject(.aclNotFound)
+        try await expectEqual(consul.send("GET", "/v1/kv/a").text, "ACL not found")
+        await failure.undo()
+        try await expectEqual(consul.send("GET", "/v1/kv/a").status, 404)
         await consul.stop()
     }
 }

@@ -16,12 +16,12 @@ struct DNSServerTests {
         _ configuration: String = "",
         servers: Int? = nil
     ) async throws -> FakeConsul {
-        try await FakeConsul.start(servers: servers, configuration: configuration, seed: 1)
+        try await FakeConsul.start(.init(servers: servers, configuration: configuration, seed: 1))
     }
 
     @Test func datagrams_getResponses() async throws {
         let consul = try await Self.start()
-        let client = try DNSTestClient(port: try TestClient.port(of: consul.first.dnsAddress))
+        let client = try DNSTestClient(port: try TestClient.port(of: consul.agents[0].dnsAddress))
         for id: UInt16 in 1...50 {
             try client.send(Self.packet("consul.service.consul", id: id))
             let reply = try DNSDecoder.decode(try require(client.receive()))
@@ -35,7 +35,7 @@ struct DNSServerTests {
     @Test func streams_takeMessagesInChunks_andInARow() async throws {
         let consul = try await Self.start()
         let client = try DNSTestClient(
-            port: try TestClient.port(of: consul.first.dnsAddress),
+            port: try TestClient.port(of: consul.agents[0].dnsAddress),
             isTCP: true
         )
 
@@ -59,7 +59,7 @@ struct DNSServerTests {
     @Test func streams_areClosedAfter128Messages() async throws {
         let consul = try await Self.start()
         let client = try DNSTestClient(
-            port: try TestClient.port(of: consul.first.dnsAddress),
+            port: try TestClient.port(of: consul.agents[0].dnsAddress),
             isTCP: true
         )
 
@@ -96,7 +96,7 @@ struct DNSServerTests {
 
     @Test func noPort_whereTheConfigurationSaysSo() async throws {
         let consul = try await Self.start("ports { dns = -1 }")
-        expectNil(consul.first.dnsAddress)
+        expectNil(consul.agents[0].dnsAddress)
         await consul.stop()
     }
 
@@ -106,7 +106,7 @@ struct DNSServerTests {
         let consul = try await Self.start(#"recursors = ["\#(address)"]"#)
         for isTCP in [false, true] {
             let client = try DNSTestClient(
-                port: try TestClient.port(of: consul.first.dnsAddress),
+                port: try TestClient.port(of: consul.agents[0].dnsAddress),
                 isTCP: isTCP
             )
 
@@ -120,7 +120,7 @@ struct DNSServerTests {
         }
 
         await outside.stop()
-        let client = try DNSTestClient(port: try TestClient.port(of: consul.first.dnsAddress))
+        let client = try DNSTestClient(port: try TestClient.port(of: consul.agents[0].dnsAddress))
         try client.send(Self.packet("consul.service.example"))
         try expectEqual(DNSDecoder.decode(try require(client.receive())).code, .serverFailure)
 
@@ -129,7 +129,7 @@ struct DNSServerTests {
 
     @Test func hostileStreams_leaveItServing() async throws {
         let consul = try await Self.start()
-        let port = try TestClient.port(of: consul.first.dnsAddress)
+        let port = try TestClient.port(of: consul.agents[0].dnsAddress)
         let hostile: [[UInt8]] = [
             [0],
             [0, 0],
