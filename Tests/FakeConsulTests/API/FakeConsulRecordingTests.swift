@@ -34,7 +34,8 @@ struct FakeConsulRecordingTests {
         try await consul.setClock(.running(rate: 50))
 
         for number in 0..<20 {
-            try await consul.kv.put("\(number)", "x")
+            // The rule "cut" resets about half of these.
+            _ = try? await consul.kv.put("\(number)", "x")
         }
 
         try await consul.wait(for: .leader, within: .unlimited)

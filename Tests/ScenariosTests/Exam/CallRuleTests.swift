@@ -98,7 +98,7 @@ private final class Caller {
                 addresses = found
             }
 
-            testbed.after(.milliseconds(100)) { [self] in follow(from: response.index) }
+            testbed.after(.milliseconds(100)) { [self] in follow(from: response.indexOrZero) }
         }
     }
 

@@ -102,7 +102,7 @@ struct DNSServerTests {
 
     @Test func otherQuestions_goToTheResolver() async throws {
         let outside = try await Self.start(#"domain = "example""#)
-        let address = try require(outside.first.dnsAddress)
+        let address = try require(outside.agents[0].dnsAddress)
         let consul = try await Self.start(#"recursors = ["\#(address)"]"#)
         for isTCP in [false, true] {
             let client = try DNSTestClient(
