@@ -6,14 +6,15 @@ extension FakeConsul {
 
     /// Lets the clock run, or stops it so that only the test moves it.
     ///
-    /// - Throws: ``FakeConsulError`` inside `simulate`, where the clock moves by itself.
+    /// - Throws: ``FakeConsulError`` if the rate is out of range, or inside `simulate`.
     public func setClock(_ mode: ClockMode) throws(FakeConsulError) {
         let host = try hostOutsideSimulation("setClock")
+        try mode.check()
+
         switch mode {
         case .manual:
             host.pause()
         case .running(let rate):
-            guard rate > 0 else { throw FakeConsulError("must be greater than zero", field: "rate") }
             host.resume(rate: rate)
         }
     }
@@ -24,7 +25,7 @@ extension FakeConsul {
     /// ``clock`` wake up. A health check that probes a real service runs only once per call.
     ///
     /// ```swift
-    /// try await consul.advance(by: .seconds(30))                                          // no client sends heartbeats
+    /// try await consul.advance(by: .seconds(30))                                          // no client sends any
     /// try await consul.advance(by: .seconds(30), heartbeats: .keep)                       // all clients do
     /// try await consul.advance(by: .seconds(30), heartbeats: .keep(except: ["worker-1"])) // all except one
     /// ```
@@ -33,7 +34,7 @@ extension FakeConsul {
     ///   - duration: how far to advance. A negative duration does nothing.
     ///   - heartbeats: the sessions and TTL checks to renew on behalf of their clients while the clock advances.
     /// - Throws: ``FakeConsulError`` if `heartbeats` excludes an unknown client, or inside `simulate`. In both cases,
-    ///   the clock does not move.
+    ///   the clock does not move. If the task is cancelled or the simulation stops, the advance ends early.
     public func advance(by duration: Duration, heartbeats: Heartbeats = .lapse) async throws {
         _ = try hostOutsideSimulation("advance")
         if duration > .zero {
@@ -58,8 +59,8 @@ extension FakeConsul {
 
     private func advance(_ goal: ClockController.Goal, _ heartbeats: Heartbeats, limit: Int) async throws {
         try await loop.suspend(for: "the clock to advance") { host, resume in
-            host.clock.advance(goal, heartbeats, limit: limit) { resume($0.mapError { $0 }) }
-            return {}
+            let id = host.clock.advance(goal, heartbeats, limit: limit) { resume($0.mapError { $0 }) }
+            return { host.clock.cancelAdvance(id) }
         }
     }
 
@@ -103,8 +104,10 @@ extension FakeConsul {
     /// Sleeping tasks wake up in deadline order. Inside `simulate`, the clock moves whenever all tasks wait.
     ///
     /// Elsewhere, tasks wake up as the clock runs, or as `advance(by:)` passes their deadlines. `advance` stops at each
-    /// deadline until the woken task sleeps again. If the task runs for 250 ms without sleeping, the clock continues
-    /// without it.
+    /// deadline until the woken task sleeps again, and waits for requests that are under way, so that a timeout on this
+    /// clock only expires if its request needs that much virtual time. It cannot see what a client is doing, though: if
+    /// the client neither sleeps nor sends a request for 250 ms of real time, the clock continues without it. Only
+    /// `simulate` is exact.
     ///
     /// Holding the clock does not keep the simulation running.
     public struct Clock: _Concurrency.Clock {
@@ -145,11 +148,12 @@ extension FakeConsul {
 
         private func sleep(until deadline: VirtualInstant, at callSite: CallSite?) async throws {
             let duration = deadline - virtualTime
+            let task = withUnsafeCurrentTask { $0?.hashValue }
             do {
                 try await loop.suspend(for: "a sleep of \(GoDuration.format(duration))", at: callSite) { host, resume in
                     let id =
                         if host.loop.simulation == nil {
-                            host.clock.sleep(until: deadline) {
+                            host.clock.sleep(until: deadline, task: task) {
                                 resume($0 ? .success(()) : .failure(CancellationError()))
                             }
                         } else {
@@ -164,6 +168,14 @@ extension FakeConsul {
             if loop.simulation == nil {
                 loop.perform { (loop.core as? Host)?.clock.sleeperDidResume() }
             }
+        }
+    }
+}
+
+extension FakeConsul.ClockMode {
+    func check() throws(FakeConsulError) {
+        if case .running(let rate) = self, !VirtualClock.rates.contains(rate) {
+            throw FakeConsulError("must be from 0.001 to 1000000, not \(rate)", field: "rate")
         }
     }
 }

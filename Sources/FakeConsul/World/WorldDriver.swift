@@ -118,6 +118,9 @@ package final class DirectRequests {
     /// Starts high, so that it never collides with the serials of queries that arrive over sockets.
     private var lastQuestion: UInt64 = 1 << 62
 
+    /// The number of HTTP requests that have no response yet.
+    var count: Int { waiting.count }
+
     func add(
         to agent: Int?,
         onChunk: ((RequestID, [UInt8]) -> Void)? = nil,

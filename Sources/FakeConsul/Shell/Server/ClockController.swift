@@ -22,7 +22,14 @@ package final class ClockController {
         case nextEvent(limit: Instant)
     }
 
+    /// A wait in real time for clients that may still be acting at the current virtual time.
+    private struct Wait {
+        var ticksLeft: Int
+        var ticksPassed = 0
+    }
+
     private struct Advance {
+        let id: Int
         let goal: Goal
         let heartbeats: Heartbeats
         /// The maximum number of events between two stops.
@@ -41,10 +48,11 @@ package final class ClockController {
     private var sleepers = Sleepers()
     /// The pending advances. They run one after another.
     private var advances: [Advance] = []
-    /// The number of ticks left for woken clients to go back to sleep. Nil while the clock is not waiting for them.
-    private var ticksLeft: Int?
-    /// The serial number of the current wait, so that late timers of earlier waits are ignored.
-    private var currentWait = 0
+    private var lastAdvanceID = 0
+    /// Nil while the clock is not waiting for clients.
+    private var wait: Wait?
+    /// The serial number of the current tick, so that late timers of earlier ticks are ignored.
+    private var currentTick = 0
 
     init(_ clock: VirtualClock, on loop: EventLoop, shared: Locked<VirtualClock>? = nil) {
         self.loop = loop
@@ -94,25 +102,23 @@ package final class ClockController {
 
     /// Calls `wake` when the virtual time reaches the deadline.
     ///
+    /// - Parameter task: identifies the sleeping task; nil for a client in another process.
     /// - Returns: nil if the deadline has already passed. In that case, `wake` is called immediately.
-    func sleep(until deadline: Instant, wake: @escaping Wake) -> EventID? {
+    func sleep(until deadline: Instant, task: Int? = nil, wake: @escaping Wake) -> EventID? {
         guard deadline > now else {
             wake(true)
             return nil
         }
 
-        let id = sleepers.add(until: deadline, wake: wake)
-        if sleepers.awake == 0, ticksLeft != nil {
-            ticksLeft = nil
-            loop.later(owner: self) { $0.continueAdvance() }
-        }
-
+        let id = sleepers.add(Sleepers.Sleep(task: task, duration: deadline - now), until: deadline, wake: wake)
+        prolongWait()
+        endWaitIfSettled()
         return id
     }
 
     /// Calls `work` at the deadline. Unlike after a sleep, an advance continues as soon as `work` returns.
     func schedule(at deadline: Instant, _ work: @escaping () -> Void) -> EventID {
-        sleepers.add(until: deadline, isSynchronous: true) { reachedDeadline in
+        sleepers.addTimer(at: deadline) { reachedDeadline in
             if reachedDeadline {
                 work()
             }
@@ -135,7 +141,7 @@ package final class ClockController {
         // Otherwise, a client that never waits could restart the time limit forever.
         guard sleepers.awaitingThread > 0 else { return }
         sleepers.markRunning()
-        if ticksLeft != nil, sleepers.awaitingThread == 0 {
+        if wait != nil, sleepers.awaitingThread == 0 {
             waitForSleepers()
         }
     }
@@ -145,39 +151,75 @@ package final class ClockController {
         sleepers.markRunning()
     }
 
-    /// Ends all sleeps and advances, because the simulation is stopping.
+    /// Records that a client's request has arrived.
+    func requestDidBegin(_ id: RequestID) {
+        sleepers.requestDidBegin(id)
+        prolongWait()
+    }
+
+    /// Records that a request has ended. Does nothing if it is not a client's.
+    ///
+    /// - Parameter hasResponse: false if the client itself has ended the request.
+    func requestDidEnd(_ id: RequestID, hasResponse: Bool) {
+        if sleepers.requestDidEnd(id, hasResponse: hasResponse) {
+            prolongWait()
+        }
+    }
+
+    /// Stops the clock and ends all sleeps and advances, because the simulation is stopping.
     func shutDown() {
+        pause()
         while let wake = sleepers.takeNext(upTo: Instant(nanoseconds: .max)) {
             wake(false)
         }
 
-        ticksLeft = nil
+        wait = nil
         for advance in advances.takeAll() {
-            advance.completion(.success(()))
+            advance.completion(.failure(.stopped))
         }
     }
 
     // MARK: Advancing the clock
 
+    var isAdvancing: Bool { !advances.isEmpty }
+
     /// Advances the clock. Everything that falls due happens in order. When a sleeping client wakes up, the clock waits
     /// for it to act and go back to sleep.
+    ///
+    /// - Returns: the ID for `cancelAdvance`.
+    @discardableResult
     func advance(
         _ goal: Goal,
         _ heartbeats: Heartbeats = .lapse,
         limit: Int = World.maxEventsPerAdvance,
         completion: @escaping (Result<Void, FakeConsulError>) -> Void
-    ) {
-        advances.append(Advance(goal: goal, heartbeats: heartbeats, limit: limit, completion: completion))
+    ) -> Int {
+        lastAdvanceID += 1
+        let id = lastAdvanceID
+        advances.append(Advance(id: id, goal: goal, heartbeats: heartbeats, limit: limit, completion: completion))
         if advances.count == 1 {
+            continueAdvance()
+        }
+
+        return id
+    }
+
+    /// Ends an advance where it is, without calling its completion.
+    func cancelAdvance(_ id: Int) {
+        guard let index = advances.firstIndex(where: { $0.id == id }) else { return }
+
+        if advances.remove(at: index).target != nil {
+            delegate?.world.stopHeartbeats()
+        }
+        if index == 0 {
+            wait = nil
             continueAdvance()
         }
     }
 
     private func continueAdvance() {
-        while let simulation = delegate, let advance = advances.first, ticksLeft == nil {
-            if sleepers.awake > 0 {
-                return waitForSleepers()
-            }
+        while let simulation = delegate, let advance = advances.first, wait == nil {
+            guard sleepers.areSettled else { return waitForSleepers() }
 
             guard let target = advance.target else {
                 begin(advance, in: simulation)
@@ -192,7 +234,7 @@ package final class ClockController {
             }
 
             simulation.run()
-            if now >= target, sleepers.awake == 0 {
+            if now >= target, sleepers.areSettled {
                 endAdvance(in: simulation, with: .success(()))
             }
         }
@@ -233,16 +275,31 @@ package final class ClockController {
         atMost limit: Int
     ) throws(FakeConsulError) {
         defer { skip(by: simulation.world.cluster.now - now) }
-        try simulation.world.advance(to: target, atMost: limit) {
-            skip(by: simulation.world.cluster.now - now)
+        let flush = {
+            self.skip(by: simulation.world.cluster.now - self.now)
             simulation.performEffects()
         }
+
+        // Stop at a response, so that its client can cancel the timeout.
+        var eventCount = 0
+        while sleepers.hasRequestsWithTimeouts, eventCount < limit,
+            let next = simulation.world.cluster.machines.nextDeadline, next <= target
+        {
+            eventCount += 1
+            simulation.world.cluster.advance(to: next)
+            flush()
+            guard sleepers.areSettled else { return }
+        }
+
+        try simulation.world.advance(to: target, atMost: limit, flush: flush)
     }
 
     // MARK: Waiting for woken clients
 
-    /// The number of ticks that the clock waits for woken clients that are running: 250 ms in total.
+    /// The number of ticks without a request or a response after which the clock stops waiting: 250 ms in total.
     private static let graceTicks = 50
+    /// The number of ticks after which requests no longer prolong a wait, because a client may never stop sending them.
+    private static let maxProlongedTicks = 250
     /// The number of ticks that it waits while a client's task has not been given a thread: 10 s in total.
     private static let graceTicksForThread = 2000
     private static let tick = Duration.milliseconds(5)
@@ -250,92 +307,51 @@ package final class ClockController {
     private static let maxTick = Duration.milliseconds(600)
 
     private func waitForSleepers() {
-        ticksLeft = sleepers.awaitingThread > 0 ? Self.graceTicksForThread : Self.graceTicks
-        currentWait += 1
-        startTick(currentWait)
+        wait = Wait(ticksLeft: sleepers.awaitingThread > 0 ? Self.graceTicksForThread : Self.graceTicks)
+        startTick()
     }
 
-    private func startTick(_ wait: Int) {
-        guard let left = ticksLeft else { return }
-        guard left > 0 else {
-            // The client has exited or is busy with something else, so the clock continues without it.
-            sleepers.resetAwakeCounts()
-            ticksLeft = nil
-            return continueAdvance()
+    private func startTick() {
+        currentTick += 1
+        let end: @Sendable () -> Void = { [loop, currentTick] in
+            loop.perform { (loop.core as? Host)?.clock.endTick(currentTick) }
         }
 
-        let end: @Sendable () -> Void = { [loop] in
-            loop.perform { (loop.core as? Host)?.clock.endTick(wait, left) }
-        }
-        loop.schedule(after: Self.tick) {
+        loop.schedule(after: Self.tick, owner: self) { [currentTick] controller in
+            guard controller.wait != nil, controller.currentTick == currentTick else { return }
+
             // In-process clients run on Swift's thread pool, so a tick lasts until the pool has a free thread.
             // Higher-priority tasks have their own queue, which can be busy while the default one is free.
             Task.detached(priority: .userInitiated) { _ = Task.detached(operation: end) }
+            controller.loop.schedule(after: Self.maxTick, owner: controller) { $0.endTick(currentTick) }
         }
-
-        loop.schedule(after: Self.maxTick, end)
     }
 
     /// Ends a tick, unless it has already ended.
-    private func endTick(_ wait: Int, _ left: Int) {
-        guard currentWait == wait, ticksLeft == left else { return }
-        ticksLeft = left - 1
-        startTick(wait)
-    }
-}
+    private func endTick(_ tick: Int) {
+        guard currentTick == tick, var wait else { return }
 
-/// The clients that sleep in virtual time.
-private struct Sleepers {
-    typealias Wake = ClockController.Wake
+        wait.ticksLeft -= 1
+        wait.ticksPassed += 1
+        self.wait = wait
+        guard wait.ticksLeft == 0 else { return startTick() }
 
-    private struct Sleeper {
-        let wake: Wake
-        /// True if the client acts within `wake`, so that the clock need not wait for it.
-        let isSynchronous: Bool
+        // The clients have exited, are busy with something else, or wait for virtual time.
+        sleepers.giveUpWaiting()
+        self.wait = nil
+        continueAdvance()
     }
 
-    private var queue = EventQueue<Sleeper>()
-    /// The number of clients that woke up and have not gone back to sleep yet. They may still be acting at this virtual
-    /// time.
-    private(set) var awake = 0
-    /// The number of woken clients whose tasks have not started running yet.
-    private(set) var awaitingThread = 0
-
-    var count: Int { queue.count }
-    var next: Instant? { queue.next }
-
-    @discardableResult
-    mutating func add(
-        until deadline: Instant,
-        isSynchronous: Bool = false,
-        wake: @escaping Wake
-    ) -> EventID {
-        if !isSynchronous {
-            awake = max(0, awake - 1)
+    private func prolongWait() {
+        if let current = wait, current.ticksPassed < Self.maxProlongedTicks {
+            wait?.ticksLeft = max(current.ticksLeft, Self.graceTicks)
         }
-        return queue.schedule(at: deadline, Sleeper(wake: wake, isSynchronous: isSynchronous))
     }
 
-    mutating func remove(_ id: EventID) {
-        queue.cancel(id)
-    }
-
-    /// Removes the client with the earliest deadline and returns its closure, if that deadline has been reached.
-    mutating func takeNext(upTo time: Instant) -> Wake? {
-        guard let (_, sleeper) = queue.popNext(upTo: time) else { return nil }
-        if !sleeper.isSynchronous {
-            awake += 1
-            awaitingThread += 1
+    private func endWaitIfSettled() {
+        if wait != nil, sleepers.areSettled {
+            wait = nil
+            loop.later(owner: self) { $0.continueAdvance() }
         }
-        return sleeper.wake
-    }
-
-    mutating func markRunning() {
-        awaitingThread = max(0, awaitingThread - 1)
-    }
-
-    mutating func resetAwakeCounts() {
-        awake = 0
-        awaitingThread = 0
     }
 }

@@ -22,6 +22,7 @@ extension Host: HTTPService {
             return receivedControl(request, id: id)
         }
         if listener.agent >= Instance.first {
+            clock.requestDidBegin(id)
             return world.received(request, id: id, at: listener.agent)
         }
 
@@ -31,6 +32,7 @@ extension Host: HTTPService {
         }
 
         lastTraffic = loop.now
+        clock.requestDidBegin(id)
         audit?.recordRequest(request, id: id, at: ownAgent(listener.agent), time: now)
         world.received(request, id: id, at: ownAgent(listener.agent).number)
     }
@@ -55,6 +57,7 @@ extension Host: HTTPService {
             return false
         }
 
+        clock.requestDidEnd(id, hasResponse: false)
         let willRespond = world.clientHungUp(id)
         if !willRespond {
             audit?.discardRequest(id)

@@ -117,6 +117,7 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
             effect = local
         }
 
+        notifyClock(of: effect)
         if requests.perform(effect, of: world) || isIsolated && world.performIsolated(effect) {
             return
         }
@@ -207,6 +208,16 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
             world.report(.effectCompleted(number, failure))
         case .stop(let agent, let status):
             stop(agent, status)
+        }
+    }
+
+    /// Notifies the clock if the effect ends a request, whose client may then act.
+    private func notifyClock(of effect: Effect) {
+        switch effect {
+        case .respond(let id, _), .end(let id), .hangUp(let id, _, _), .drop(let id):
+            clock.requestDidEnd(id, hasResponse: true)
+        default:
+            break
         }
     }
 

@@ -233,6 +233,7 @@ package final class Host {
             completion(self?.failure == nil ? response : nil)
         }
 
+        clock.requestDidBegin(id)
         world.received(request, id: id, at: agent)
         run()
         return id

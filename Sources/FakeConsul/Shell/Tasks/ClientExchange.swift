@@ -159,6 +159,7 @@ final class ClientExchange {
             host.clock.cancel(timer)
         }
         if let sent {
+            host.clock.requestDidEnd(sent, hasResponse: false)
             host.hangUp(sent)
             host.run()
         }
