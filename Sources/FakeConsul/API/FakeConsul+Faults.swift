@@ -28,10 +28,15 @@ extension FakeConsul {
     /// - Parameters:
     ///   - failure: the failure mode.
     ///   - lifetime: the virtual time after which it ends. If nil, it lasts until you undo it.
-    /// - Throws: ``FakeConsulError`` if the failure mode does not apply to this cluster.
+    /// - Throws: ``FakeConsulError`` if the failure mode does not apply to this cluster, or the lifetime is not
+    ///   positive.
     @discardableResult
     public func inject(_ failure: FailureMode, for lifetime: Duration? = nil) throws(FakeConsulError) -> FaultHandle {
         let host = try runningHost()
+        if let lifetime, lifetime <= .zero {
+            throw FakeConsulError("must be greater than zero, not \(GoDuration.format(lifetime))", field: "for")
+        }
+
         let name = failure.name
         let start = Input.control("POST", "/sim/v1/failures") { json in
             json.object { $0.member("name", name) }

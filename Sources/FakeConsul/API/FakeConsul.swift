@@ -55,30 +55,32 @@ public actor FakeConsul {
     private init(_ plan: WorldPlan, _ configuration: AgentConfiguration, _ options: Options) throws(IOError) {
         var plan = plan
         plan.recording = try RecordingFile.open(configuration.simulation)
-        let loop = EventLoop()
+        let loop = try EventLoop()
         let host = Host(loop: loop, plan: plan)
         let agents: [AgentInfo]
+        let controlAddress: String
+        time = host.clock.shared
 
         do throws(IOError) {
             try host.openTLS(configuration)
             agents = try Self.listen(host, configuration.simulation, port: options.port)
+            controlAddress = host.listeners.controlAddress
+            host.startAuditAndMetrics(configuration)
+            try loop.startThread()
         } catch {
             host.close()
             throw error
         }
 
-        host.startAuditAndMetrics(configuration)
         self.loop = loop
         self.host = host
         self.plan = plan
         knownAgents = Locked(agents)
         address = agents[0].address
         seed = plan.seed
-        simAddress = host.listeners.controlAddress
+        simAddress = controlAddress
         recording = configuration.simulation.recording
         testName = options.testName
-        time = host.clock.shared
-        loop.startThread()
     }
 
     deinit {
@@ -99,6 +101,11 @@ public actor FakeConsul {
     ///
     /// - Throws: ``FakeConsulError`` if the options are invalid, or if a port or another resource is unavailable.
     public static func start(_ options: Options = Options()) async throws(FakeConsulError) -> FakeConsul {
+        guard (0...65_535).contains(options.port) else {
+            throw FakeConsulError("must be from 0 to 65535, not \(options.port)", field: "port")
+        }
+        try options.clock.check()
+
         var configuration = try options.agentConfiguration()
         try checkMemory(for: configuration)
         configuration.tls.certificateExpiry = TLSMaterial.certificateExpiry(configuration.tls.internalRPC)

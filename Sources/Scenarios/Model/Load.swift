@@ -115,20 +115,21 @@ public struct Rate: Sendable, Equatable {
     /// The time from one request to the next.
     public let interval: Duration
 
-    private init(interval: Duration) {
-        self.interval = interval
+    /// Clamps the count, so that the interval is neither infinite nor zero.
+    private init(_ count: Int, per period: Duration) {
+        interval = period / min(max(1, count), 1_000_000_000)
     }
 
     public static func perSecond(_ count: Int) -> Rate {
-        Rate(interval: .seconds(1) / max(1, count))
+        Rate(count, per: .seconds(1))
     }
 
     public static func perMinute(_ count: Int) -> Rate {
-        Rate(interval: .seconds(60) / max(1, count))
+        Rate(count, per: .seconds(60))
     }
 
     public static func perHour(_ count: Int) -> Rate {
-        Rate(interval: .seconds(3_600) / max(1, count))
+        Rate(count, per: .seconds(3_600))
     }
 }
 

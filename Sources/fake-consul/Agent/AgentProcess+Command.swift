@@ -131,7 +131,7 @@ extension Replay {
         port: Int,
         ready: ([FakeConsul.AgentInfo], _ simAddress: String) -> Void
     ) throws(IOError) {
-        let loop = EventLoop()
+        let loop = try EventLoop()
         let host = Host(loop: loop, plan: plan, world: world)
         defer { host.close() }
         let agents = try FakeConsul.listen(host, port: port)

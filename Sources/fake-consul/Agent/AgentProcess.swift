@@ -5,7 +5,7 @@ import FakeConsulLibC
 
 /// The process behind `fake-consul agent`, which runs a single agent or a whole simulated cluster.
 final class AgentProcess {
-    let loop = EventLoop()
+    let loop: EventLoop
     let host: Host
     var configuration: AgentConfiguration
     private let cluster: ClusterPlan
@@ -50,6 +50,7 @@ final class AgentProcess {
         cluster = ClusterPlan(configuration, seed: seed)
 
         do throws(IOError) {
+            loop = try EventLoop()
             host = try Self.makeHost(configuration, cluster, seed: seed, scenarios: scenarios, on: loop)
             log = try ProcessLog(of: host, configuration)
             try host.openTLS(configuration)

@@ -125,7 +125,7 @@ struct AgentClient {
         }
 
         head += "Content-Length: \(body.count)\r\n\r\n"
-        let exchange = AgentExchange(
+        let exchange = try AgentExchange(
             address,
             ResponseParser(isHead: method == "HEAD"),
             limit: limit,
@@ -143,7 +143,7 @@ struct AgentClient {
     private func openTunnel(_ descriptor: Int32, _ timeout: Duration) throws(IOError) {
         let target = Self.withPort(address, isSecure: true)
         let request = "CONNECT \(target) HTTP/1.1\r\nHost: \(target)\r\n\(proxyHeader)\r\n"
-        let exchange = AgentExchange(address, ResponseParser(isHead: true), limit: 0, timeout, nil)
+        let exchange = try AgentExchange(address, ResponseParser(isHead: true), limit: 0, timeout, nil)
         let response = try exchange.run(Array(request.utf8), over: descriptor, nil)
 
         if response.status != 200 {
@@ -218,7 +218,7 @@ struct AgentClient {
 
 /// Sends a request over a connection and waits for the response, on a private event loop.
 private final class AgentExchange {
-    private let loop = EventLoop()
+    private let loop: EventLoop
     private let address: String
     private let limit: Int
     private let timeout: Duration
@@ -235,7 +235,8 @@ private final class AgentExchange {
         limit: Int,
         _ timeout: Duration,
         _ onChunk: ((ArraySlice<UInt8>) -> Bool)?
-    ) {
+    ) throws(IOError) {
+        loop = try EventLoop()
         self.address = address
         self.parser = parser
         self.limit = limit

@@ -165,7 +165,7 @@ private enum ExamRunner {
 
     /// Runs the exam on other threads while this one handles signals. Otherwise Ctrl-C would orphan the programs.
     private static func run(_ exam: Exam) throws -> ExamReport {
-        let loop = EventLoop()
+        let loop = try EventLoop()
         let result = Locked<Result<ExamReport, any Error>?>(nil)
         let done = Locked((count: 0, progress: Progress()))
         let count = exam.testCases.count

@@ -13,7 +13,7 @@ final class ConnectProxy: @unchecked Sendable {
         @Sendable (_ method: String, _ path: String, _ query: [(name: String, value: String)], _ body: [UInt8]) throws
         -> ConsulResponse
 
-    let loop = EventLoop()
+    let loop: EventLoop
     let sendRequest: SendRequest
     private let level: LogLevel
     private let logsJSON: Bool
@@ -31,6 +31,7 @@ final class ConnectProxy: @unchecked Sendable {
         guard let level = LogLevel(name: logLevel) else {
             throw IOError("Invalid log level: \(logLevel). Valid log levels are: [TRACE DEBUG INFO WARN ERR ERROR]")
         }
+        loop = try EventLoop()
         self.level = level
         self.logsJSON = logsJSON
         self.sendRequest = sendRequest

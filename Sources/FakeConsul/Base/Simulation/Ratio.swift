@@ -11,9 +11,8 @@ public struct Ratio: Hashable, Sendable {
     /// The denominator of the fraction.
     public let denominator: UInt64
 
-    /// Creates a ratio, clamped to at most 1. The denominator must not be zero.
+    /// Creates a ratio, clamped to at most 1. A fault or a wire rule is rejected if its denominator is zero.
     public init(_ numerator: UInt64, in denominator: UInt64) {
-        precondition(denominator > 0, "the denominator of a ratio must be greater than zero")
         self.numerator = min(numerator, denominator)
         self.denominator = denominator
     }
@@ -59,7 +58,7 @@ public struct Ratio: Hashable, Sendable {
     /// The ratio as a number, or nil if nine decimal places cannot express it exactly.
     var number: Double? {
         let (product, overflow) = numerator.multipliedReportingOverflow(by: Self.billion)
-        guard !overflow, product % denominator == 0 else { return nil }
+        guard !overflow, denominator > 0, product % denominator == 0 else { return nil }
         return Double(product / denominator) / Double(Self.billion)
     }
 

@@ -59,6 +59,9 @@ struct WireRuleTable {
     mutating func add(_ rule: WireRule, at now: Instant) throws(FakeConsulError) -> Entry {
         var rule = rule
         let plan = try WirePlan(rule)
+        guard rule.probability.denominator > 0 else {
+            throw FakeConsulError("the denominator must be greater than zero", field: "probability")
+        }
         guard entries.count < Self.maxRules else {
             throw FakeConsulError("too many rules (limit \(Self.maxRules)): remove some first")
         }

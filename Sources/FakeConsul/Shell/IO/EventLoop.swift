@@ -36,9 +36,9 @@ package final class EventLoop: @unchecked Sendable {
     let scheduler = Locked<(any Scheduler)?>(nil)
 
     /// A buffer for everything that reads on the loop. Its contents are only valid until the reader returns.
-    let scratch = UnsafeMutableRawBufferPointer.allocate(byteCount: 1 << 16, alignment: 16)
-    private let poller = Poller()
-    private let wakeUp = WakeUp()
+    let scratch: UnsafeMutableRawBufferPointer
+    private let poller: Poller
+    private let wakeUp: WakeUp
     private let jobs = JobQueue()
     private var timers = EventQueue<() -> Void>()
     /// The time up to which the core has run.
@@ -61,9 +61,18 @@ package final class EventLoop: @unchecked Sendable {
     /// no wait looks too short to the client.
     private static let maxCoreDelay = Duration.microseconds(100)
 
-    package init() {
+    /// - Throws: If the process has run out of descriptors.
+    package init() throws(IOError) {
+        let poller = try Poller()
+        let wakeUp = try WakeUp()
+        guard poller.add(wakeUp.descriptor, token: Self.wakeUpToken) else {
+            throw IOError("cannot watch a pipe: \(SystemError.last.message)")
+        }
+
+        self.poller = poller
+        self.wakeUp = wakeUp
+        scratch = .allocate(byteCount: 1 << 16, alignment: 16)
         now = clock.now
-        precondition(poller.add(wakeUp.descriptor, token: Self.wakeUpToken), "cannot watch the wake-up")
     }
 
     deinit {
@@ -179,8 +188,8 @@ package final class EventLoop: @unchecked Sendable {
     // MARK: Running
 
     /// Runs the loop on a new thread, until `stop` is called.
-    func startThread() {
-        Threads.start { self.run() }
+    func startThread() throws(IOError) {
+        try Threads.startOrThrow { self.run() }
     }
 
     package func run() {
@@ -192,8 +201,10 @@ package final class EventLoop: @unchecked Sendable {
             runIteration()
         }
 
+        // These closures and objects may hold the loop.
         participants = []
         deferredActions = []
+        timers = EventQueue()
 
         // Callers may be waiting for jobs that were added before the loop stopped, so run them.
         if jobs.end() {
@@ -294,11 +305,16 @@ struct WakeUp: ~Copyable {
     let descriptor: Int32
     private let writingEnd: Int32
 
-    init() {
-        guard let ends = try? Sockets.pipe() else {
-            preconditionFailure("no pipe: \(SystemError.last.message)")
+    init() throws(IOError) {
+        let ends: (reader: Int32, writer: Int32)
+        do throws(SystemError) {
+            ends = try Sockets.pipe()
+        } catch {
+            throw IOError("pipe: \(error.message)")
         }
-        (descriptor, writingEnd) = ends
+
+        descriptor = ends.reader
+        writingEnd = ends.writer
     }
 
     deinit {

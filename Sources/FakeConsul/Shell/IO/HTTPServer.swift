@@ -249,14 +249,15 @@ extension HTTPServer: EventLoop.Participant {
 /// Responds to every request with the same few bytes, through the same event loop, listeners and connections as an
 /// agent. It shows the highest throughput that an agent could reach. For `Benchmarks/` only.
 @_spi(Benchmarks) public final class BareResponder: @unchecked Sendable {
-    private let loop = EventLoop()
+    private let loop: EventLoop
     private lazy var server = HTTPServer(loop: loop, service: self)
     /// The port on 127.0.0.1.
     public private(set) var port = 0
 
     public init() throws {
+        loop = try EventLoop()
         port = Int(try server.listen(to: .tcp(ip: "127.0.0.1", port: 0), as: ListenerID(0)))
-        loop.startThread()
+        try loop.startThread()
     }
 
     public func stop() {

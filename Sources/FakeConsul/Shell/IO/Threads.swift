@@ -7,8 +7,18 @@ package enum Threads {
     /// The usual size for a main thread. Darwin's default for other threads, 512 KiB, is too small for the core.
     private static let stackSize = 8 << 20
 
+    /// Starts a thread for a caller that has no way to report a failure, which therefore ends the process.
     package static func start(_ body: @escaping @Sendable () -> Void) {
-        Platform.detach(create(body))
+        do throws(IOError) {
+            try startOrThrow(body)
+        } catch {
+            preconditionFailure(error.message)
+        }
+    }
+
+    /// - Throws: If the process has reached its limit of threads or memory.
+    static func startOrThrow(_ body: @escaping @Sendable () -> Void) throws(IOError) {
+        Platform.detach(try create(body))
     }
 
     package static var processors: Int { max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN))) }
@@ -25,37 +35,44 @@ package enum Threads {
         let next = Locked(0)
         let results = Locked([Result?](repeating: nil, count: items.count))
         let cores = min(items.count, processors, max(1, Memory.limit.bytes / max(1, 4 * bytesEach)))
-        let threads = (0..<cores).map { _ in
-            create {
-                while true {
-                    let index = next { number in
-                        defer { number += 1 }
-                        return number
-                    }
-
-                    if index >= items.count {
-                        return
-                    }
-
-                    let result = work(items[index])
-                    results { $0[index] = result }
+        let worker: @Sendable () -> Void = {
+            while true {
+                let index = next { number in
+                    defer { number += 1 }
+                    return number
                 }
+
+                if index >= items.count {
+                    return
+                }
+
+                let result = work(items[index])
+                results { $0[index] = result }
             }
+        }
+
+        let threads = (0..<cores).compactMap { _ in try? create(worker) }
+        if threads.isEmpty {
+            worker()
         }
 
         threads.forEach(Platform.join)
         return results { $0.compactMap { $0 } }
     }
 
-    private static func create(_ body: @escaping @Sendable () -> Void) -> Platform.Thread {
+    private static func create(_ body: @escaping @Sendable () -> Void) throws(IOError) -> Platform.Thread {
         var attributes = pthread_attr_t()
         pthread_attr_init(&attributes)
         pthread_attr_setstacksize(&attributes, stackSize)
         var thread = Platform.emptyThread
-        let box = Unmanaged.passRetained(ThreadBody(body)).toOpaque()
-        let failure = pthread_create(&thread, &attributes, { ThreadBody.run($0) }, box)
-        precondition(failure == 0, "no thread: \(SystemError(failure).message)")
+        let box = Unmanaged.passRetained(ThreadBody(body))
+        let failure = pthread_create(&thread, &attributes, { ThreadBody.run($0) }, box.toOpaque())
         pthread_attr_destroy(&attributes)
+
+        guard failure == 0 else {
+            box.release()
+            throw IOError("cannot start a thread: \(SystemError(failure).message)")
+        }
         return thread
     }
 }

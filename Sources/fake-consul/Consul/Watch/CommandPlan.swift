@@ -169,7 +169,7 @@ final class PlanRunner: @unchecked Sendable {
     private let childCommand: [String]
     /// The verb of the error message if the child process fails: `running`.
     private let verb: String
-    private let loop = EventLoop()
+    private let loop: EventLoop
     private var child: ChildProcess?
     private var timer: EventID?
     private var status: Int32?
@@ -180,7 +180,8 @@ final class PlanRunner: @unchecked Sendable {
         _ consul: ConsulClient,
         command: [String],
         verb: String
-    ) {
+    ) throws(IOError) {
+        loop = try EventLoop()
         var plan = plan
         advance = { (plan.handle($0, at: $1), plan.pendingWork.nextDeadline) }
         self.consul = consul

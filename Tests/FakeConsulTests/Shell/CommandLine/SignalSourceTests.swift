@@ -10,7 +10,7 @@ import Testing
 @Suite(.live)
 struct SignalSourceTests {
     @Test func signal_isDeliveredOnTheLoop() {
-        let loop = EventLoop()
+        let loop = makeEventLoop()
         var told: [Int32] = []
         let source = SignalSource([SIGUSR2], on: loop) { number in
             told.append(number)

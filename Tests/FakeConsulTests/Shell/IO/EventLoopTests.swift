@@ -25,9 +25,9 @@ struct EventLoopTests {
         }
     }
 
-    @Test func actor_livesOnTheLoop() async {
-        let loop = EventLoop()
-        loop.startThread()
+    @Test func actor_livesOnTheLoop() async throws {
+        let loop = makeEventLoop()
+        try loop.startThread()
         let resident = Resident(loop: loop)
         await withTaskGroup(of: Void.self) { group in
             for _ in 0..<100 {
@@ -41,7 +41,7 @@ struct EventLoopTests {
     }
 
     @Test func timers_runInOrder_andDeferredWorkRuns() {
-        let loop = EventLoop()
+        let loop = makeEventLoop()
         var log: [String] = []
         let start = loop.clock.now
         loop.schedule(at: start + .milliseconds(2)) {
@@ -77,7 +77,7 @@ struct EventLoopTests {
     }
 
     @Test func core_isCalled_atTheDeadlineItGives() {
-        let loop = EventLoop()
+        let loop = makeEventLoop()
         let core = CountingCore(loop: loop)
         loop.core = core
         let start = loop.clock.now
@@ -106,9 +106,9 @@ struct EventLoopTests {
         }
     }
 
-    @Test func core_isAdvanced_beforeASocketIsRead() {
-        let loop = EventLoop()
-        let wakeUp = WakeUp()
+    @Test func core_isAdvanced_beforeASocketIsRead() throws {
+        let loop = makeEventLoop()
+        let wakeUp = try WakeUp()
         let recorder = CallRecorder(loop: loop)
         loop.core = recorder
         expect(loop.watch(wakeUp.descriptor, recorder))

@@ -14,7 +14,7 @@ struct FailedCallsTests {
     /// The system drops reports when other programs close many sockets.
     @Test(.retried(ifSlowerThan: .seconds(10)))
     func onlyAttemptsThatFailed_areReported() throws {
-        let loop = EventLoop()
+        let loop = makeEventLoop()
         let found = Locked<[FailedCalls.Call]>([])
         let calls = try require(
             FailedCalls(on: loop) { call in
@@ -61,5 +61,5 @@ struct FailedCallsTests {
 
 extension FailedCalls {
     /// True if this system reports failed connection attempts.
-    static let areReported = FailedCalls(on: EventLoop()) { _ in }.map { $0.close() } != nil
+    static let areReported = FailedCalls(on: makeEventLoop()) { _ in }.map { $0.close() } != nil
 }

@@ -9,7 +9,7 @@ import Testing
 @Suite(.live)
 struct ListenerTests {
     @Test func client_waits_whileTheListenerIsUnreachable() throws {
-        let loop = EventLoop()
+        let loop = makeEventLoop()
         var admitted: [UInt16] = []
         let listener = try Listener(.tcp(ip: "127.0.0.1", port: 0), on: loop) { descriptor, client in
             admitted.append(client.port)

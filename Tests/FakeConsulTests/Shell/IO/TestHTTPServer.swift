@@ -6,7 +6,7 @@ import FakeConsulLibC
 
 /// A server on its own loop. Its service echoes, parks, streams or fails, depending on the path.
 final class TestHTTPServer: HTTPService, EventLoop.Core, @unchecked Sendable {
-    let loop = EventLoop()
+    let loop = makeEventLoop()
     private(set) var port: UInt16 = 0
     private var server: HTTPServer?
     private var parked: [RequestID] = []
@@ -29,7 +29,7 @@ final class TestHTTPServer: HTTPService, EventLoop.Core, @unchecked Sendable {
         port = try server.listen(to: address, as: ListenerID(1), options)
         self.server = server
         loop.core = self
-        loop.startThread()
+        try loop.startThread()
     }
 
     /// Runs a closure on the loop and waits for the result.

@@ -10,7 +10,7 @@ import Testing
 struct TunnelTests {
     /// A tunnel between a client and a program. The test acts as both.
     private final class Bench: @unchecked Sendable {
-        let loop = EventLoop()
+        let loop = makeEventLoop()
         let end = Box<Tunnel.End>()
         let listener: Int32
         private(set) var client: TestClient
@@ -29,7 +29,7 @@ struct TunnelTests {
             }
 
             client = try TestClient(port: entrance.port)
-            loop.startThread()
+            try loop.startThread()
         }
 
         deinit {

@@ -16,12 +16,12 @@ struct HostListeningTests {
 
         init(_ flags: [String], port: Int = 0) throws {
             let configuration = try load(["-dev"] + flags).configuration
-            host = Host(loop: EventLoop(), plan: WorldPlan(configuration, seed: 1))
+            host = Host(loop: makeEventLoop(), plan: WorldPlan(configuration, seed: 1))
             try host.listen(configuration.simulation, httpPort: configuration.ports.http) { _, _ in
                 AgentListeners.Addresses(http: [.tcp(ip: "127.0.0.1", port: UInt16(port))])
             }
             ports = try host.plan.agents.indices.flatMap { host.listeners.addresses(of: $0) }.map(TestClient.port)
-            host.loop.startThread()
+            try host.loop.startThread()
         }
 
         func onLoop<Result: Sendable>(_ body: @escaping @Sendable (Host) -> Result) -> Result? {

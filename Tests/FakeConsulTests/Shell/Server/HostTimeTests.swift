@@ -9,7 +9,7 @@ struct HostTimeTests {
     /// Each write takes 0.8 ms of virtual time. When these added up, a TTL of ten seconds ended after three.
     @Test func burstOfRequests_doesNotSpeedUpTheTime() throws {
         let configuration = try AgentConfiguration.development("simulation { servers = 3 clients = 1 }")
-        let host = Host(loop: EventLoop(), plan: WorldPlan(configuration, seed: 1))
+        let host = Host(loop: makeEventLoop(), plan: WorldPlan(configuration, seed: 1))
         defer { host.close() }
         let start = host.loop.clock.now
         let testbed = Testbed(host)
@@ -29,7 +29,7 @@ struct HostTimeTests {
     /// At a rate of 20, half a second without CPU time is ten seconds of a scenario.
     @Test func simulatedClients_doNotNotice_thatTheProcessWasHeldUp() throws {
         let configuration = try AgentConfiguration.development("simulation { servers = 3 clients = 1 }")
-        let host = Host(loop: EventLoop(), plan: WorldPlan(configuration, seed: 1))
+        let host = Host(loop: makeEventLoop(), plan: WorldPlan(configuration, seed: 1))
         defer { host.close() }
         host.pause()
         let testbed = Testbed(host)

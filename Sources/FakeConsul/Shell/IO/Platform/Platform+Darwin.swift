@@ -97,9 +97,11 @@ struct Poller: ~Copyable {
     private let descriptor: Int32
     private let events: UnsafeMutablePointer<kevent>
 
-    init() {
-        descriptor = kqueue()
-        precondition(descriptor >= 0, "no kqueue: \(SystemError.last.message)")
+    init() throws(IOError) {
+        let descriptor = kqueue()
+        guard descriptor >= 0 else { throw IOError("kqueue: \(SystemError.last.message)") }
+
+        self.descriptor = descriptor
         _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC)
         events = .allocate(capacity: Self.capacity)
         events.initialize(repeating: kevent(), count: Self.capacity)

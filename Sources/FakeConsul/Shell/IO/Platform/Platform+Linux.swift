@@ -89,9 +89,11 @@ struct Poller: ~Copyable {
     private let descriptor: Int32
     private let events: UnsafeMutablePointer<epoll_event>
 
-    init() {
-        descriptor = epoll_create1(Int32(EPOLL_CLOEXEC))
-        precondition(descriptor >= 0, "no epoll: \(SystemError.last.message)")
+    init() throws(IOError) {
+        let descriptor = epoll_create1(Int32(EPOLL_CLOEXEC))
+        guard descriptor >= 0 else { throw IOError("epoll_create1: \(SystemError.last.message)") }
+
+        self.descriptor = descriptor
         events = .allocate(capacity: Self.capacity)
         events.initialize(repeating: epoll_event(), count: Self.capacity)
     }

@@ -12,7 +12,7 @@ struct CommandRunTests {
     ///
     /// - Parameter limit: the amount of output after which nothing more is consumed.
     private func events(of command: RemoteCommand, until limit: Int = .max) -> [RemoteCommandEvent] {
-        let loop = EventLoop()
+        let loop = makeEventLoop()
         var events: [RemoteCommandEvent] = []
         let tasks = ExternalTasks(loop: loop)
         let id = CommandID(number: 1)

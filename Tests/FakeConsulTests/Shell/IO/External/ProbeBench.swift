@@ -6,7 +6,7 @@ import FakeConsulLibC
 
 /// A probe runner and a service to probe. Both share one loop, which runs on the test's thread until there is a result.
 final class ProbeBench: HTTPService {
-    let loop = EventLoop()
+    let loop = makeEventLoop()
     private(set) var port: UInt16 = 0
     /// The requests that the service received, as `METHOD path body` and the headers.
     private(set) var asked: [Request] = []

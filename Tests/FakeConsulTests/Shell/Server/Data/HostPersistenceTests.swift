@@ -23,7 +23,7 @@ struct HostPersistenceTests {
         plan.durable = try directory.openRaft()
         plan.registrations = try directory.registrations()
         return Host(
-            loop: EventLoop(),
+            loop: makeEventLoop(),
             plan: WorldPlan(agents: [plan], seed: 1),
             storage: [0: directory]
         )
@@ -84,7 +84,7 @@ struct HostPersistenceTests {
         try host.listen(to: AgentListeners.Addresses(http: [.tcp(ip: "127.0.0.1", port: 0)]), of: 0)
         let address = host.listeners.addresses(of: 0)[0]
         let port = try TestClient.port(of: address)
-        host.loop.startThread()
+        try host.loop.startThread()
         let client = try TestClient(port: port)
 
         for number in 0..<20 {
@@ -168,7 +168,7 @@ struct HostPersistenceTests {
     @Test func bootstrapReset_isFoundWithoutADataDirectory() throws {
         let plan = try AgentPlan.development("acl { enabled = true }")
         let host = Host(
-            loop: EventLoop(),
+            loop: makeEventLoop(),
             plan: WorldPlan(agents: [plan], seed: 1),
             operatorDirectory: folder.path
         )

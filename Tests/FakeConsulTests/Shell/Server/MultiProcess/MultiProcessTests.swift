@@ -34,7 +34,7 @@ struct MultiProcessTests {
 
             let configuration = try load(all + flags + (contact.map { ["-retry-join=\($0)"] } ?? [])).configuration
             process = try AgentProcess(configuration) { configuration }
-            process.loop.startThread()
+            try process.loop.startThread()
         }
 
         func stop() {

@@ -53,7 +53,7 @@ struct MetricsSenderTests {
     }
 
     @Test func counters_andGauges_reachTheirCollectors() throws {
-        let loop = EventLoop()
+        let loop = makeEventLoop()
         let collectors = [
             try Collector(loop, isStream: false),
             try Collector(loop, isStream: true),
