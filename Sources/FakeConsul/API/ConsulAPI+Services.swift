@@ -1,13 +1,18 @@
 // SPDX-License-Identifier: MIT
 
 extension FakeConsul {
-    /// The state of a health check.
-    public enum Health: String, Sendable {
-        case passing, warning, critical
+    /// The status of a health check.
+    public enum CheckStatus: String, Hashable, Sendable {
+        /// The check succeeds.
+        case passing
+        /// The check reports a problem. DNS still returns the instance, but `?passing` doesn't.
+        case warning
+        /// The check fails.
+        case critical
     }
 
-    /// A service to register. It has a TTL check, whose state the test controls with `setCheck`.
-    public struct Service: Sendable {
+    /// An instance of a service. When you register it with an agent, it gets a TTL check that `setCheck` controls.
+    public struct Service: Hashable, Sendable {
         /// The service's name.
         public var name: String
         /// The service ID. Defaults to the name.
@@ -20,8 +25,8 @@ extension FakeConsul {
         public var tags: [String]
         /// The service's metadata.
         public var meta: [String: String]
-        /// The initial state of the check; nil for a service without a check.
-        public var health: Health?
+        /// The status of the service's check, or the worst status if it has several; nil if it has none.
+        public var health: CheckStatus?
 
         /// Creates a service definition.
         public init(
@@ -31,7 +36,7 @@ extension FakeConsul {
             port: Int = 0,
             tags: [String] = [],
             meta: [String: String] = [:],
-            health: Health? = .passing
+            health: CheckStatus? = .passing
         ) {
             self.name = name
             self.id = id.isEmpty ? name : id
@@ -47,48 +52,69 @@ extension FakeConsul {
     }
 }
 
+/// The services and checks of an agent, which syncs them to the catalog.
+///
+/// If the receiver names no agent, a call about an existing service or check goes to the agent that has it. It throws
+/// `invalidArgument` if several agents have it, and `connectionRefused` if that agent is not running.
 extension ConsulAPI {
-    /// Registers a service with the agent.
+    /// Registers a service with the agent, or replaces the agent's service that has the same ID.
     ///
-    /// - Throws: ``FakeConsulError`` with Consul's message if the agent rejects the service.
+    /// As in Consul, this succeeds even if the agent cannot update the catalog yet.
     public func register(_ service: FakeConsul.Service) async throws {
-        try await put("/v1/agent/service/register", service.json)
+        let check: JSONMembers? = service.health.map { ["TTL": "24h", "Status": $0.rawValue] }
+        let body = JSONValue.object(
+            merging: service.members,
+            ["Name": service.name],
+            check.map { ["Check": $0] } ?? [:]
+        )
+        try await transport.updateAgent("/v1/agent/service/register", body)
     }
 
-    /// Removes a service and its checks from the agent.
+    /// Removes a service and its checks from the agent that has it.
+    ///
+    /// - Throws: Consul's error with the status 404 if the service is unknown, or `invalidArgument` if the receiver
+    ///   names no agent and several have the service.
     public func deregister(service id: String) async throws {
-        try await put("/v1/agent/service/deregister/" + PercentEncoding.encodePath(id), nil)
+        try await owner(ofService: id).updateAgent("/v1/agent/service/deregister/" + PercentEncoding.encodePath(id))
     }
 
-    /// Sets the status of a TTL check on the agent. Checks created by `register` have a TTL of 24 hours.
-    public func setCheck(
-        _ id: String,
-        _ health: FakeConsul.Health,
-        output: String = ""
-    ) async throws {
-        let body: JSONMembers = ["Status": health.rawValue, "Output": output]
-        try await put("/v1/agent/check/update/" + PercentEncoding.encodePath(id), body.document)
+    /// Sets the status of a TTL check on the agent that has it. Checks created by `register` have a TTL of 24 hours.
+    ///
+    /// - Throws: Consul's error with the status 404 if the check is unknown, or `invalidArgument` if the receiver
+    ///   names no agent and several have the check.
+    public func setCheck(_ id: String, _ status: FakeConsul.CheckStatus, output: String = "") async throws {
+        let body: JSONMembers = ["Status": status.rawValue, "Output": output]
+        let owner = try await transport.toOwner(of: "the check \(GoQuote.quote(id))") { $0.check(id) != nil }
+        try await owner.updateAgent("/v1/agent/check/update/" + PercentEncoding.encodePath(id), body.document)
     }
 
-    private func put(_ target: String, _ body: JSONValue?) async throws {
-        try await transport.call("PUT", target, body: Array((body?.orderedJSON ?? "").utf8))
+    /// Turns maintenance mode on or off for a service, on the agent that has it. It adds a critical check.
+    ///
+    /// - Throws: Consul's error with the status 404 if the service is unknown, or `invalidArgument` if the receiver
+    ///   names no agent and several have the service.
+    public func setMaintenance(_ isEnabled: Bool, service id: String, reason: String = "") async throws {
+        let path = "/v1/agent/service/maintenance/" + PercentEncoding.encodePath(id)
+        try await owner(ofService: id).updateAgent(path + maintenanceQuery(isEnabled, reason))
+    }
+
+    /// Turns maintenance mode on or off for the agent's node. It adds a critical check, which affects all its services.
+    ///
+    /// - Throws: `invalidArgument` if the receiver names no agent and the cluster has several.
+    public func setNodeMaintenance(_ isEnabled: Bool, reason: String = "") async throws {
+        let owner = try await transport.toOwner(of: "a node") { _ in true }
+        try await owner.updateAgent("/v1/agent/maintenance" + maintenanceQuery(isEnabled, reason))
+    }
+
+    private func owner(ofService id: String) async throws -> FakeConsul.Transport {
+        try await transport.toOwner(of: "the service \(GoQuote.quote(id))") { $0.service(id) != nil }
+    }
+
+    private func maintenanceQuery(_ isEnabled: Bool, _ reason: String) -> String {
+        "?enable=\(isEnabled)&reason=" + PercentEncoding.encodeQueryPart(reason)
     }
 }
 
 extension FakeConsul.Service {
-    fileprivate var json: JSONValue {
-        let service: JSONMembers = [
-            "ID": id,
-            "Name": name,
-            "Address": address,
-            "Port": port,
-            "Tags": tags,
-            "Meta": meta,
-        ]
-
-        guard let health else { return service.document }
-
-        let check: JSONMembers = ["TTL": "24h", "Status": health.rawValue]
-        return .object(service.document.members + [("Check", check.document)])
-    }
+    /// The fields that registrations with an agent and in the catalog have in common.
+    var members: JSONMembers { ["ID": id, "Address": address, "Port": port, "Tags": tags, "Meta": meta] }
 }

@@ -97,6 +97,8 @@ extension FakeConsul {
     }
 
     /// Whether ACLs are enabled. If they are, ``FakeConsul/managementToken`` has all permissions.
+    ///
+    /// The first of ``Options/datacenters`` is the primary, and the others replicate its policies and tokens.
     public enum ACLMode: Hashable, Sendable {
         /// ACLs are off, unless the configuration enables them.
         case disabled
@@ -146,9 +148,13 @@ extension FakeConsul.Options {
         guard acl != .disabled else { return "" }
 
         let token = FakeConsul.managementToken
+        // Otherwise every datacenter would be its own primary, and reject the tokens of the others.
+        let primary = datacenters.count > 1 ? "primary_datacenter = " + GoQuote.quote(datacenters[0].key) : ""
         return """
+            \(primary)
             acl {
               enabled = true
+              enable_token_replication = \(datacenters.count > 1)
               default_policy = "\(acl == .denyByDefault ? "deny" : "allow")"
               tokens { initial_management = "\(token)"  agent = "\(token)"  replication = "\(token)" }
             }

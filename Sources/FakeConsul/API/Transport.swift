@@ -41,7 +41,9 @@ extension FakeConsul {
             body: [UInt8] = [],
             isOptional: Bool = false
         ) async throws -> ConsulResponse {
-            var request = ClientRequest(method, target, headers: [], body: body)
+            // In the default mode, a new leader responds before it has applied the last writes of its predecessor.
+            let mode = method == "GET" ? (target.contains("?") ? "&" : "?") + "consistent" : ""
+            var request = ClientRequest(method, target + mode, headers: [], body: body)
             request.advancesClock = true
             var response = try await send(request, at: nil)
 
@@ -71,9 +73,16 @@ extension FakeConsul {
 /// An ``FakeConsul/Agent`` sends its requests to that agent. ``FakeConsul`` itself and a ``FakeConsul/Simulation`` send
 /// each one to the first agent of the first datacenter that is alive.
 ///
-/// The helpers never hide an error: nil means that Consul responded with 404, and every other failure throws a
-/// ``FakeConsulError``. They don't wait for you to advance a manual clock. If there is no leader, the clock advances
-/// until one is elected, or until Consul gives up after seven seconds.
+/// The helpers never hide an error: nil means that Consul reported that the record doesn't exist. Every failure throws
+/// a ``FakeConsulError``: `errorResponse` with Consul's status and message, `invalidResponse` for a malformed body, or
+/// `connectionRefused` or `connectionReset`.
+///
+/// Consul removes the elements that a token may not read from a list, and reports success. The helpers throw the status
+/// 403 instead of returning such a list. Without a token, they also do so if anonymous callers may read nothing at all.
+///
+/// Reads use Consul's `consistent` mode, so they see every acknowledged write, even right after an election. The
+/// helpers don't wait for you to advance a manual clock. If there is no leader, the clock advances until one is
+/// elected, or until Consul gives up after seven seconds.
 public protocol ConsulAPI: Sendable {
     /// The connection that requests use.
     var transport: FakeConsul.Transport { get }
