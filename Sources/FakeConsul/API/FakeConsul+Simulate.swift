@@ -105,6 +105,7 @@ extension FakeConsul {
             loop.perform { run.fail(.cancelled) }
         }
 
+        eventFeed?.finish()
         if outcome.failure?.isCancellation == true {
             throw isStopPending ? FakeConsulError.stopped : CancellationError()
         }

@@ -25,6 +25,8 @@ public actor FakeConsul {
     var isSimulating = false
     /// True if `stop` was called during `simulate`.
     private(set) var isStopPending = false
+    /// Nil until the first call to `events`.
+    var eventFeed: EventFeed?
 
     /// The virtual clock, for other threads.
     let time: Locked<VirtualClock>

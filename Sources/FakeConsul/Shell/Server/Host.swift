@@ -44,6 +44,8 @@ package final class Host {
     package var onReload: ((Int) -> String?)?
     /// Called with an exit status when the only agent has left its cluster or failed to join one, so the process exits.
     package var onStop: ((Int32) -> Void)?
+    /// Called with the new world after a reset, and with nil when the host stops.
+    var onWorldChange: ((World?) -> Void)?
     /// The number of pending in-process calls that may auto-advance a paused clock.
     var autoAdvanceCount = 0
     /// False if time must only pass from event to event, and not run ahead to complete a request.
@@ -120,10 +122,7 @@ package final class Host {
     /// Returns the running leader of a datacenter. If several servers claim leadership, returns the leader with the
     /// highest term.
     package func leader(of datacenter: String) -> Agent? {
-        let cluster = world.cluster
-        return cluster.agents
-            .filter { $0.isLeader && $0.identity.datacenter == datacenter && cluster.links[$0.machine] == .running }
-            .max { $0.server?.raft.term ?? 0 < $1.server?.raft.term ?? 0 }
+        world.cluster.runningLeader(of: datacenter)
     }
 
     /// Changes the identity of one of this process's agents, both in the current world and for future ones.
@@ -151,6 +150,7 @@ package final class Host {
         world = new
         tunnels.attach(to: new)
         control.streams.restart(in: new)
+        onWorldChange?(new)
     }
 
     /// Stops the world and closes all sockets. Must be called only once.
@@ -170,6 +170,7 @@ package final class Host {
         world.replicate = nil
         clock.shutDown()
         observers.notify()
+        onWorldChange.take()?(nil)
         cancelPendingWork()
         world.recorder?.end()
 
@@ -246,5 +247,14 @@ package final class Host {
         run()
         guard let instance = world.cluster.instances[number] else { return !listeners.refusesConnections(to: number) }
         return world.cluster.links[instance.machine] != .dead && !world.refusingAgents.contains(number)
+    }
+}
+
+extension Cluster {
+    /// Returns the running server that claims leadership of a datacenter in the highest term.
+    func runningLeader(of datacenter: String) -> Agent? {
+        serverAgents
+            .filter { $0.isLeader && $0.identity.datacenter == datacenter && links[$0.machine] == .running }
+            .max { $0.server?.raft.term ?? 0 < $1.server?.raft.term ?? 0 }
     }
 }

@@ -401,7 +401,7 @@ extension Cluster {
 }
 
 extension Member.Status {
-    fileprivate var state: MemberState.Status {
+    var state: MemberState.Status {
         switch self {
         case .none: .none
         case .alive: .alive
