@@ -40,69 +40,169 @@ struct FakeConsulTraitTests {
         }
     }
 
-    @Test func simulation_isStoppedWhenTheTestEnds() async throws {
-        let seen = Seen()
-        let test = try require(Test.current)
-        let trait: FakeConsulTrait = .fakeConsul()
-        let error = await #expect(throws: (any Error).self) {
-            try await trait.provideScope(for: test, testCase: Test.Case.current) {
-                try await seen.record(FakeConsul.current)
-                throw Failure()
-            }
-        }
-        await #expect(throws: FakeConsulError.self) { try await seen.consul?.send("GET", "/") }
+    @Suite(.fakeConsul(seeds: 1...3))
+    struct InSuiteWithSeeds {
+        private static let seeds = Locked<[UInt64]>([])
 
-        #if compiler(>=6.2)
-        let text = try require(error.map { "\($0)" })
-        expect(text, hasPrefix: "Failure() (FakeConsul ran with FAKE_CONSUL_SEED=")
-        #endif
+        @Test(.fakeConsul(seeds: 11...12))
+        func ownSeeds_replaceThoseOfTheSuite() throws {
+            let seed = try FakeConsul.current.seed
+            Self.seeds { $0.append(seed) }
+            expectEqual(Self.seeds { $0 }, Array(11...seed))
+        }
     }
 
-    @Test func recording_staysIfTheTestFails() async throws {
+    @Test func current_throws_withoutTheTrait() {
+        #expect(throws: FakeConsulError.self) { try FakeConsul.current }
+    }
+}
+
+#if compiler(>=6.3)
+/// Every test runs both with the current Swift Testing and as with Swift 6.1, where a trait can't edit issues.
+struct FakeConsulTraitFailureTests {
+    @Test(arguments: [true, false])
+    func issue_showsTheSeed_andEndsTheSeeds(editsIssues: Bool) async throws {
+        let result = try await run(seeds: 1...5, editsIssues) { expectNotEqual($0.seed, 3) }
+        expectEqual(result.seeds, [1, 2, 3])
+        expectEqual(result.failures.count, editsIssues ? 1 : 2)
+        expect(result.lastComment, hasPrefix: "FakeConsul ran with FAKE_CONSUL_SEED=3; replay with: ")
+        expectEqual(result.recordings.count, 1)
+    }
+
+    @Test(arguments: [true, false])
+    func thrownError_keepsItsType_andShowsTheSeedOnce(editsIssues: Bool) async throws {
+        let result = try await run(seeds: 4...5, editsIssues) { consul in
+            try await consul.kv.put("k", "v")
+            throw Planted()
+        }
+
+        expectEqual(result.seeds, [4])
+        expectEqual(result.failures.map { $0.error is Planted }, [true])
+        expectEqual(result.failures.map(\.comments.count), [1])
+        expect(result.lastComment, hasPrefix: "FakeConsul ran with FAKE_CONSUL_SEED=4")
+        expectEqual(result.recordings.map { $0.requests.map(\.target) }, [["/v1/kv/k?flags=0"]])
+        await #expect(throws: FakeConsulError.stopped) { try await result.simulations[0].send("GET", "/") }
+    }
+
+    @Test(arguments: [true, false])
+    func failedRequire_isNotReportedAsAnError(editsIssues: Bool) async throws {
+        let result = try await run(seeds: 1...2, editsIssues) { try #require($0.seed == 0) }
+        expectEqual(result.seeds, [1])
+        expectEqual(result.failures.count, editsIssues ? 1 : 2)
+        expect(result.lastComment, contains: "FAKE_CONSUL_SEED=1")
+        expect(result.thrown is ExpectationFailedError)
+    }
+
+    @Test(arguments: [true, false])
+    func knownIssuesAndWarnings_areNotFailures(editsIssues: Bool) async throws {
+        let result = try await run(seeds: 1...2, editsIssues) { consul in
+            try await consul.simulate { _ in
+                withKnownIssue { Issue.record("known") }
+                Issue.record("warning", severity: .warning)
+            }
+        }
+
+        expectEqual(result.seeds, [1, 2])
+        expectEqual(
+            result.issues.map { $0.comments.map(\.rawValue) },
+            [["known"], ["warning"], ["known"], ["warning"]]
+        )
+        expectEqual(result.failures.count, 0)
+        expectEqual(result.recordings.count, 0)
+    }
+
+    @Test(arguments: [true, false], [true, false])
+    func expectationInSimulate_endsTheRun_andIsShrunk(editsIssues: Bool, isRequired: Bool) async throws {
+        let place = #_sourceLocation
+        let result = try await run(seeds: 1...2, editsIssues) { consul in
+            try await consul.simulate { sim in
+                sim.spawn {
+                    while true {
+                        try await sim.clock.sleep(for: .seconds(1))
+                        let isUp = await sim.consul.cluster.agents[0].process != .dead
+                        if isRequired {
+                            try #require(isUp, sourceLocation: place)
+                        } else {
+                            #expect(isUp, sourceLocation: place)
+                        }
+                    }
+                }
+                try await sim.randomFaults([.pause], for: .seconds(100))
+                try await sim.randomFaults([.crash], for: .seconds(100))
+            }
+        }
+
+        expectEqual(result.seeds, [1])
+        expectEqual(result.failures.map { $0.error is FakeConsulError }, [false, true])
+        expectEqual(result.issues.count == 2, editsIssues)
+
+        let error = try require(result.failures.last?.error as? FakeConsulError)
+        expect(error.reason, contains: "Expectation failed: isUp (FakeConsulTraitTests.swift:\(place.line))")
+        expect(error.reason, contains: "Faults that cause it (1 of ")
+        expect(result.lastComment, hasPrefix: "Replay it with: ")
+        expectEqual(result.recordings.count, 1)
+    }
+
+    @Test(arguments: [true, false])
+    func expectationInSimulate_failsTheTest_whenTheErrorIsIgnored(editsIssues: Bool) async throws {
+        let result = try await run(seeds: 1...2, editsIssues) { consul in
+            _ = try? await consul.simulate { _ in Issue.record("planted") }
+        }
+
+        expectEqual(result.seeds, [1])
+        expectEqual(result.failures.first?.comments.first, "planted")
+        expect(result.lastComment, contains: "FAKE_CONSUL_SEED=1")
+    }
+
+    private struct Outcome {
+        var simulations: [FakeConsul] = []
+        var issues: [Issue] = []
+        var recordings: [Recording] = []
+        var thrown: (any Error)?
+
+        var seeds: [UInt64] { simulations.map(\.seed) }
+        var failures: [Issue] { issues.filter(\.isFailure) }
+        var lastComment: String { failures.last?.comments.last?.rawValue ?? "" }
+    }
+
+    /// Runs a body as a test with the trait, and collects its issues instead of reporting them.
+    private func run(
+        seeds: ClosedRange<Int>,
+        _ editsIssues: Bool,
+        _ body: @Sendable (FakeConsul) async throws -> Void
+    ) async throws -> Outcome {
         let folder = FileManager.default.temporaryDirectory.appendingPathComponent("\(UUID())").path
         defer { try? FileManager.default.removeItem(atPath: folder) }
-        let test = try require(Test.current)
-        let trait: FakeConsulTrait = .fakeConsul(.init(recordingDirectory: folder))
-        #if compiler(>=6.2)
-        try await trait.provideScope(for: test, testCase: Test.Case.current) {
-            try await FakeConsul.current.kv.put("a", "b")
-        }
-        try expect(FileManager.default.contentsOfDirectory(atPath: folder).isEmpty)
-        #endif
 
-        await #expect(throws: (any Error).self) {
-            try await trait.provideScope(for: test, testCase: Test.Case.current) {
-                try await FakeConsul.current.kv.put("k", "v")
-                throw Failure()
+        var trait: FakeConsulTrait = .fakeConsul(.init(recordingDirectory: folder), seeds: seeds)
+        trait.editsIssues = editsIssues
+
+        let test = try require(Test.current)
+        let outcome = Locked(Outcome())
+        let collector = IssueHandlingTrait.filterIssues { issue in
+            outcome { $0.issues.append(issue) }
+            return false
+        }
+
+        do {
+            try await collector.provideScope(for: test, testCase: Test.Case.current) { [trait] in
+                try await trait.provideScope(for: test, testCase: Test.Case.current) {
+                    let consul = try FakeConsul.current
+                    outcome { $0.simulations.append(consul) }
+                    try await body(consul)
+                }
             }
+        } catch {
+            outcome { $0.thrown = error }
         }
 
-        let file = try require(FileManager.default.contentsOfDirectory(atPath: folder).first)
-        expect(file, hasPrefix: "recording_staysIfTheTestFails-")
-        try expectEqual(Recording(path: folder + "/" + file).requests.map(\.target), ["/v1/kv/k?flags=0"])
-    }
-
-    #if compiler(>=6.2)
-    @Test func failure_namesTheSeed() async throws {
-        let test = try require(Test.current)
-        // Issues that don't name the seed pass through, and so fail this test.
-        let catcher = IssueHandlingTrait.filterIssues { issue in
-            !issue.comments.contains { $0.rawValue.hasPrefix("FakeConsul ran with FAKE_CONSUL_SEED=42") }
+        var result = outcome { $0 }
+        result.recordings = try FileManager.default.contentsOfDirectory(atPath: folder).map {
+            try Recording(path: folder + "/" + $0)
         }
-        try await catcher.provideScope(for: test, testCase: Test.Case.current) {
-            let trait: FakeConsulTrait = .fakeConsul(.init(seed: 42))
-            try await trait.provideScope(for: test, testCase: Test.Case.current) { Issue.record("planted") }
-        }
-    }
-    #endif
-}
-
-private struct Failure: Error {}
-
-private actor Seen {
-    private(set) var consul: FakeConsul?
-
-    func record(_ consul: FakeConsul) {
-        self.consul = consul
+        return result
     }
 }
+
+private struct Planted: Error {}
+#endif

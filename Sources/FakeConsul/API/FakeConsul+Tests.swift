@@ -93,17 +93,30 @@ extension FakeConsul {
     package nonisolated func markTestFailed() -> String {
         hasFailed { $0 = true }
         let message = "FakeConsul ran with FAKE_CONSUL_SEED=\(seed)"
-        return recording.isEmpty ? message : message + "; replay with: fake-consul replay \(recording)"
+        return replayCommand.map { message + "; replay with: " + $0 } ?? message
     }
 
-    /// Ends the current run of `simulate`, if any, because the test framework has recorded a failure in it.
-    ///
-    /// - Parameter place: the failed expectation's file and line.
-    /// - Returns: false if the failure must not be reported, because the run only repeats one that has failed.
-    package nonisolated func failSimulation(_ message: String, at place: String) -> Bool {
-        guard let run = loop.simulation else { return true }
+    /// The command that replays the recording; nil if there is none.
+    package nonisolated var replayCommand: String? { recording.isEmpty ? nil : "fake-consul replay " + recording }
+
+    /// True if the caller runs on the simulation's thread.
+    package nonisolated var isOnSimulationThread: Bool { loop.isCurrent }
+
+    /// The run of `simulate` that the caller is part of. The test's other tasks are part of none.
+    private nonisolated var callersRun: SimulationRun? {
+        loop.isCurrent || SimulatedTask.current.get() != nil ? loop.simulation : nil
+    }
+
+    /// True if the caller is part of a run of `simulate` that only repeats a failed one. The test framework has already
+    /// reported the failure.
+    package nonisolated var isInRerun: Bool { callersRun?.settings.isRerun == true }
+
+    /// Ends the caller's run of `simulate`, if any, because the test framework has recorded a failure in it.
+    package nonisolated func failSimulation(_ message: String, inFile path: String, line: Int) {
+        guard let run = callersRun else { return }
+
+        let place = "\(path.split(separator: "/").last ?? ""):\(line)"
         loop.perform { run.fail(.check(message, at: place)) }
-        return !run.settings.isRerun
     }
 
     /// Removes the recording of a finished test, unless the test has failed.
