@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: MIT
+
+#if canImport(XCTest)
+import FakeConsul
+import FakeConsulTesting
+import XCTest
+
+final class XCTestCaseTests: XCTestCase {
+    func testStart_fromAnAsynchronousTest_stopsAtTeardown() async throws {
+        let started = Locked<FakeConsul?>(nil)
+        // Teardown blocks run in reverse order.
+        addTeardownBlock {
+            let isStopped = await started { $0 }?.isRejectingCalls
+            XCTAssertEqual(isStopped, true)
+        }
+
+        let consul = try await startFakeConsul(.init(servers: 3, seed: 7))
+        started { $0 = consul }
+        let isStopped = await consul.isRejectingCalls
+        XCTAssertFalse(isStopped)
+        XCTAssertEqual(consul.agents.count, 3)
+    }
+
+    func testStart_fromASynchronousTest() throws {
+        let consul = try startFakeConsul()
+        try consul.blocking { try await $0.kv.put("color", "blue") }
+        XCTAssertEqual(try consul.blocking { try await $0.kv.get("color") }?.text, "blue")
+    }
+
+    func testBlocking_letsTheMainActorRun() throws {
+        XCTAssertEqual(try startFakeConsul().blocking { _ in await MainActor.run { 7 } }, 7)
+    }
+
+    func testForEach_runsEverySeed() async throws {
+        var seeds: [UInt64] = []
+        try await forEachFakeConsul(seeds: 3...5) { seeds.append($0.seed) }
+        XCTAssertEqual(seeds, [3, 4, 5])
+    }
+}
+
+extension FakeConsul {
+    fileprivate var isRejectingCalls: Bool { (try? healAll()) == nil }
+}
+
+// On Apple's platforms, the tests are a bundle rather than a program that they could run.
+#if !canImport(ObjectiveC)
+/// Runs the tests of `PlantedFailures` in a process of their own, and checks what they report.
+final class XCTestFailureTests: XCTestCase {
+    func testPassedTest_showsNoSeed_andKeepsNoRecording() throws {
+        let result = try runPlanted("testPasses")
+        XCTAssertEqual(result.status, 0)
+        XCTAssertEqual(result.seeds, [])
+        XCTAssertEqual(result.recordings, 0)
+    }
+
+    func testEveryKindOfFailure_showsTheSeedOnce_andKeepsTheRecording() throws {
+        for name in ["testAssertsTwice", "testThrows", "testFailsAfterTheSimulationHasStopped", "testThrowsForOneSeed"]
+        {
+            let result = try runPlanted(name)
+            XCTAssertEqual(result.status, 1, name)
+            XCTAssertEqual(result.seeds, ["42"], name)
+            XCTAssertEqual(result.recordings, 1, name)
+        }
+    }
+
+    func testAssertionInSimulate_endsTheRun_andIsShrunk() throws {
+        let result = try runPlanted("testAssertsInSimulate")
+        XCTAssertEqual(result.status, 1)
+        XCTAssertEqual(result.seeds, ["1"])
+        XCTAssertTrue(result.output.contains("the agent is dead (XCTestCaseTests.swift:"), result.output)
+        XCTAssertTrue(result.output.contains("Faults that cause it (1 of "), result.output)
+    }
+
+    private func runPlanted(_ name: String) throws -> (status: Int32, output: String, seeds: [String], recordings: Int)
+    {
+        let folder = FileManager.default.temporaryDirectory.appendingPathComponent("\(UUID())").path
+        defer { try? FileManager.default.removeItem(atPath: folder) }
+
+        let process = Process()
+        let pipe = Pipe()
+        process.executableURL = Bundle.main.executableURL
+        process.arguments = ["FakeConsulTestingTests.PlantedFailures/" + name]
+        process.environment = ProcessInfo.processInfo.environment.merging(
+            ["FAKE_CONSUL_RECORDINGS": folder, PlantedFailures.variable: "1"]
+        ) { $1 }
+        process.standardOutput = pipe
+        try process.run()
+
+        let output = String(decoding: pipe.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
+        process.waitUntilExit()
+
+        let seeds = output.components(separatedBy: "FakeConsul ran with FAKE_CONSUL_SEED=").dropFirst()
+        let recordings = try FileManager.default.contentsOfDirectory(atPath: folder)
+        return (process.terminationStatus, output, seeds.map { String($0.prefix(while: \.isNumber)) }, recordings.count)
+    }
+}
+
+final class PlantedFailures: XCTestCase {
+    static let variable = "RUN_PLANTED_FAILURES"
+
+    private struct Planted: Error {}
+
+    override func setUpWithError() throws {
+        try XCTSkipIf(ProcessInfo.processInfo.environment[Self.variable] == nil, "XCTestFailureTests runs these")
+    }
+
+    func testPasses() throws {
+        XCTAssertEqual(try startFakeConsul(.init(seed: 42)).seed, 42)
+    }
+
+    func testAssertsTwice() throws {
+        _ = try startFakeConsul(.init(seed: 42))
+        XCTFail("first")
+        XCTFail("second")
+    }
+
+    func testThrows() async throws {
+        _ = try await startFakeConsul(.init(seed: 42))
+        throw Planted()
+    }
+
+    func testFailsAfterTheSimulationHasStopped() throws {
+        addTeardownBlock { XCTFail("late") }
+        _ = try startFakeConsul(.init(seed: 42))
+    }
+
+    func testThrowsForOneSeed() async throws {
+        try await forEachFakeConsul(seeds: 40...45) { consul in
+            if consul.seed >= 42 {
+                throw Planted()
+            }
+        }
+    }
+
+    func testAssertsInSimulate() async throws {
+        try await forEachFakeConsul(seeds: 1...2) { consul in
+            try await consul.simulate { sim in
+                sim.spawn {
+                    while true {
+                        try await sim.clock.sleep(for: .seconds(1))
+                        let process = await sim.consul.cluster.agents[0].process
+                        XCTAssertNotEqual(process, .dead, "the agent is dead")
+                    }
+                }
+                try await sim.randomFaults([.pause], for: .seconds(100))
+                try await sim.randomFaults([.crash], for: .seconds(100))
+            }
+        }
+    }
+}
+#endif
+#endif
