@@ -44,6 +44,8 @@ extension FakeConsul {
         public var recordingDirectory: String?
         /// The name of the test that uses the simulation, for the command that repeats it; nil if it is unknown.
         var testName: String?
+        /// The datacenters of a scenario, such as `dc1=3+2,dc2=3`, because `KeyValuePairs` can only be literals.
+        package var datacenterList: String?
 
         /// Creates options. The defaults describe a single agent, like `consul agent -dev`.
         public init(
@@ -130,7 +132,8 @@ extension FakeConsul.Options {
         var simulation: [String: ConfigurationTree.Value] = [:]
         simulation["servers"] = servers.map { .int($0) }
         simulation["clients"] = clients.map { .int($0) }
-        simulation["datacenters"] = datacenters.isEmpty ? nil : .value(.object(datacenterSizes))
+        simulation["datacenters"] =
+            datacenters.isEmpty ? datacenterList.map { .string($0) } : .value(.object(datacenterSizes))
         simulation["instance_counts"] = instances.isEmpty ? nil : .string(instanceCounts)
         simulation["consul_version"] = consulVersion.map { .string($0.description) }
         simulation["cold_start"] = startsCold ? .bool(true) : nil

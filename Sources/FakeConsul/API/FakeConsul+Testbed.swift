@@ -23,3 +23,47 @@ extension FakeConsul {
         }
     }
 }
+
+extension FakeConsul.Simulation {
+    /// Suspends the current task while work runs on a testbed for the simulation's cluster.
+    ///
+    /// When the work ends or the task is cancelled, the testbed's timers are cancelled and its connections closed.
+    ///
+    /// - Parameters:
+    ///   - subject: what the task waits for, for error messages.
+    ///   - start: starts the work, which calls `done` once. Returns the closure that cleans up after it.
+    package func withTestbed<Value: Sendable>(
+        for subject: String,
+        at callSite: CallSite,
+        _ start:
+            @escaping @Sendable (Testbed, _ done: @escaping (Value) -> Void) throws -> () -> Void
+    ) async throws -> Value {
+        try await consul.loop.suspend(for: subject, at: callSite) { host, resume in
+            let driver = ScopedDriver(host)
+            var cleanUp: (() -> Void)?
+
+            func close() {
+                cleanUp.take()?()
+                driver.close()
+            }
+
+            // The work starts and ends in events of its own, so that the host performs its effects, and nothing of it
+            // is on the stack when it is released.
+            func finish(_ result: Result<Value, any Error>) {
+                driver.after(.zero) {
+                    close()
+                    resume(result)
+                }
+            }
+
+            driver.after(.zero) {
+                do {
+                    cleanUp = try start(Testbed(driver)) { finish(.success($0)) }
+                } catch {
+                    finish(.failure(error))
+                }
+            }
+            return close
+        }
+    }
+}

@@ -44,10 +44,10 @@ public actor FakeConsul {
     public nonisolated let simAddress: String
     /// The random seed. Start with the same seed to reproduce a run: the same calls then get the same responses.
     public nonisolated let seed: UInt64
+    /// The options that the simulation was started with.
+    package nonisolated let options: Options
     /// The path of the recording; empty for none.
     nonisolated let recording: String
-    /// The name of the test that uses the simulation; nil if it is unknown.
-    let testName: String?
     /// True if the test that uses the simulation has failed.
     nonisolated let hasFailed = Locked(false)
 
@@ -77,12 +77,12 @@ public actor FakeConsul {
         self.loop = loop
         self.host = host
         self.plan = plan
+        self.options = options
         knownAgents = Locked(agents)
         address = agents[0].address
         seed = plan.seed
         simAddress = controlAddress
         recording = configuration.simulation.recording
-        testName = options.testName
     }
 
     deinit {

@@ -15,9 +15,63 @@ package protocol WorldDriver: AnyObject {
 
     /// Performs the pending effects.
     func perform()
+
+    /// Called for every request that a client sends through this driver.
+    func willSend(_ request: RequestID)
+}
+
+/// A driver for clients that end before their world does.
+final class ScopedDriver: WorldDriver {
+    private let base: any WorldDriver
+    private var timers: [EventID] = []
+    private var sent: [RequestID] = []
+    private var isClosed = false
+
+    var world: World { base.world }
+    var requests: DirectRequests { base.requests }
+
+    init(_ base: any WorldDriver) {
+        self.base = base
+    }
+
+    @discardableResult
+    func after(_ delay: Duration, _ work: @escaping () -> Void) -> EventID {
+        let timer = base.after(delay, work)
+        if isClosed {
+            base.cancel(timer)
+        } else {
+            timers.append(timer)
+        }
+        return timer
+    }
+
+    func cancel(_ timer: EventID) {
+        base.cancel(timer)
+    }
+
+    func perform() {
+        base.perform()
+    }
+
+    func willSend(_ request: RequestID) {
+        sent.append(request)
+    }
+
+    /// Cancels the clients' timers, and closes their connections.
+    func close() {
+        isClosed = true
+        for timer in timers.takeAll() {
+            base.cancel(timer)
+        }
+        for request in sent.takeAll() {
+            base.hangUp(request)
+        }
+    }
 }
 
 extension WorldDriver {
+    package func willSend(_ request: RequestID) {}
+
     /// Sends a request.
     ///
     /// - Parameters:
@@ -33,6 +87,7 @@ extension WorldDriver {
     ) -> RequestID {
         perform()
         let id = requests.add(to: agent, onChunk: onChunk, completion: completion)
+        willSend(id)
         if let agent {
             world.received(request, id: id, at: agent)
         } else {

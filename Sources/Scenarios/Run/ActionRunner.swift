@@ -51,10 +51,17 @@ final class ActionRunner {
     ///   - step: the index of the action's step; nil during setup.
     ///   - time: the time after which the action is reverted.
     ///   - done: called once, with an error message if the action failed.
-    func perform(_ action: Action, of step: Int?, for time: Duration?, done: @escaping Completion) {
+    ///   - injected: called once a fault, failure or wire rule is in effect, with the agents that a fault affects.
+    func perform(
+        _ action: Action,
+        of step: Int?,
+        for time: Duration?,
+        done: @escaping Completion,
+        injected: @escaping (_ agents: [String]) -> Void = { _ in }
+    ) {
         switch action {
         case .fault(let fault):
-            inject(fault, of: step, for: time, done)
+            inject(fault, of: step, for: time, done, injected)
         case .fail(let failure):
             if failure.name == FailureMode.startsEmpty.name {
                 forgetLogs()
@@ -67,11 +74,13 @@ final class ActionRunner {
                 for: time,
                 done
             ) { [self] _ in
-                (failure.name, show("failure", failure.name))
+                injected([])
+                return (failure.name, show("failure", failure.name))
             }
         case .wire(var rule):
             rule.lifetime = rule.lifetime ?? time
             start("/sim/v1/wire", rule.json, of: step, done) { [self] response in
+                injected([])
                 let agents = rule.match.agent.map { [$0] } ?? []
                 return (response.text("id"), show("wire rule", rule.detail, on: agents, for: rule.lifetime))
             }
@@ -146,7 +155,13 @@ final class ActionRunner {
         return end
     }
 
-    private func inject(_ fault: Fault, of step: Int?, for time: Duration?, _ done: @escaping Completion) {
+    private func inject(
+        _ fault: Fault,
+        of step: Int?,
+        for time: Duration?,
+        _ done: @escaping Completion,
+        _ injected: @escaping (_ agents: [String]) -> Void
+    ) {
         if case .transferLeadership(let to?) = fault,
             testbed.agents(for: to).allSatisfy(testbed.isLeader)
         {
@@ -181,12 +196,9 @@ final class ActionRunner {
                 done(errorMessage)
             }
         } show: { [self] response in
-            let end = show(
-                fault.kind,
-                fault.detail,
-                on: response["agents"]?.elements.map(\.text) ?? [],
-                for: time
-            )
+            let agents = response["agents"]?.elements.map(\.text) ?? []
+            let end = show(fault.kind, fault.detail, on: agents, for: time)
+            injected(agents)
 
             if fault.isInstantaneous {
                 end()
@@ -341,10 +353,14 @@ final class ActionRunner {
         }
     }
 
-    func healAll() {
+    func undoAll() {
         for step in undoActions.keys.sorted() {
             undo(step)
         }
+    }
+
+    func healAll() {
+        undoAll()
         remove("/sim/v1/faults")
     }
 

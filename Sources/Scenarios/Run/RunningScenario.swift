@@ -27,6 +27,10 @@ package final class RunningScenario {
     /// True if the command exited before all faults were healed.
     private var isCutShort = false
     private lazy var actions = ActionRunner(self)
+    /// Decides which faults to inject, if the scenario runs inside `simulate`.
+    private let faultFilter: FaultFilter?
+    /// True if a step never ran, or a load never started.
+    private(set) var isIncomplete = false
 
     private enum Progress {
         case waiting, running, finished
@@ -64,11 +68,13 @@ package final class RunningScenario {
         on testbed: Testbed,
         for command: [String]?,
         timing: Timing,
+        faultFilter: FaultFilter? = nil,
         begin startCommand: @escaping () -> Void,
         finish: @escaping (ScenarioRun) -> Void
     ) {
         self.resolved = resolved
         self.timing = timing
+        self.faultFilter = faultFilter
         self.command = command
         isCommandOver = command == nil
         self.testbed = testbed
@@ -165,7 +171,7 @@ package final class RunningScenario {
     private func prepare(_ given: Int) {
         guard given < scenario.given.count else { return warmUp() }
 
-        actions.perform(scenario.given[given].action, of: nil, for: nil) { [self] errorMessage in
+        perform(scenario.given[given].action, at: .given(given), for: nil) { [self] errorMessage in
             if let errorMessage {
                 return end(with: (.aborted, "given \(given + 1): \(errorMessage)"))
             }
@@ -228,7 +234,7 @@ package final class RunningScenario {
         let step = scenario.steps[number]
         timeline.recordStep(number, at: now)
         electionsBefore[number] = electionsBefore[number] ?? timeline.elections
-        actions.perform(step.action, of: number, for: step.duration) { [self] errorMessage in
+        perform(step.action, at: .step(number), for: step.duration) { [self] errorMessage in
             if let errorMessage {
                 return end(with: (.aborted, "step \(number + 1): \(errorMessage)"))
             }
@@ -244,6 +250,32 @@ package final class RunningScenario {
 
             testbed.changed()
         }
+    }
+
+    /// Performs an action, unless it is a fault that this run leaves out.
+    private func perform(
+        _ action: Action,
+        at position: FaultFilter.Position,
+        for time: Duration?,
+        done: @escaping ActionRunner.Completion
+    ) {
+        guard let faultFilter, action.isFault else {
+            return actions.perform(action, of: position.step, for: time, done: done)
+        }
+
+        guard let number = faultFilter.admit(position) else {
+            // The following steps must not start earlier.
+            return testbed.after(time == nil ? action.downTime : .zero) { done(nil) }
+        }
+
+        actions.perform(action, of: position.step, for: time, done: done) { agents in
+            faultFilter.record(number, action, at: position, affecting: agents, for: time)
+        }
+    }
+
+    /// Undoes the faults that the scenario has injected so far.
+    func undoFaults() {
+        actions.undoAll()
     }
 
     func isOver(step: Int) -> Bool {
@@ -395,10 +427,12 @@ package final class RunningScenario {
 
         healedAt = now
         for step in progress.indices where progress[step] == .waiting && !isEarly {
+            isIncomplete = true
             findings.append(("step \(step + 1) never ran" + explain(condition(for: step)), now))
         }
 
         for (load, start) in resolved.starts.enumerated() where timeline.loads[load] == nil && !isEarly {
+            isIncomplete = true
             findings.append(("\(scenario.loads[load].name) never started" + explain(start?.condition), now))
         }
 

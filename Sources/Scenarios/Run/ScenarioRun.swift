@@ -42,6 +42,8 @@ public struct ScenarioRun: Sendable {
     let violations: [(what: String, text: String, at: Duration)]
     /// Violated invariants, and steps that did not run.
     let findings: [String]
+    /// True if a step never ran, or a load never started.
+    let isIncomplete: Bool
     let checks: [ExpectationCheck]
     /// The time at which the run started.
     let startedAt: Instant
@@ -75,6 +77,7 @@ public struct ScenarioRun: Sendable {
             (what: String($0.text.prefix { $0 != ":" }), text: $0.text, at: $0.at)
         }
         violations = (texts + others).sorted { $0.at < $1.at }
+        isIncomplete = running.isIncomplete
         checks = running.checks
         startedAt = running.testbed.now - running.now
         timeline = running.timeline

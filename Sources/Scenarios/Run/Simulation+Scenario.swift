@@ -1,0 +1,225 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+
+extension FakeConsul.Simulation {
+    /// Runs a scenario on the simulation's cluster, next to your own tasks.
+    ///
+    /// ```swift
+    /// try await withFakeConsul(scenario.options) { consul in
+    ///     try await consul.simulate { sim in
+    ///         sim.spawn { try await Worker(transport: sim.transport, clock: sim.clock).run() }
+    ///         try await sim.run(scenario)
+    ///     }
+    /// }
+    /// ```
+    ///
+    /// The times of the steps count from the end of the setup, which includes two seconds of warm-up if the scenario
+    /// has loads. After the last step, the scenario heals all faults, including any that you have injected. The call
+    /// returns once the cluster has converged and the expectations have been checked. If you cancel it, the scenario's
+    /// loads stop and its faults are undone.
+    ///
+    /// Faults, failure modes and wire rules are listed and shrunk like those of `randomFaults`. A step that is left out
+    /// still takes its `duration`, or the `down` time of a restart. The expectations describe the whole scenario, so
+    /// they apply only to runs that leave out none of its faults.
+    ///
+    /// - Parameters:
+    ///   - scenario: the scenario. It can't advance the clock or run commands.
+    ///   - fileID: the caller's file, for error messages.
+    ///   - line: the caller's line, for error messages.
+    /// - Throws: `FakeConsulError` with the code `invalidArgument` if the scenario is invalid, or if the cluster
+    ///   doesn't have its servers, client agents, release or configuration; with the code `simulationFailed` if a step
+    ///   fails or never runs, the cluster doesn't converge, or an expectation isn't met; or `CancellationError`.
+    public func run(_ scenario: Scenario, fileID: StaticString = #fileID, line: UInt = #line) async throws {
+        try scenario.checkFits(consul)
+
+        let result: (run: ScenarioRun, isPartial: Bool) =
+            try await withTestbed(for: "a scenario", at: CallSite(fileID, line)) { [run] testbed, done in
+                let resolved = try scenario.withErrorLocations { () throws(FakeConsulError) in
+                    let resolved = try ResolvedScenario(scenario)
+                    try resolved.check(on: testbed, isAlone: false)
+                    return resolved
+                }
+
+                let filter = FaultFilter(scenario, in: run)
+                let running = RunningScenario(
+                    resolved,
+                    on: testbed,
+                    for: nil,
+                    timing: scenario.loads.isEmpty ? .init(warmUpTime: .zero) : .init(),
+                    faultFilter: filter,
+                    begin: {},
+                    finish: { done(($0, filter.hasLeftOutFaults)) }
+                )
+
+                return {
+                    // After a failure, the cluster keeps the state that the test may want to inspect.
+                    if run.isRunning {
+                        running.undoFaults()
+                    }
+                }
+            }
+
+        let failures = result.run.failures.map { "\n  " + $0 }.joined()
+        if !result.isPartial, !result.run.passed {
+            throw FakeConsulError(.simulationFailed, "the scenario failed:" + failures)
+        }
+
+        // The code that follows may rely on the missing steps. An error of another kind than the original failure makes
+        // the shrinker reject this list of faults.
+        if result.run.problem != nil || result.run.isIncomplete {
+            throw FakeConsulError("the scenario cannot finish without the faults that were left out:" + failures)
+        }
+    }
+}
+
+extension Scenario {
+    /// The options that start the scenario's cluster, for running it inside `simulate`. You can add client agents.
+    public var options: FakeConsul.Options {
+        var options = FakeConsul.Options(configuration: settings, consulVersion: consulVersion)
+        if datacenters.isEmpty {
+            options.servers = servers
+            options.clients = clients
+        } else {
+            options.datacenterList = datacenters
+        }
+        return options
+    }
+
+    /// Throws unless the scenario means the same on this cluster as on its own.
+    fileprivate func checkFits(_ consul: FakeConsul) throws(FakeConsulError) {
+        func mismatch(_ field: String, _ reason: String) -> FakeConsulError {
+            FakeConsulError(reason + "; start the cluster with the scenario's options", field: field)
+        }
+
+        let sizes = Self.sizes(of: consul.agents)
+        let needed = datacenters.isEmpty ? [(sizes[0].name, servers, clients)] : Self.sizes(in: datacenters)
+        let fits = needed.allSatisfy { name, servers, clients in
+            sizes.contains { $0.name == name && $0.servers == servers && $0.clients >= clients }
+        }
+        guard fits, needed.count == sizes.count else {
+            let reason = "the scenario needs \(Self.describe(needed)), but the cluster has \(Self.describe(sizes))"
+            throw mismatch("", reason)
+        }
+
+        if let consulVersion, consulVersion != consul.options.consulVersion ?? .defaultRelease {
+            throw mismatch("consul_version", "the cluster doesn't simulate Consul \(consulVersion)")
+        }
+        if !settings.isEmpty, settings != consul.options.configuration {
+            throw mismatch("config", "the cluster has a different configuration")
+        }
+
+        for (position, action, _) in actions {
+            switch action {
+            case .advance, .run:
+                throw FakeConsulError("\(position): \(action.kindName) is not available inside simulate")
+            default:
+                break
+            }
+        }
+    }
+
+    /// The actions of the setup and of the steps, with the number of times that each one runs.
+    fileprivate var actions: [(position: FaultFilter.Position, action: Action, times: Int)] {
+        given.enumerated().map { (.given($0), $1.action, 1) }
+            + steps.enumerated().map { (.step($0), $1.action, $1.times) }
+    }
+
+    private typealias Size = (name: String, servers: Int, clients: Int)
+
+    private static func sizes(of agents: [FakeConsul.AgentInfo]) -> [Size] {
+        Dictionary(grouping: agents, by: \.datacenter).sorted { $0.key < $1.key }.map { name, agents in
+            let servers = agents.count(where: \.isServer)
+            return (name, servers, agents.count - servers)
+        }
+    }
+
+    /// Parses a list such as `dc1=3+2,dc2=3`.
+    private static func sizes(in list: String) -> [Size] {
+        list.split(separator: ",").map { datacenter in
+            let parts = datacenter.split { "=+ ".contains($0) }
+            let counts = parts.dropFirst().map { Int($0) ?? 0 } + [0, 0]
+            return (String(parts.first ?? ""), counts[0], counts[1])
+        }
+    }
+
+    private static func describe(_ sizes: [Size]) -> String {
+        sizes
+            .map { "\(counted($0.servers, "server")) and \(counted($0.clients, "client agent")) in \($0.name)" }
+            .joined(separator: ", ")
+    }
+}
+
+/// Numbers the faults of a scenario inside `simulate`, and leaves out those that the run doesn't admit.
+final class FaultFilter {
+    /// The place of an action in its scenario, as an index.
+    enum Position: Hashable, CustomStringConvertible {
+        case given(Int)
+        case step(Int)
+
+        var step: Int? {
+            guard case .step(let index) = self else { return nil }
+            return index
+        }
+
+        var description: String {
+            switch self {
+            case .given(let index): "given \(index + 1)"
+            case .step(let index): "step \(index + 1)"
+            }
+        }
+    }
+
+    private let run: SimulationRun
+    /// The numbers of each action's remaining repetitions; nil for one that is left out.
+    private var numbers: [Position: ArraySlice<Int?>] = [:]
+    private(set) var hasLeftOutFaults = false
+
+    /// Numbers all faults in advance, because leaving one out can change the order in which the others start.
+    init(_ scenario: Scenario, in run: SimulationRun) {
+        self.run = run
+        for (position, action, times) in scenario.actions where action.isFault {
+            numbers[position] = (0..<max(1, times)).map { _ in run.admitFault() }[...]
+        }
+    }
+
+    /// Returns the number of an action's next repetition, or nil if it is left out.
+    func admit(_ position: Position) -> Int? {
+        let number = numbers[position]?.popFirst() ?? nil
+        hasLeftOutFaults = hasLeftOutFaults || number == nil
+        return number
+    }
+
+    func record(_ number: Int, _ action: Action, at position: Position, affecting agents: [String], for time: Duration?)
+    {
+        var parts: [String] =
+            switch action {
+            case .fault(let fault):
+                [fault.kind, agents.joined(separator: ", "), fault.detail.isEmpty ? "" : "(\(fault.detail))"]
+            case .fail(let failure): ["failure mode", failure.name]
+            case .wire(let rule): ["wire rule (\(rule.detail))"]
+            default: [action.kindName]
+            }
+
+        if let time {
+            parts.append("for " + GoDuration.format(time))
+        }
+        run.recordFault(number, "\(position): " + parts.filter { !$0.isEmpty }.joined(separator: " "))
+    }
+}
+
+extension Action {
+    /// True for a fault, a failure mode or a wire rule.
+    var isFault: Bool {
+        switch self {
+        case .fault, .fail, .wire: true
+        default: false
+        }
+    }
+
+    /// The time for which a restart keeps its agents down; zero for other actions.
+    var downTime: Duration {
+        guard case .fault(.restart(_, _, _, _, let down?)) = self else { return .zero }
+        return down
+    }
+}
