@@ -52,7 +52,10 @@ let package = Package(
             name: "FakeConsulTests",
             dependencies: ["FakeConsulTestSupport", "FakeConsul", "FakeConsulLibC", "Scenarios", "fake-consul"]
         ),
-        .testTarget(name: "FakeConsulTestingTests", dependencies: ["FakeConsulTestSupport", "FakeConsulTesting"]),
+        .testTarget(
+            name: "FakeConsulTestingTests",
+            dependencies: ["FakeConsulTestSupport", "FakeConsulTesting", "Scenarios"]
+        ),
         .testTarget(name: "ScenariosTests", dependencies: ["FakeConsulTestSupport", "Scenarios", "fake-consul"]),
         .testTarget(
             name: "CommandTests",

@@ -77,7 +77,7 @@ extension UnsafeBufferPointer<UInt8> {
 }
 
 extension StringProtocol {
-    func trimmingASCIISpaces() -> String {
+    package func trimmingASCIISpaces() -> String {
         let isSpace: (Character) -> Bool = { $0 == " " || $0 == "\t" }
         let tail = drop(while: isSpace)
         return String(tail.reversed().drop(while: isSpace).reversed())
