@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: MIT
+
+@_exported import Darwin
+@_exported import ObjectiveC
+
+public struct DispatchQoS: Sendable {
+    public static var unspecified: DispatchQoS {}
+    public static var userInitiated: DispatchQoS {}
+}
+
+public class DispatchQueue: @unchecked Sendable {
+    public init(label: String, qos: DispatchQoS = .unspecified) {}
+    public func async(execute work: @escaping @Sendable () -> Void) {}
+}
+
+public enum DispatchTimeInterval: Sendable {
+    case seconds(Int)
+    case milliseconds(Int)
+}
+
+public struct DispatchTime: Sendable {
+    public static func now() -> DispatchTime {}
+    public static func + (time: DispatchTime, interval: DispatchTimeInterval) -> DispatchTime {}
+}
+
+public enum DispatchTimeoutResult: Sendable {
+    case success, timedOut
+}
+
+public class DispatchSemaphore: @unchecked Sendable {
+    public init(value: Int) {}
+    @discardableResult public func signal() -> Int {}
+    @available(*, noasync) public func wait() {}
+    @available(*, noasync) public func wait(timeout: DispatchTime) -> DispatchTimeoutResult {}
+}
