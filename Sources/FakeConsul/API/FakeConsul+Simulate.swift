@@ -19,6 +19,10 @@ extension FakeConsul {
     /// The body and its child tasks run one at a time, in an order that the seed picks. Whenever all of them wait, the
     /// clock moves to the next event. When the body returns, the remaining tasks are cancelled.
     ///
+    /// A task that leaves the simulation fails the run when it comes back, uses the simulation, or doesn't end. Two
+    /// cases can't be noticed: a task that is in `Task.sleep` until it is cancelled, and a `Task.detached` that does
+    /// nothing before the run ends. So check with `eventually` that your code has done its work.
+    ///
     /// Each run gets a new cluster without ports. If the run fails, the body runs again several times to find the
     /// shortest list of faults that causes the failure. So create all state, and set up all data, inside the body.
     /// Afterwards you can inspect the cluster of the last run. See <doc:SimulationTesting>.
@@ -54,16 +58,19 @@ extension FakeConsul {
         let test = SimulationTest(consul: self, body: body, callSite: CallSite(fileID, line))
         let outcome = try await test.run(settings)
         guard outcome.failure != nil else { return outcome.report }
-        throw try await test.diagnose(outcome, settings, name: String((testName ?? function).prefix { $0 != "(" }))
+        throw try await test.diagnose(outcome, settings, name: String((options.testName ?? function).prefix { $0 != "(" }))
     }
 
     /// Throws if something has happened to the cluster that the new cluster of `simulate` would silently lack.
     private func checkIsUnused() throws(FakeConsulError) {
         let host = try runningHost()
-        guard !host.isIsolated else { throw FakeConsulError("simulate can only be called once for each FakeConsul") }
+        guard !isSimulating, !host.isIsolated else {
+            throw FakeConsulError("simulate can only be called once for each FakeConsul")
+        }
 
         let cluster = world.cluster
-        guard cluster.journal.total == 0, cluster.faults.active.isEmpty, wireRules.isEmpty else {
+        guard cluster.journal.total == 0, cluster.faults.active.isEmpty, world.failures.isEmpty, wireRules.isEmpty
+        else {
             throw FakeConsulError("simulate starts a new cluster, so set up data and faults inside its body")
         }
     }
@@ -72,10 +79,11 @@ extension FakeConsul {
     private func faultsFromEnvironment() throws(FakeConsulError) -> Set<Int>? {
         guard let text = Environment["FAKE_CONSUL_FAULTS"] else { return nil }
 
-        // The numbers belong to one seed. With any other, they would only make the test weaker.
-        guard try Options.seedFromEnvironment() == seed else {
-            throw FakeConsulError("requires FAKE_CONSUL_SEED=\(seed), or must be unset", field: "FAKE_CONSUL_FAULTS")
+        // The numbers belong to one seed. A test that sets its own seeds also runs others, which get all their faults.
+        guard let owner = try Options.seedFromEnvironment() else {
+            throw FakeConsulError("requires FAKE_CONSUL_SEED, or must be unset", field: "FAKE_CONSUL_FAULTS")
         }
+        guard owner == seed else { return nil }
 
         let parts = text == "none" ? [] : text.split(separator: ",")
         let numbers = parts.compactMap { Int($0) }
@@ -106,9 +114,8 @@ extension FakeConsul {
         }
 
         eventFeed?.finish()
-        if outcome.failure?.isCancellation == true {
-            throw isStopPending ? FakeConsulError.stopped : CancellationError()
-        }
+        guard !isStopPending else { throw FakeConsulError.stopped }
+        guard outcome.failure?.isCancellation != true else { throw CancellationError() }
         return outcome
     }
 }
@@ -138,21 +145,27 @@ private struct SimulationTest: Sendable {
 
         var settings = settings
         settings.isRerun = true
-        let second = try await run(settings)
-        guard second.report == first.report, second.failure?.kind == first.failure?.kind else {
-            return FakeConsulError(
-                .simulationFailed,
-                first.text(of: nil) + "\n" + Self.notRepeatable,
-                report: first.report
-            )
-        }
+        let notRepeatable = FakeConsulError(
+            .simulationFailed,
+            first.text(of: nil) + "\n" + Self.notRepeatable,
+            report: first.report
+        )
+        guard try await repeats(first, settings) else { return notRepeatable }
 
         let shortest = try await shrink(first, settings)
-        let numbers = shortest.report.faults.map { String($0.number) }.joined(separator: ",")
-        let isSubset = settings.faults != nil || shortest.report.faults != first.report.faults
-        let variables =
-            "FAKE_CONSUL_SEED=\(first.report.seed)"
-            + (isSubset ? " FAKE_CONSUL_FAULTS=" + (numbers.isEmpty ? "none" : numbers) : "")
+        if shortest.report.faults != first.report.faults {
+            settings.faults = Set(shortest.report.faults.map(\.number))
+        }
+
+        // This is exactly the run that the command repeats. It also leaves its cluster and its recording behind.
+        if !first.report.faults.isEmpty {
+            guard try await repeats(shortest, settings) else { return notRepeatable }
+        }
+
+        var variables = "FAKE_CONSUL_SEED=\(first.report.seed)"
+        if let numbers = settings.faults?.sorted().map(String.init) {
+            variables += " FAKE_CONSUL_FAULTS=" + (numbers.isEmpty ? "none" : numbers.joined(separator: ","))
+        }
 
         return FakeConsulError(
             .simulationFailed,
@@ -161,7 +174,12 @@ private struct SimulationTest: Sendable {
         )
     }
 
-    /// Removes faults for as long as the run fails in the same way, and leaves the cluster in the state of that run.
+    private func repeats(_ outcome: SimulationOutcome, _ settings: SimulationRun.Settings) async throws -> Bool {
+        let again = try await run(settings)
+        return again.report == outcome.report && again.failure?.kind == outcome.failure?.kind
+    }
+
+    /// Removes faults for as long as the run fails in the same way.
     private func shrink(
         _ first: SimulationOutcome,
         _ settings: SimulationRun.Settings
@@ -169,7 +187,6 @@ private struct SimulationTest: Sendable {
         var best = first
         var faults = first.report.faults.map(\.number)
         var tried: Set<[Int]> = [faults]
-        var isBestCurrent = true
 
         func fails(with candidate: [Int]) async throws -> Bool {
             guard tried.count <= Self.maxShrinkRuns, tried.insert(candidate).inserted else { return false }
@@ -177,12 +194,11 @@ private struct SimulationTest: Sendable {
             var settings = settings
             settings.faults = Set(candidate)
             let outcome = try await run(settings)
-            isBestCurrent = outcome.failure?.kind == first.failure?.kind
-            if isBestCurrent {
-                best = outcome
-                faults = outcome.report.faults.map(\.number)
-            }
-            return isBestCurrent
+            guard outcome.failure?.kind == first.failure?.kind else { return false }
+
+            best = outcome
+            faults = outcome.report.faults.map(\.number)
+            return true
         }
 
         // The last faults before a failure are its most likely cause.
@@ -203,16 +219,11 @@ private struct SimulationTest: Sendable {
             size = size == 1 && faults.count < countBefore ? 1 : size / 2
         }
 
-        if !isBestCurrent {
-            var settings = settings
-            settings.faults = faults.count < first.report.faults.count ? Set(faults) : settings.faults
-            _ = try await run(settings)
-        }
         return best
     }
 
     private static let notRepeatable = """
-        A second run with the same seed took a different course, so the seed may not reproduce this failure. Look for \
+        Another run with the same seed took a different course, so the seed may not reproduce this failure. Look for \
         state that outlives the body, the real clock, UUIDs or random numbers that don't come from \
         sim.makeRandomNumberGenerator(), and code that depends on the order of a Dictionary or a Set.
         """
@@ -226,7 +237,7 @@ extension SimulationOutcome {
         var lines = ["Seed \(report.seed) failed after \(Self.format(report.duration)): \(failure?.message ?? "")"]
 
         if report.faults.isEmpty, let total, total > 0 {
-            lines.append("It also fails without any of the \(counted(total, "fault")).")
+            lines.append("It also fails without faults.")
         } else if !report.faults.isEmpty {
             let isShrunk = total.map { $0 > report.faults.count } ?? false
             lines.append(isShrunk ? "Faults that cause it (\(report.faults.count) of \(total ?? 0)):" : "Faults:")

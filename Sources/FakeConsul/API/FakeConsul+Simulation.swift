@@ -102,6 +102,7 @@ extension FakeConsul {
                 _ = try await awaitChange(after: checkedAt, until: .latest)
                 checkedAt = clock.now
             }
+            run.conditionWasMet()
         }
 
         /// Returns a new generator whose numbers depend only on the seed. Use it for your code's jitter and IDs.

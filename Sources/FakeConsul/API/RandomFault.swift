@@ -14,13 +14,16 @@ extension FakeConsul.Simulation {
     /// - Parameters:
     ///   - kinds: the kinds of faults to pick from. List a kind twice to pick it twice as often.
     ///   - duration: how long to inject faults, in virtual time.
-    /// - Throws: ``FakeConsulError`` if a fault does not apply to this cluster, or `CancellationError`.
+    /// - Throws: ``FakeConsulError`` if a fault does not apply to this cluster or the duration is not positive, or
+    ///   `CancellationError`.
     public func randomFaults(_ kinds: [RandomFault] = RandomFault.defaults, for duration: Duration) async throws {
         try run.checkCurrentTask(waitingFor: "random faults", at: nil)
         guard !kinds.isEmpty else { throw FakeConsulError("must not be empty", field: "kinds") }
+        guard duration > .zero else { throw FakeConsulError("must be greater than zero", field: "duration") }
 
         var picker = FaultPicker(agents: consul.agents, random: run.makeRandom())
         var handles: [FaultHandle] = []
+        var rejection: FakeConsulError?
         let end = clock.now + duration
         // Even a short period gets a fault.
         var time = clock.now + picker.duration(in: .zero..<min(duration, .seconds(20)))
@@ -30,13 +33,24 @@ extension FakeConsul.Simulation {
                 let fault = picker.pick(kind)
                 try await clock.sleep(until: time)
 
-                if let number = run.admitFault(), let handle = try await consul.injectIfPossible(fault) {
-                    handles.append(handle)
-                    run.recordFault(number, fault.summary(affecting: handle.agents))
+                if let number = run.admitFault() {
+                    switch try await consul.injectIfPossible(fault) {
+                    case .success(let handle):
+                        handles.append(handle)
+                        run.recordFault(number, fault.summary(affecting: handle.agents))
+                    case .failure(let error):
+                        if case .fixed = kind.kind {
+                            rejection = error
+                        }
+                    }
                 }
                 time = time + picker.duration(in: .seconds(1) ..< .seconds(40))
             }
 
+            // A fault of the test's own that lasts all the time would otherwise hide a misspelled name.
+            if handles.isEmpty, let rejection {
+                throw rejection
+            }
             try await clock.sleep(until: end)
         }
     }
@@ -193,24 +207,24 @@ private struct FaultPicker {
 }
 
 extension FakeConsul {
-    /// Injects a fault. Returns nil if the cluster rejects it while it has no leader or other faults, which is the
-    /// likely reason. An invalid fault is also rejected by a healthy cluster.
-    fileprivate func injectIfPossible(_ picked: PickedFault) throws(FakeConsulError) -> FaultHandle? {
+    /// Injects a fault. Returns the error if the cluster rejects it while it has no leader or other faults, which is
+    /// the likely reason. Throws it if the cluster is healthy, because then the fault is invalid.
+    fileprivate func injectIfPossible(_ picked: PickedFault) throws -> Result<FaultHandle, FakeConsulError> {
         do {
             switch picked.cause {
             case .fault(let fault):
-                return try inject(fault, for: fault.takesLifetime ? picked.duration : nil)
+                return .success(try inject(fault, for: fault.takesLifetime ? picked.duration : nil))
             case .failureMode(let failure):
-                return try inject(failure, for: picked.duration)
+                return .success(try inject(failure, for: picked.duration))
             case .wireRule(let rule):
-                return try inject(rule, for: picked.duration)
+                return .success(try inject(rule, for: picked.duration))
             }
         } catch {
             let hasLeaders = Set(agents.map(\.datacenter)).allSatisfy { leader(of: $0) != nil }
             if hasLeaders, world.cluster.faults.active.isEmpty {
                 throw error
             }
-            return nil
+            return .failure(error)
         }
     }
 }

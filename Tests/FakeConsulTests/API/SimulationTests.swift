@@ -373,6 +373,26 @@ struct SimulationEscapeTests {
         expect(error.reason, contains: "such as Task.sleep:\n  the task spawned at SimulationTests.swift:")
     }
 
+    @Test(.retried(ifSlowerThan: .seconds(2)))
+    func stop_fromAnotherThread_isNotReportedAsAnEscape() async throws {
+        let error = try await simulationError { sim in
+            await Task { await sim.consul.stop() }.value
+        }
+        expectEqual(error.code, .stopped)
+    }
+
+    @Test func plainTask_isMentioned_whenAConditionIsNotMet() async throws {
+        let (stream, continuation) = AsyncStream<Void>.makeStream()
+        defer { continuation.finish() }
+        let blocker = Task { for await _ in stream {} }
+
+        let error = try await simulationError { sim in
+            Task { await blocker.value }
+            try await sim.eventually(within: .seconds(5)) { false }
+        }
+        expect(error.reason, contains: "In addition, these tasks, or tasks that they started, did not end")
+    }
+
     @Test func taskOnTheExecutor_staysInside() async throws {
         let report = try await simulate { sim in
             try await Task(executorPreference: sim.executor) { try await sim.clock.sleep(for: .seconds(7)) }.value

@@ -3,7 +3,7 @@
 /// A request of a Swift client that uses no socket.
 struct ClientRequest: Sendable {
     let method: String
-    /// A path and query, or an `http` URL.
+    /// A path and query, or a URL.
     let target: String
     let headers: [(name: String, value: String)]
     let body: [UInt8]
@@ -70,8 +70,9 @@ final class ClientExchange {
 
     /// Returns the `host:port` of the target unless it is the client's agent, and the path with the query.
     private func splitTarget() -> (address: String?, path: String) {
-        let scheme = "http://"
-        guard request.target.hasPrefix(scheme) else { return (nil, request.target) }
+        guard let scheme = ["http://", "https://"].first(where: request.target.hasPrefix) else {
+            return (nil, request.target)
+        }
 
         let rest = request.target.dropFirst(scheme.count)
         let address = String(rest.prefix { $0 != "/" && $0 != "?" })

@@ -36,11 +36,20 @@ struct SimulationFailure: Sendable {
     }
 
     static func thrown(_ error: any Error, by task: String) -> Self {
-        let code = (error as? FakeConsulError)?.code.description ?? ""
-        return Self(
-            kind: .repeatable(identity: "\(task) \(type(of: error)) \(code)"),
+        Self(
+            kind: .repeatable(identity: "\(task) \(type(of: error)) \(variant(of: error))"),
             message: "\(task) threw \(type(of: error)): \(error)"
         )
+    }
+
+    /// Returns an error's code or enum case, without the details that change when faults are left out.
+    private static func variant(of error: any Error) -> String {
+        if let error = error as? FakeConsulError {
+            return "\(error.code) \(error.status ?? 0)"
+        }
+
+        let mirror = Mirror(reflecting: error)
+        return mirror.displayStyle == .enum ? mirror.children.first?.label ?? "\(error)" : ""
     }
 
     static func deadlock(_ waits: [String]) -> Self {
@@ -78,7 +87,7 @@ struct SimulationFailure: Sendable {
         Self(
             kind: .escape,
             message: "these tasks, or tasks that they started, did not end when they were cancelled:" + list(tasks)
-                + "\n" + cure
+                + "\nAn unstructured task is not cancelled with the task that started it. " + cure
         )
     }
 
@@ -103,6 +112,12 @@ struct SimulationFailure: Sendable {
         let hint =
             "\nThese tasks were waiting for another task, or for something outside the simulation such as Task.sleep:"
         return Self(kind: kind, message: message + hint + Self.list(idleTasks))
+    }
+
+    /// Returns the failure with a hint if tasks were left outside the simulation, since they may be its cause.
+    func followed(by later: Self?) -> Self {
+        guard let later, later.kind == .escape else { return self }
+        return Self(kind: kind, message: message + "\nIn addition, " + later.message)
     }
 
     private static let cure = """

@@ -54,6 +54,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     private var waits: [Int: Wait] = [:]
     private var activeWaitCount = 0
     private var observers: [(deadline: Instant?, wake: () -> Void)] = []
+    private var hasMetCondition = false
     private var invariants: [(failure: SimulationFailure, holds: () -> Bool)] = []
     private var jobsLeft = SimulationRun.maxJobsPerInstant
 
@@ -67,7 +68,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
 
     /// The number of jobs that may run while the clock stands still, before the run fails as a busy loop.
     private static let maxJobsPerInstant = 500_000
-    /// The same limit for each task that is waiting when it is cancelled.
+    /// The same limit for each task that is cancelled after a failure. It is lower, because shrinking needs many runs.
     private static let maxJobsToStop = 2_000
     /// The number of instants after which the event loop gets a turn, so that it notices a cancellation.
     private static let instantsPerSlice = 256
@@ -170,12 +171,14 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         }
     }
 
-    /// Fails the run and returns false, unless the caller is one of the run's tasks. May be called from any thread.
+    /// Fails the run and returns false, unless the caller is part of the run. May be called from any thread.
     func admitsCurrentTask(_ action: String, at callSite: CallSite) -> Bool {
-        if !scheduler.isCurrent {
+        // The run calls cancellation handlers and invariants without a task.
+        let isInside = scheduler.isCurrent || loop.isCurrent && withUnsafeCurrentTask { $0 == nil }
+        if !isInside {
             recordEscape(action, at: callSite)
         }
-        return scheduler.isCurrent
+        return isInside
     }
 
     /// Fails the run because a task outside it has used it. May be called from any thread.
@@ -200,9 +203,16 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         }
     }
 
-    /// Calls `wake` once the clock has moved and all tasks wait again, at the deadline at the latest.
+    /// Calls `wake` when other tasks have run and all wait again, at the deadline at the latest.
+    ///
+    /// - Parameter deadline: nil for an observer that changes nothing. These run last, to see what the others did.
     func addObserver(until deadline: Instant?, _ wake: @escaping () -> Void) {
         observers.append((deadline, wake))
+    }
+
+    /// Makes the observers check again before the clock moves, because a task continues after its own check.
+    func conditionWasMet() {
+        hasMetCondition = true
     }
 
     /// Ends the run. Only the first failure counts.
@@ -265,10 +275,11 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     private func runSlice() {
         for _ in 0..<Self.instantsPerSlice {
             runJobs()
-            for observer in observers.takeAll() {
-                observer.wake()
-            }
-            runJobs()
+            repeat {
+                hasMetCondition = false
+                runObservers(arePassive: false)
+            } while hasMetCondition
+            runObservers(arePassive: true)
 
             guard phase == .running else {
                 isSliceScheduled = false
@@ -285,6 +296,17 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         // The event loop may run the host before the next slice, which must not change the order of jobs.
         runJobs()
         loop.later(runSlice)
+    }
+
+    private func runObservers(arePassive: Bool) {
+        for observer in observers.takeAll() {
+            if (observer.deadline == nil) == arePassive {
+                observer.wake()
+            } else {
+                observers.append(observer)
+            }
+        }
+        runJobs()
     }
 
     private func runJobs() {
@@ -311,7 +333,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     private func advanceClock() {
         let deadlines = observers.compactMap(\.deadline) + [host.nextEvent].compactMap { $0 }
         guard activeWaitCount > 0, let next = deadlines.min() else { return fail(.deadlock(waitSummary)) }
-        guard next - start <= settings.timeLimit else { return fail(.timeLimit(settings.timeLimit, waitSummary)) }
+        guard next <= start + settings.timeLimit else { return fail(.timeLimit(settings.timeLimit, waitSummary)) }
 
         if next > host.now {
             let key = host.plan.seed &+ UInt64(truncatingIfNeeded: next.nanoseconds)
@@ -343,8 +365,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
 
     private func cancelTasks() {
         phase = .ending
-        jobsLeft = Self.maxJobsToStop * (1 + tasks.count + waits.count)
-
+        jobsLeft = Self.maxJobsToStop * (1 + tasks.count + waits.count) + (failure == nil ? Self.maxJobsPerInstant : 0)
         tasksOutside = tasksWithoutWait
 
         var hash = requestHash
@@ -396,7 +417,8 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
 
         let resumedOutside = scheduler.hasForeignJob { $0 } ? SimulationFailure.resumedOutside(tasksOutside) : nil
         let cancellation = failure?.isCancellation == true ? failure : nil
-        outcome.failure = cancellation ?? escape { $0 } ?? resumedOutside ?? failure ?? lateFailure
+        outcome.failure =
+            cancellation ?? escape { $0 } ?? resumedOutside ?? failure?.followed(by: lateFailure) ?? lateFailure
 
         loop.scheduler { $0 = nil }
         scheduler.close()

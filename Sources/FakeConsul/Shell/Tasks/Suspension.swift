@@ -24,6 +24,10 @@ extension EventLoop {
     ) async throws -> Value {
         let run = simulation
         try run?.checkCurrentTask(waitingFor: subject(), at: callSite)
+        if run?.isRunning == false {
+            // The run has no handle for a task that the user has started on its executor.
+            withUnsafeCurrentTask { $0?.cancel() }
+        }
 
         let suspension = Suspension<Value>()
         let wait = SimulationRun.Wait(
