@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// usage: Benchmarks [throughput | scale | start | day | metrics | scenario] [SECONDS]
+/// usage: Benchmarks [throughput | scale | start | day | metrics | scenario | simulation] [SECONDS]
 @main enum Benchmarks {
     static func main() async throws {
         let arguments = Array(CommandLine.arguments.dropFirst())
@@ -23,6 +23,10 @@
         }
         if modes.isEmpty || modes.contains("scenario") {
             try ScenarioSpeed.run()
+        }
+        // Only on request, because it is meant for a debug build.
+        if modes.contains("simulation") {
+            try await SimulationSpeed.run()
         }
     }
 

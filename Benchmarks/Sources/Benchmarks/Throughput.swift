@@ -17,9 +17,9 @@ enum Throughput {
 
     static func run(seconds: Double) async throws {
         let bare = try BareResponder()
-        let consul = try await FakeConsul.start(seed: 1)
+        let consul = try await FakeConsul.start(.init(seed: 1))
         await consul.useProductionSettings()
-        await consul.kv.put("bench/key", "a value of some length, as configuration has")
+        try await consul.kv.put("bench/key", "a value of some length, as configuration has")
 
         for number in 0..<10 {
             try await consul.register(
@@ -36,11 +36,11 @@ enum Throughput {
         for number in 0..<200 {
             let service =
                 #"{"Node":"other","Address":"10.0.1.1","Service":{"Service":"service-\#(number)","Tags":["v1"]}}"#
-            _ = await consul.send("PUT", "/v1/catalog/register", body: Array(service.utf8))
+            try await consul.send("PUT", "/v1/catalog/register", body: Array(service.utf8))
         }
 
         for number in 0..<500 {
-            await consul.kv.put("many/key-\(number)", "a value of some length")
+            try await consul.kv.put("many/key-\(number)", "a value of some length")
         }
 
         let ports = [consul.address, consul.simAddress].compactMap {
