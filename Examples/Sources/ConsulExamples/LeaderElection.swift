@@ -52,7 +52,7 @@ public final class LeaderElection<ClockType: Clock<Duration>>: Sendable {
                 session = current
                 try await updateLease(of: current)
             } catch let error as ConsulError where error.isTransient {
-                // The lease runs out by itself, unless a later attempt succeeds in time.
+                // Log the error here. The lease runs out by itself, unless a later attempt succeeds in time.
             }
 
             try await consul.clock.sleep(for: Timing.interval)

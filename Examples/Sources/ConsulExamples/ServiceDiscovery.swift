@@ -81,7 +81,7 @@ public struct ServiceDiscovery<ClockType: Clock<Duration>>: Sendable {
                 await update(to: result.instances, notifying: signal)
                 backoff.reset()
             } catch let error as ConsulError where error.isTransient {
-                // The cache keeps its instances, and the delay grows.
+                // Log the error here. The cache keeps its instances, and the delay grows.
             }
 
             // After a success, this limits the rate of queries while the service changes all the time.

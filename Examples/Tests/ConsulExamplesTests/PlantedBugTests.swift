@@ -3,6 +3,7 @@
 import ConsulExamples
 import FakeConsul
 import FakeConsulTesting
+import Synchronization
 import Testing
 
 /// Runs the same two tests against each planted bug, and with more seeds against the correct code.
@@ -35,7 +36,7 @@ struct PlantedBugTests {
         try await run(poolFollowsTheService, on: discoveryCluster, seeds: 1...1000)
     }
 
-    /// Runs another test's function with each seed, as its trait does, until it throws.
+    /// Runs another test's function with each seed, as its trait does, until it fails.
     private func run(
         _ test: @Sendable () async throws -> Void,
         on cluster: FakeConsul.Options,
@@ -47,12 +48,18 @@ struct PlantedBugTests {
 
     /// Expects a failure that repeats, and that has been shrunk to at most three faults.
     private func expectFailure(with bug: PlantedBug, reason: String, _ test: () async throws -> Void) async throws {
-        let error = try await #require(throws: FakeConsulError.self) {
+        let errors = Mutex<[FakeConsulError]>([])
+        try await withKnownIssue("the planted bug \(bug)") {
             try await PlantedBug.$current.withValue(bug, operation: test)
+        } matching: { issue in
+            guard let error = issue.error as? FakeConsulError else { return false }
+            errors.withLock { $0.append(error) }
+            return true
         }
+
+        let error = try #require(errors.withLock { $0.first })
         let report = try #require(error.report, "\(error)")
 
-        print("With the planted bug \(bug):\n\(error)\n")
         printTraceHash(of: "\(bug)", report)
         #expect(error.reason.contains(reason))
         #expect(error.reason.contains("Repeat it with"))
