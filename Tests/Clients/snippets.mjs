@@ -66,6 +66,18 @@ for (const [, [command], [json], [swift]] of faults) {
   }
 }
 
+const failureModes = readFileSync(
+  join(root, "Sources/FakeConsul/World/Failures/FailureMode.swift"),
+  "utf8",
+);
+for (const name of failures) {
+  const [, member] = failureModes.match(`let (\\w+) = known\\("${name}"\\)`);
+  const { Swift } = snippetsForFailure(name);
+  if (Swift !== `consul.inject(.${member})`) {
+    fail(`Swift is\n  ${Swift}\nbut the failure mode is .${member}`);
+  }
+}
+
 // Commands only need the address if it isn't the default.
 location.host = "127.0.0.1:8401";
 

@@ -1,6 +1,6 @@
 import { addressFlag, quote } from "./format.js";
 import { headers } from "./simulation.js";
-import { duration, swift } from "./swift.js";
+import { duration, failureMode, swift } from "./swift.js";
 
 // Formats an action of the web UI as a command, an HTTP request, Swift code or a scenario step.
 
@@ -75,7 +75,7 @@ export const snippetsForFault = ({ for: lifetime, ...fault }) => ({
 export const snippetsForFailure = (name) => ({
   Command: sim(`fail ${name}`),
   HTTP: request("failures", { name }),
-  Swift: `try consul.fail(${JSON.stringify(name)})`,
+  Swift: `consul.inject(${failureMode(name)})`,
   Scenario: step({ kind: "fail", selector: name }),
 });
 

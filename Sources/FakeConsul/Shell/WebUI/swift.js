@@ -26,7 +26,7 @@ function selector(names) {
     const agent = machine ? `.machine(${stringLiteral(machine)})` : stringLiteral(name);
     const agents = known ? `.${name}` : agent;
     return datacenter
-      ? `${known ? "Selector" : ""}${agents}.in(${stringLiteral(datacenter)})`
+      ? `${known ? "AgentSelector" : ""}${agents}.in(${stringLiteral(datacenter)})`
       : agents;
   });
 
@@ -104,6 +104,12 @@ const customArguments = {
   }),
   dns: ({ answers }) => ({ "": `.${dnsFailureModes[answers] ?? answers}` }),
 };
+
+const acronyms = { json: "JSON", nxdomain: "NXDomain" };
+const capitalized = (word) => acronyms[word] ?? word[0].toUpperCase() + word.slice(1);
+
+// Returns the member of FailureMode for a failure's name: .cutJSON for cut-json.
+export const failureMode = (name) => `.${name.replace(/-(\w+)/g, (_, word) => capitalized(word))}`;
 
 const agents = (names) => list(names.map(selector));
 
