@@ -191,7 +191,7 @@ final class EmbeddedWorld: WorldDriver {
     private var cluster: Cluster { embedded.world.cluster }
     private static let startTime = Instant(nanoseconds: 1_764_000_000_000_000_000)
 
-    /// - Parameter configuration: HCL.
+    /// Creates a world from an agent configuration in HCL.
     public init(_ configuration: String = "") {
         guard let configuration = try? AgentConfiguration.development(configuration) else {
             preconditionFailure("invalid configuration")
@@ -226,6 +226,7 @@ final class EmbeddedWorld: WorldDriver {
         }
     }
 
+    /// Sends a GET request, and discards the response.
     public func get(_ target: String) {
         send("GET", target)
     }

@@ -6,7 +6,7 @@ import FakeConsul
 ///
 /// ```swift
 /// let exam = Exam(of: "orders") { agent in try await OrderService(consul: agent.url).run() }
-/// let report = await exam.run()
+/// let report = try await exam.run()
 /// #expect(report.passed, "\(report)")
 /// ```
 ///

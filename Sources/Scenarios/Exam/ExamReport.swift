@@ -4,9 +4,16 @@ import FakeConsul
 
 /// The results of an exam, for each test case.
 public struct ExamReport: Sendable {
+    /// The rating of a program, ordered from best to worst.
     public enum Verdict: String, Sendable, Comparable {
-        case good, weak, bad
+        /// The measured value is within the rule's thresholds.
+        case good
+        /// The value is above ``ExamRule/weakThreshold``. The exam still passes.
+        case weak
+        /// The value is above ``ExamRule/badThreshold``. The exam fails.
+        case bad
 
+        /// Returns true if the first verdict is better than the second.
         public static func < (a: Verdict, b: Verdict) -> Bool {
             a.rank < b.rank
         }
@@ -16,7 +23,9 @@ public struct ExamReport: Sendable {
 
     /// The result of one rule in one test case.
     public struct RuleResult: Sendable {
+        /// The rule that was evaluated.
         public let rule: ExamRule
+        /// The rating of the measured value.
         public let verdict: Verdict
         /// The measured value; infinite if the program never did what it should.
         public let value: Double
@@ -24,7 +33,9 @@ public struct ExamReport: Sendable {
         public let message: String
     }
 
+    /// The result of one test case.
     public struct ExamCase: Sendable {
+        /// The test case's name.
         public let name: String
         /// A one-sentence description of the test case.
         public let summary: String
@@ -57,7 +68,9 @@ public struct ExamReport: Sendable {
 
     /// A rule that the program violates in at least one test case.
     public struct Finding: Sendable {
+        /// The violated rule.
         public let rule: ExamRule
+        /// The rule's worst verdict in any test case.
         public let verdict: Verdict
         /// The names of the test cases in which the program violates the rule.
         public let testCases: [String]
@@ -65,6 +78,7 @@ public struct ExamReport: Sendable {
 
     /// The program, as on a command line.
     public let program: String
+    /// The result of each test case.
     public let testCases: [ExamCase]
     /// The time that the exam took.
     public let duration: Duration
@@ -174,11 +188,13 @@ extension ExamReport: CustomStringConvertible {
         return (lines + ["", counts.joined(separator: ", ")]).joined(separator: "\n")
     }
 
+    /// The report as JSON. A later exam can use it as its baseline; see ``regressions(since:)``.
     public var json: String { value.compact }
 
     /// A self-contained HTML report with a diagram of each test case.
     public var html: String { HTMLReport.html("exam.html", value) }
 
+    /// The report in the JUnit XML format, for CI systems.
     public var junit: String {
         JUnit.xml(
             "exam of \(program)",

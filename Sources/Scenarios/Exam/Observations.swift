@@ -56,13 +56,19 @@ struct Observations: Sendable {
 
 /// A Consul feature that a program may use.
 public enum ConsulFeature: String, Sendable, CaseIterable {
+    /// The program sends HTTP requests.
     case http = "HTTP"
+    /// The program sends blocking queries.
     case blockingQueries = "blocking queries"
     /// The program looks up services over HTTP.
     case services
+    /// The program looks up more than one service over HTTP.
     case severalServices = "several services"
+    /// The program uses sessions.
     case locks
+    /// The program registers services, or updates their checks.
     case registrations
+    /// The program sends DNS queries.
     case dns = "DNS"
     /// The program calls the instances that it discovers.
     case calls = "calls to services"

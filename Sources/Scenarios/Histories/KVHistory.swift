@@ -106,6 +106,7 @@ public struct KVHistory: Sendable {
 }
 
 extension KVHistory.Operation: CustomStringConvertible {
+    /// The operation and its outcome in one line.
     public var description: String {
         let request =
             switch action {

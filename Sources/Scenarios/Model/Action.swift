@@ -42,7 +42,12 @@ public enum Action: Sendable {
 
     /// The status of a check.
     public enum Status: String, Sendable, CaseIterable {
-        case passing, warning, critical
+        /// The instance is healthy.
+        case passing
+        /// The instance is degraded. DNS still returns it by default, but queries with `?passing` omit it.
+        case warning
+        /// The instance is unhealthy.
+        case critical
     }
 }
 

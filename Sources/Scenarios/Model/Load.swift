@@ -22,8 +22,10 @@ public struct Load: Sendable {
     public var datacenter: String?
     /// The clients' ACL token. Default: the scenario's.
     public var token: String?
+    /// The clients' bug; nil for well-behaved clients.
     public var misbehavior: Misbehavior?
 
+    /// Creates a load.
     public init(
         _ name: String,
         _ clients: Clients,
@@ -106,7 +108,12 @@ public enum Clients: Sendable {
 
     /// The consistency mode of a read.
     public enum Consistency: String, Sendable, CaseIterable {
-        case `default`, consistent, stale
+        /// The leader responds without confirming its leadership.
+        case `default`
+        /// The leader confirms its leadership with a quorum before it responds.
+        case consistent
+        /// Any server responds, even if its data is out of date.
+        case stale
     }
 }
 
@@ -120,14 +127,17 @@ public struct Rate: Sendable, Equatable {
         interval = period / min(max(1, count), 1_000_000_000)
     }
 
+    /// Returns a rate of this many requests per second.
     public static func perSecond(_ count: Int) -> Rate {
         Rate(count, per: .seconds(1))
     }
 
+    /// Returns a rate of this many requests per minute.
     public static func perMinute(_ count: Int) -> Rate {
         Rate(count, per: .seconds(60))
     }
 
+    /// Returns a rate of this many requests per hour.
     public static func perHour(_ count: Int) -> Rate {
         Rate(count, per: .seconds(3_600))
     }
@@ -142,6 +152,7 @@ extension Rate: LosslessStringConvertible {
 
     static let expectedFormat = "a rate such as \"2/s\" or \"10/m\""
 
+    /// Parses a rate such as `2/s`, `10/m` or `1/h`. Returns nil unless the count is from 1 to 1,000.
     public init?(_ text: String) {
         let parts = text.split(separator: "/", omittingEmptySubsequences: false)
         guard parts.count == 2,
@@ -155,6 +166,7 @@ extension Rate: LosslessStringConvertible {
         interval = unit.length / count
     }
 
+    /// The rate as in a scenario file, such as `2/s`.
     public var description: String {
         // Use the first unit in which the count is a whole number.
         let counts = Self.units.map { ($0.name, ($0.length / interval).rounded(), $0.length) }

@@ -4,9 +4,10 @@ import FakeConsul
 
 /// A setup action that runs before the scenario starts.
 public struct Given: Sendable {
+    /// The action to run.
     public var action: Action
 
-    /// - Parameter action: the action to run once the cluster has elected its leaders.
+    /// Creates a setup action, which runs once the cluster has elected its leaders.
     public init(_ action: Action) {
         self.action = action
     }
@@ -32,6 +33,7 @@ public struct Step: Sendable {
     /// The time after which the action is reverted; nil to leave it in place. Only faults, failures, wire rules and
     /// suspended clients can be reverted.
     public var duration: Duration?
+    /// The action to run.
     public var action: Action
 
     /// Creates a step.
@@ -142,8 +144,10 @@ public struct Expect: Sendable {
     public var at: Duration?
     /// The trigger from which the expectation applies: the name of a step that has to finish, or a condition.
     public var after: String
+    /// The assertion that must be true.
     public var assertion: Assertion
 
+    /// An assertion on a condition, or on the request journal.
     public enum Assertion: Sendable {
         /// The condition is true at the end. With `within`, it is never false for longer than that.
         case that(String, within: Duration?)

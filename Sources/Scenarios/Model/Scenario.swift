@@ -248,24 +248,28 @@ public protocol ScenarioPart: Sendable {
 }
 
 extension Given: ScenarioPart {
+    /// Appends the setup action to the scenario.
     public func add(to scenario: inout Scenario) {
         scenario.given.append(self)
     }
 }
 
 extension Load: ScenarioPart {
+    /// Appends the load to the scenario.
     public func add(to scenario: inout Scenario) {
         scenario.loads.append(self)
     }
 }
 
 extension Step: ScenarioPart {
+    /// Appends the step to the scenario.
     public func add(to scenario: inout Scenario) {
         scenario.steps.append(self)
     }
 }
 
 extension Expect: ScenarioPart {
+    /// Appends the expectation to the scenario.
     public func add(to scenario: inout Scenario) {
         scenario.expectations.append(self)
     }
@@ -273,26 +277,32 @@ extension Expect: ScenarioPart {
 
 /// Collects the parts of a scenario.
 @resultBuilder public enum ScenarioBuilder {
+    /// Accepts a single part.
     public static func buildExpression(_ part: any ScenarioPart) -> [any ScenarioPart] {
         [part]
     }
 
+    /// Combines the parts of a block, in order.
     public static func buildBlock(_ parts: [any ScenarioPart]...) -> [any ScenarioPart] {
         parts.flatMap { $0 }
     }
 
+    /// Supports `for` loops.
     public static func buildArray(_ parts: [[any ScenarioPart]]) -> [any ScenarioPart] {
         parts.flatMap { $0 }
     }
 
+    /// Supports `if` without `else`.
     public static func buildOptional(_ parts: [any ScenarioPart]?) -> [any ScenarioPart] {
         parts ?? []
     }
 
+    /// Supports the first branch of `if` and `switch`.
     public static func buildEither(first: [any ScenarioPart]) -> [any ScenarioPart] {
         first
     }
 
+    /// Supports the other branches of `if` and `switch`.
     public static func buildEither(second: [any ScenarioPart]) -> [any ScenarioPart] {
         second
     }

@@ -79,11 +79,13 @@ enum HTMLReport {
 }
 
 extension ScenarioRun {
+    /// The report as JSON.
     public var json: String { value.compact }
 
     /// A self-contained HTML report.
     public var html: String { HTMLReport.html("report.html", value) }
 
+    /// The report in the JUnit XML format, for CI systems.
     public var junit: String {
         let expected = zip(scenario.expectations, checks).map { expectation, check in
             (

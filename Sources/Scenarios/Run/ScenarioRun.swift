@@ -6,6 +6,7 @@ import FakeConsul
 public struct ScenarioRun: Sendable {
     /// The overall result of a run.
     public enum Outcome: String, Sendable {
+        /// All expectations and invariants were met, and the cluster converged.
         case passed
         /// An expectation failed, or an invariant was violated.
         case failed
@@ -31,6 +32,7 @@ public struct ScenarioRun: Sendable {
         }
     }
 
+    /// The overall result.
     public var outcome: Outcome { problem?.outcome ?? (violations.isEmpty ? .passed : .failed) }
 
     /// True if all expectations and invariants were met, and the cluster converged.

@@ -43,25 +43,37 @@ public struct AgentSelector: Hashable, Sendable {
     /// The datacenter to choose from; nil for all datacenters.
     public var datacenter: String?
 
+    /// Creates a selector for a role in one datacenter, or in all of them if `datacenter` is nil.
     public init(_ role: Role, datacenter: String? = nil) {
         self.role = role
         self.datacenter = datacenter
     }
 
+    /// The leader. If two servers claim leadership, the one with the higher term.
     public static let leader = AgentSelector(.leader)
+    /// All servers except the leader, even crashed ones.
     public static let followers = AgentSelector(.followers)
+    /// One random follower, if possible a running one.
     public static let follower = AgentSelector(.follower)
+    /// All servers.
     public static let servers = AgentSelector(.servers)
+    /// All client agents.
     public static let clients = AgentSelector(.clients)
+    /// One random client agent, if possible a running one.
     public static let client = AgentSelector(.client)
+    /// All agents.
     public static let all = AgentSelector(.all)
+    /// As many random servers as the cluster can lose without losing its quorum: one of three, two of five.
     public static let minority = AgentSelector(.minority)
+    /// The servers that are not in ``minority``. Within one fault, the two never overlap.
     public static let majority = AgentSelector(.majority)
 
+    /// Selects an agent (`s1`, `s1.dc2`), a service instance (`web-2`), or all instances of a service (`web`).
     public static func named(_ name: String) -> AgentSelector {
         AgentSelector(.named(name))
     }
 
+    /// Selects an agent and the service instances on its machine.
     public static func machine(_ agent: String) -> AgentSelector {
         AgentSelector(.machine(agent))
     }
@@ -130,6 +142,7 @@ extension AgentSelector: CustomStringConvertible, ExpressibleByStringLiteral, Ex
         }
     }
 
+    /// Creates a selector for all agents of several selectors.
     public init(arrayLiteral selectors: AgentSelector...) {
         self.init(.several(selectors))
     }

@@ -78,6 +78,7 @@ public enum Fault: Hashable, Sendable {
         /// The tags of the new instances; empty for those of the old ones.
         public var tags: [String]
 
+        /// Creates the settings of a deployment.
         public init(
             deregisters: Bool = true,
             drain: Duration = .seconds(5),

@@ -211,8 +211,10 @@ public struct FaultID: Hashable, Comparable, Sendable, CustomStringConvertible {
         self.number = number
     }
 
+    /// The ID as text, such as `f1`.
     public var description: String { "f\(number)" }
 
+    /// Returns true if the first fault was injected before the second.
     public static func < (a: FaultID, b: FaultID) -> Bool {
         a.number < b.number
     }

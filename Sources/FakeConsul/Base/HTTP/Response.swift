@@ -25,7 +25,7 @@ public struct ConsulResponse: Sendable {
     public let body: [UInt8]
     private let fields: HTTPHeaders
 
-    /// Wraps a response. Simulated clients pass nil if they received none, which gives status 0.
+    /// Wraps a response. Only a scenario's simulated clients pass nil, for no response; they see the status 0.
     init(_ response: Response?) {
         status = response?.status.code ?? 0
         body = response?.body ?? []

@@ -15,6 +15,7 @@ public struct JournalMatch: Hashable, Sendable {
     /// The ID of the wire rule that applied.
     public var rule: String?
 
+    /// Creates a filter. A condition that is nil matches every entry.
     public init(
         _ request: RequestMatch = .all,
         statuses: ClosedRange<Int>? = nil,

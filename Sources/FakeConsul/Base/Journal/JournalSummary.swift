@@ -11,15 +11,20 @@ public struct JournalGroup: Sendable, Hashable {
     public let path: String
     /// The status, such as `200` or `NXDOMAIN`; `no response`, or `waiting` for open requests.
     public let status: String
+    /// The number of requests in the group.
     public let count: Int
     /// The number of requests per minute, from the first to the last; nil if there is only one.
     public let perMinute: Double?
     /// How long the client waited after these responses before repeating the request; nil if it never did.
     public let pauses: Pauses?
 
+    /// Statistics of the time from the end of a response to the client's next request in the same group.
     public struct Pauses: Sendable, Hashable {
+        /// The shortest pause.
         public let shortest: Duration
+        /// The median pause.
         public let median: Duration
+        /// The longest pause.
         public let longest: Duration
     }
 }

@@ -79,7 +79,12 @@ package struct SnapshotReply: Sendable {
 
 /// A server's role in Raft. A partitioned leader keeps its role until it detects the partition.
 public enum RaftRole: String, Hashable, Sendable {
-    case follower, candidate, leader
+    /// The server replicates the leader's log, or waits to hear from a leader.
+    case follower
+    /// The server has started an election, and is requesting votes.
+    case candidate
+    /// The server has won an election, and orders the writes.
+    case leader
 
     var name: String { rawValue.prefix(1).uppercased() + rawValue.dropFirst() }
 }

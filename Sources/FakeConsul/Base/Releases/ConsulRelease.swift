@@ -10,10 +10,15 @@ public struct ConsulRelease: Sendable, Hashable, Comparable, LosslessStringConve
     /// A bit for each `Change` that the release has, so that `has(_:)` is a single bit test.
     private var bits: UInt128
 
+    /// Consul 1.16.4.
     public static let v1_16 = ConsulRelease(Number(1, 16, 4))
+    /// Consul 1.20.0.
     public static let v1_20 = ConsulRelease(Number(1, 20, 0))
+    /// Consul 1.22.0, the default.
     public static let v1_22 = ConsulRelease(Number(1, 22, 0))
+    /// Consul 2.0.0.
     public static let v2_0 = ConsulRelease(Number(2, 0, 0))
+    /// Consul 2.1.0.
     public static let v2_1 = ConsulRelease(Number(2, 1, 0))
 
     /// The release that agents use unless their configuration specifies one.
@@ -91,6 +96,7 @@ public struct ConsulRelease: Sendable, Hashable, Comparable, LosslessStringConve
         return other
     }
 
+    /// Returns true if the first release has a lower version number than the second.
     public static func < (a: Self, b: Self) -> Bool {
         a.number < b.number
     }

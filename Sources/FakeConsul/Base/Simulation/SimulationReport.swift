@@ -4,7 +4,7 @@
 public struct SimulationReport: Hashable, Sendable {
     /// A fault that `randomFaults` or a scenario injected.
     public struct InjectedFault: Hashable, Sendable {
-        /// The fault's position among all faults that the seed yields, from 1. `FAKE_CONSUL_FAULTS` takes these numbers.
+        /// The fault's position among all faults of the seed, from 1. `FAKE_CONSUL_FAULTS` takes these numbers.
         public let number: Int
         /// The virtual time since the start of the run.
         public let time: Duration

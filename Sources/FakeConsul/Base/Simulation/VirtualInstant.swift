@@ -22,6 +22,7 @@ public struct VirtualInstant: Hashable, Comparable, Sendable {
         return remainder < 0 ? quotient - 1 : quotient
     }
 
+    /// Returns true if the first instant is earlier than the second.
     public static func < (a: VirtualInstant, b: VirtualInstant) -> Bool {
         a.nanoseconds < b.nanoseconds
     }
@@ -50,10 +51,12 @@ public struct VirtualInstant: Hashable, Comparable, Sendable {
 package typealias Instant = VirtualInstant
 
 extension VirtualInstant: InstantProtocol {
+    /// Returns the instant that is a duration later, or earlier if the duration is negative.
     public func advanced(by duration: Duration) -> VirtualInstant {
         self + duration
     }
 
+    /// Returns the duration from this instant to another one; negative if the other one is earlier.
     public func duration(to other: VirtualInstant) -> Duration {
         other - self
     }

@@ -11,6 +11,7 @@ public enum PathPattern: Hashable, Sendable, ExpressibleByStringLiteral {
     /// Matches all paths that one of these patterns matches.
     case anyOf([PathPattern])
 
+    /// Creates a glob if the literal contains a `*`, otherwise an exact path.
     public init(stringLiteral text: String) {
         self.init(text)
     }

@@ -20,6 +20,7 @@ public struct RequestMatch: Hashable, Sendable {
     /// The request's ACL token; an empty string matches requests without a token, nil matches any.
     public var token: String?
 
+    /// Creates a filter. A condition that is nil matches every request.
     public init(
         method: String? = nil,
         path: PathPattern? = nil,
@@ -77,19 +78,23 @@ public struct QueryCondition: Hashable, Sendable {
     /// The requirement for the parameter.
     public let rule: Rule
 
+    /// Creates a condition for the query parameter with this name.
     public init(_ name: String, _ rule: Rule) {
         self.name = name
         self.rule = rule
     }
 
+    /// Matches requests that have the parameter, with any value.
     public static func present(_ name: String) -> QueryCondition {
         QueryCondition(name, .present)
     }
 
+    /// Matches requests that don't have the parameter.
     public static func absent(_ name: String) -> QueryCondition {
         QueryCondition(name, .absent)
     }
 
+    /// Matches requests in which the parameter's first value is this one.
     public static func equal(_ name: String, _ value: String) -> QueryCondition {
         QueryCondition(name, .equal(value))
     }

@@ -66,6 +66,7 @@ public struct WireHeader: Hashable, Sendable {
     /// The header's value.
     public let value: String
 
+    /// Creates a header.
     public init(_ name: String, _ value: String) {
         self.name = name
         self.value = value

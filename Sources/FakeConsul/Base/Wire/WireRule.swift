@@ -6,7 +6,7 @@
 ///
 /// ```swift
 /// let slow = WireRule("slow-kv", RequestMatch(path: "/v1/kv/*"), .delay(.fixed(.seconds(2))), count: 3)
-/// try await consul.wire.add(slow)
+/// try await consul.inject(slow)
 /// ```
 public struct WireRule: Hashable, Sendable {
     /// The rule's ID. If it is empty, the rule gets a new one when it is added.
@@ -31,6 +31,7 @@ public struct WireRule: Hashable, Sendable {
     /// default, it only applies to new requests.
     public var includesInFlight: Bool
 
+    /// Creates a rule. It is validated when you inject it.
     public init(
         _ id: String = "",
         _ match: RequestMatch = .all,

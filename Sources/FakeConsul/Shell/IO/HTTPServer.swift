@@ -254,12 +254,14 @@ extension HTTPServer: EventLoop.Participant {
     /// The port on 127.0.0.1.
     public private(set) var port = 0
 
+    /// Starts to listen on a free port.
     public init() throws {
         loop = try EventLoop()
         port = Int(try server.listen(to: .tcp(ip: "127.0.0.1", port: 0), as: ListenerID(0)))
         try loop.startThread()
     }
 
+    /// Stops the event loop.
     public func stop() {
         loop.stop()
     }

@@ -79,7 +79,14 @@ public struct AgentState: Hashable, Sendable, JSONConvertible, JSONWritable {
 public struct InstanceState: Hashable, Sendable, JSONConvertible, JSONWritable {
     /// The state of an instance's process. While it starts, the kernel refuses connections.
     public enum Process: String, Hashable, Sendable {
-        case starting, running, frozen, dead
+        /// The process has started, but doesn't accept connections yet.
+        case starting
+        /// The process serves requests.
+        case running
+        /// The process is suspended, so requests get no response.
+        case frozen
+        /// There is no process, so the kernel refuses connections.
+        case dead
     }
 
     /// The instance's name in selectors, such as `web-2`. It is also the ID of its registration.
@@ -150,7 +157,16 @@ public struct RaftState: Hashable, Sendable, JSONConvertible, JSONWritable {
 public struct MemberState: Hashable, Sendable, JSONConvertible, JSONWritable {
     /// The status of a member in gossip.
     public enum Status: String, Hashable, Sendable {
-        case none, alive, leaving, left, failed
+        /// The member has no status yet.
+        case none
+        /// The member responds to probes.
+        case alive
+        /// The member has announced that it is leaving.
+        case leaving
+        /// The member has left gracefully, or was forced to leave.
+        case left
+        /// The member has stopped responding to probes.
+        case failed
     }
 
     /// The member's node name.

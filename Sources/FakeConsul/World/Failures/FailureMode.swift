@@ -3,9 +3,9 @@
 /// A known failure of Consul, which one call can reproduce:
 ///
 /// ```swift
-/// let failure = try await consul.fail(.indexGoesBack)
+/// let failure = try await consul.inject(.indexGoesBack)
 /// ...
-/// await failure.end()
+/// await failure.undo()
 /// ```
 ///
 /// The simulation reproduces the cause where possible, such as a lost quorum. Otherwise, wire rules reproduce the
@@ -24,9 +24,9 @@ public struct FailureMode: Sendable {
     let clients: [FailureStep]?
     let datacenters: [FailureStep]?
 
-    /// All known failures, in the order of the catalog. They are in `failures.json`, where `{leader}` stands for the
-    /// requests that need a leader.
+    /// All known failures, in the order of the catalog.
     public static let all: [FailureMode] = {
+        // In `failures.json`, `{leader}` stands for the requests that need a leader.
         let leader =
             #""/v1/kv/*", "/v1/catalog/*", "/v1/health/*", "/v1/session/*", "/v1/txn", "/v1/acl/*", "#
             + #""/v1/config*", "/v1/connect/*", "/v1/coordinate/*", "/v1/discovery-chain/*", "/v1/internal/*", "#
@@ -57,68 +57,154 @@ public struct FailureMode: Sendable {
         return failure
     }
 
+    /// Requests that need a leader wait for 7 to 18 seconds, and then fail with `500 No cluster leader`.
     public static let noLeader = known("no-leader")
+    /// Requests fail with `500 rpc error making call: EOF`, an error that the agent forwards from a server.
     public static let wrappedError = known("wrapped-error")
+    /// Writes fail with `500 leadership lost while committing log`, but some of them take effect.
     public static let leadershipLost = known("leadership-lost")
+    /// Requests fail immediately with `500 Raft leader not found in server lookup mapping`.
     public static let leaderUnknown = known("leader-unknown")
+    /// Consistent reads fail with `500 Not ready to serve consistent reads`.
     public static let notReady = known("not-ready")
+    /// Requests fail with `500 No known Consul servers`, as if the client agent had lost all of them.
     public static let noServers = known("no-servers")
+    /// `/v1/status/leader` returns 200 and an empty string.
     public static let noLeaderInStatus = known("no-leader-in-status")
+    /// All indexes become lower, as after a snapshot is restored. The data stays the same.
+    ///
+    /// Waiting queries return. A query that sends the old index blocks until the next change, or until its wait time
+    /// ends.
     public static let indexGoesBack = known("index-goes-back")
+    /// The servers restart without their data, so keys, sessions and tokens are gone for good.
+    ///
+    /// Indexes start over. A query that sends an old index misses changes until its wait time ends.
     public static let startsEmpty = known("starts-empty")
+    /// `X-Consul-Index` is 0, as in old releases of Consul.
     public static let indexZero = known("index-zero")
+    /// Blocking queries return after a millisecond, although nothing has changed.
     public static let earlyResponse = known("early-response")
+    /// Blocking queries take up to 1/16 longer than their wait time.
+    ///
+    /// Consul always does this, so injecting it changes nothing.
     public static let waitJitter = known("wait-jitter")
+    /// All waiting blocking queries return immediately, as after a snapshot is restored.
     public static let watchesAbandoned = known("watches-abandoned")
+    /// Blocking and cached health queries return `X-Consul-KnownLeader: false`.
+    ///
+    /// Consul always does this, so injecting it changes nothing.
     public static let streamingShape = known("streaming-shape")
+    /// Agent endpoints block on `?hash=` and `X-Consul-ContentHash` instead of an index.
+    ///
+    /// Consul always does this, so injecting it changes nothing.
     public static let hashBlocking = known("hash-blocking")
+    /// Stale reads return data that is 30 seconds old. Requires several servers.
     public static let staleFollower = known("stale-follower")
+    /// Reads briefly return stale data from a partitioned leader.
     public static let oldLeader = known("old-leader")
+    /// Requests fail with `403 ACL not found`.
     public static let aclNotFound = known("acl-not-found")
+    /// The token can read nothing: lists are empty, a single key returns 403, and a key prefix returns 404.
+    ///
+    /// Filtered lists have the header `X-Consul-Results-Filtered-By-ACLs: true`.
     public static let aclFilter = known("acl-filter")
+    /// The token of a blocking query expires after a second.
+    ///
+    /// A query for `/v1/health/service/` then returns 200 and an empty list. Other queries return 403.
     public static let tokenDies = known("token-dies")
+    /// For 30 seconds, lists are empty and keys return 404.
     public static let emptyList = known("empty-list")
+    /// The agents have lost their services and checks, so heartbeats fail with `404 Unknown check ID`.
     public static let unknownCheck = known("unknown-check")
+    /// The agents have lost their services and checks, so requests for a service fail with `404 Unknown service ID`.
     public static let unknownService = known("unknown-service")
+    /// TTL checks are critical until their next heartbeat, as after an agent's restart.
     public static let checksCritical = known("checks-critical")
+    /// A service named `ghost` is only in the catalog. Anti-entropy removes it within two minutes.
     public static let catalogGhost = known("catalog-ghost")
+    /// Services that `/v1/agent/services` lists are missing from the catalog.
     public static let agentAndCatalogDiffer = known("agent-and-catalog-differ")
+    /// Two nodes have a service instance with the same ID, `duplicate-1`.
     public static let duplicates = known("duplicates")
+    /// Sessions live for one to two TTLs, as they always do.
+    ///
+    /// In a cluster, this also transfers leadership, which restarts all TTLs.
     public static let sessionsLast = known("sessions-last")
+    /// All sessions are destroyed, so renewing one fails with `404 Session id '...' not found`.
     public static let sessionGone = known("session-gone")
+    /// All sessions are destroyed, so acquiring a lock with one fails with `500 invalid session`.
     public static let deadSession = known("dead-session")
+    /// All sessions are destroyed, and their locks cannot be acquired during the lock delay, 15 seconds by default.
     public static let lockDelay = known("lock-delay")
+    /// All sessions are destroyed without notice to their clients. Their keys have no session and a new `ModifyIndex`.
     public static let lockLost = known("lock-lost")
+    /// TTL checks are critical. Without a heartbeat, services with `deregister_critical_service_after` are removed.
     public static let criticalServicesGo = known("critical-services-go")
+    /// Requests fail with `429 Your IP is issuing too many concurrent connections`.
     public static let tooManyConnections = known("too-many-connections")
+    /// Requests fail with `rate limit exceeded`: reads with the status 429, and writes with 503.
     public static let rateLimit = known("rate-limit")
+    /// Requests fail with `429 RPC rate limit exceeded`, the limit of a client agent.
     public static let rpcLimit = known("rpc-limit")
+    /// New connections are refused, and open ones are reset.
     public static let connectionRefused = known("connection-refused")
+    /// Connections are reset before the response.
     public static let connectionReset = known("connection-reset")
+    /// Connections are reset after ten bytes of the response body.
     public static let resetInBody = known("reset-in-body")
+    /// Connections are closed without a response.
     public static let emptyReply = known("empty-reply")
+    /// Connections are accepted, but requests never get a response.
     public static let silence = known("silence")
+    /// Every response takes about three seconds.
     public static let slowResponses = known("slow-responses")
+    /// Response bodies arrive at ten bytes per second.
     public static let slowBody = known("slow-body")
+    /// Requests fail with 502 and a proxy's HTML error page.
     public static let htmlPage = known("html-page")
+    /// The second half of each response body is missing.
     public static let cutJSON = known("cut-json")
+    /// The second half of each compressed response body is missing. Clients that don't accept gzip are not affected.
     public static let cutGzip = known("cut-gzip")
+    /// `Content-Length` is 64 bytes larger than the body.
     public static let longLength = known("long-length")
+    /// `Content-Length` is one byte smaller than the body.
     public static let shortLength = known("short-length")
+    /// Random bytes arrive instead of an HTTP response.
     public static let garbage = known("garbage")
+    /// One of several servers responds to every request with 500. With a single agent, one request in three fails.
     public static let grayServer = known("gray-server")
+    /// A node's `serfHealth` check keeps changing between critical and passing, and so does the health of its services.
+    ///
+    /// It affects the first client agent, or else a follower. Requires several agents.
     public static let gossipFlap = known("gossip-flap")
+    /// Reads from another datacenter fail with 500. Between simulated datacenters, they hang at first.
     public static let datacenterCut = known("datacenter-cut")
+    /// All waiting blocking queries return at the same moment.
     public static let thunderingHerd = known("thundering-herd")
+    /// Snapshot requests fail with `500 Raft error when restoring snapshot: timed out enqueuing operation`.
     public static let snapshotFails = known("snapshot-fails")
+    /// The leader's clock runs twice as fast, so sessions and TTL checks expire early.
     public static let clockSkew = known("clock-skew")
+    /// DNS queries fail with `SERVFAIL`.
     public static let dnsFails = known("dns-fails")
+    /// DNS queries fail with `NXDOMAIN`, as if no name existed.
     public static let dnsNXDomain = known("dns-nxdomain")
+    /// DNS queries succeed, but return no records.
     public static let dnsEmpty = known("dns-empty")
+    /// DNS responses are marked as truncated, and have no records.
     public static let dnsCut = known("dns-cut")
+    /// DNS queries never get a response.
     public static let dnsSilence = known("dns-silence")
+    /// Reading a missing key returns 404 with an index, and can block.
+    ///
+    /// Consul always does this, so injecting it changes nothing.
     public static let nothingFound = known("nothing-found")
+    /// Transactions fail with 409 and the errors of their operations.
     public static let txnConflict = known("txn-conflict")
+    /// A node is in maintenance mode, with the critical check `_node_maintenance`.
+    ///
+    /// It affects the first client agent, or else a server.
     public static let maintenance = known("maintenance")
 
     func state(isActive: Bool) -> JSONMembers {

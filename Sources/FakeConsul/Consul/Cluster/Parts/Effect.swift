@@ -119,15 +119,15 @@ package struct ExporterTarget: Sendable {
 }
 
 /// The state of the virtual clock.
-public struct ClockState: Hashable, Sendable {
+package struct ClockState: Hashable, Sendable {
     /// True if the clock is paused, so that only `advance` moves it.
-    public var isPaused: Bool
+    package var isPaused: Bool
     /// Virtual seconds per real second; zero while paused.
-    public var rate: Double
+    package var rate: Double
     /// The virtual time.
-    public var now: VirtualInstant
+    package var now: VirtualInstant
     /// The time of the next event; nil if there is none.
-    public var nextEvent: VirtualInstant?
+    package var nextEvent: VirtualInstant?
 }
 
 extension ClockState {
