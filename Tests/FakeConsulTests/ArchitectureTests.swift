@@ -46,7 +46,8 @@ struct ArchitectureTests {
     @Test(arguments: ["ARCHITECTURE.md", "CONTRIBUTING.md"])
     func documentedPaths_exist(_ page: String) {
         let folders = [
-            ".ci", "Benchmarks/Sources", "Sources", "Tests", "bin", "docs", "findings", "fixtures",
+            ".ci", "Benchmarks/Sources", "Examples/Sources", "Examples/Tests", "Sources", "Tests", "bin", "docs",
+            "findings", "fixtures",
         ]
         let paths = folders.flatMap { folder in
             ["/\(folder)"]
@@ -103,6 +104,14 @@ struct ArchitectureTests {
         for entry in entries where !text.contains(entry) {
             Issue.record("docs/\(page) does not list \(entry)")
         }
+    }
+
+    /// The README's test is an excerpt of one that CI builds and runs.
+    @Test func readmeExample_isAnExcerptOfTheExamples() throws {
+        let blocks = SourceFile.text(at: "README.md").components(separatedBy: "```")
+        let example = try require(blocks.first { $0.hasPrefix("swift\n") && $0.contains("@Test") })
+        let test = SourceFile.text(at: "Examples/Tests/ConsulExamplesTests/LeaderElectionTests.swift")
+        expect(test, contains: String(example.dropFirst("swift\n".count)))
     }
 
     @Test(arguments: ["README.md", "docs/compatibility.md"])

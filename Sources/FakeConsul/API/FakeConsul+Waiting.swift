@@ -12,8 +12,10 @@ extension FakeConsul {
     /// If the clock is manual, this advances it from event to event, no further than needed. Clients get time to act
     /// before each step. If only clients can meet the condition, the clock does not move.
     ///
-    /// - Parameter limit: the timeout, in virtual time. Clients get the same amount of real time. The default covers an
-    ///   election, which takes about 10 seconds with Consul's default timing.
+    /// - Parameters:
+    ///   - condition: the condition.
+    ///   - limit: the timeout, in virtual time. Clients get the same amount of real time. The default covers an
+    ///     election, which takes about 10 seconds with Consul's default timing.
     /// - Throws: ``FakeConsulError`` with the code `timedOut` and the state that was found instead, or
     ///   `CancellationError`.
     public func wait(for condition: Condition, within limit: Duration = .seconds(30)) async throws {
@@ -28,7 +30,11 @@ extension FakeConsul {
     ///
     /// The timeout and a manual clock work as in `wait(for:within:)`.
     ///
-    /// - Parameter description: describes the condition in the error message.
+    /// - Parameters:
+    ///   - description: describes the condition in the error message.
+    ///   - limit: the timeout, in virtual time.
+    ///   - isolation: the actor that `condition` runs on.
+    ///   - condition: the condition.
     public func wait(
         until description: String? = nil,
         within limit: Duration = .seconds(30),
