@@ -134,31 +134,6 @@ public class Bundle: NSObject, @unchecked Sendable {
     public var bundleURL: URL {}
 }
 
-// MARK: HTTP
-
-public struct URLRequest: Sendable {
-    public init(url: URL) {}
-    public var httpBody: Data?
-    public var httpMethod: String?
-}
-
-public class URLResponse: NSObject, @unchecked Sendable {}
-
-public class HTTPURLResponse: URLResponse, @unchecked Sendable {
-    public var statusCode: Int {}
-}
-
-public class URLSessionConfiguration: NSObject {
-    public class var ephemeral: URLSessionConfiguration {}
-    public var timeoutIntervalForRequest = 0.0
-}
-
-public class URLSession: NSObject, @unchecked Sendable {
-    public init(configuration: URLSessionConfiguration) {}
-    public func data(for request: URLRequest) async throws -> (Data, URLResponse) {}
-    public func data(from url: URL) async throws -> (Data, URLResponse) {}
-}
-
 // MARK: Processes and threads
 
 public class Pipe: NSObject, @unchecked Sendable {

@@ -2,37 +2,23 @@
 
 import FakeConsul
 import FakeConsulTestSupport
-import Foundation
 import Testing
-
-#if canImport(FoundationNetworking)
-import FoundationNetworking
-#endif
 
 /// The public actor, as a user's test would use it.
 @Suite(.live)
 struct FakeConsulTests {
-    private static let session: URLSession = {
-        let configuration = URLSessionConfiguration.ephemeral
-        configuration.timeoutIntervalForRequest = Duration.unlimited / .seconds(1)
-        return URLSession(configuration: configuration)
-    }()
-
     @Test func directWrite_isSeenOverTheWire() async throws {
         let consul = try await FakeConsul.start(.init(seed: 1))
         try await consul.kv.put("config/color", "blue")
-        let (data, response) = try await Self.session.data(from: try url(consul, "/v1/kv/config/color?raw"))
-        expectEqual((response as? HTTPURLResponse)?.statusCode, 200)
-        expectEqual(String(decoding: data, as: UTF8.self), "blue")
+        let response = try TestClient.exchange("GET /v1/kv/config/color?raw", at: TestClient.port(of: consul.address))
+        expect(response, hasPrefix: "HTTP/1.1 200")
+        expect(response, hasSuffix: "\r\n\r\nblue")
         await consul.stop()
     }
 
     @Test func wireWrite_isSeenDirectly() async throws {
         let consul = try await FakeConsul.start()
-        var request = URLRequest(url: try url(consul, "/v1/kv/a%20b?flags=7"))
-        request.httpMethod = "PUT"
-        request.httpBody = Data("x".utf8)
-        _ = try await Self.session.data(for: request)
+        _ = try TestClient.exchange("PUT /v1/kv/a%20b?flags=7", "x", at: TestClient.port(of: consul.address))
         let pair = try require(await consul.kv.get("a b"))
         expectEqual(pair.text, "x")
         expectEqual(pair.flags, 7)
@@ -107,9 +93,5 @@ struct FakeConsulTests {
             "\($0)".contains("bind: address already in use")
         }
         await consul.stop()
-    }
-
-    private func url(_ consul: FakeConsul, _ path: String) throws -> URL {
-        try require(URL(string: consul.url + path))
     }
 }

@@ -36,7 +36,7 @@ extension Cluster {
 
     /// Applies a fault now.
     ///
-    /// - Throws: `FakeConsulError` if the fault is invalid. In that case nothing has changed, not even the random stream.
+    /// - Throws: `FakeConsulError` if the fault is invalid. Then nothing has changed, not even the random stream.
     func inject(_ injection: Injection) throws(FakeConsulError) -> FaultState {
         try injection.validate()
         guard faults.active.count < FaultTable.maxActiveFaults else {
