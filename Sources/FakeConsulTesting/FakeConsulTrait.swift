@@ -43,7 +43,6 @@ extension Trait where Self == FakeConsulTrait {
 /// A trait that starts a simulated Consul for each test. See `Trait.fakeConsul`.
 public struct FakeConsulTrait: TestTrait, SuiteTrait, TestScoping {
     fileprivate let options: FakeConsul.Options
-    /// Not `UInt64`: Swift 6.3 can't infer that type for a literal range in `@Test(.fakeConsul(seeds: 1...500))`.
     fileprivate let seeds: ClosedRange<Int>?
     /// False to behave as with Swift 6.1, where a trait can't change or drop issues.
     package var editsIssues = true
@@ -68,9 +67,7 @@ public struct FakeConsulTrait: TestTrait, SuiteTrait, TestScoping {
             return
         }
 
-        guard seeds.lowerBound >= 0 else { throw FakeConsulError("must not be negative", field: "seeds") }
-
-        for options in try options.forEachSeed(UInt64(seeds.lowerBound)...UInt64(seeds.upperBound)) {
+        for options in try options.forEachSeed(seeds) {
             try Task.checkCancellation()
             guard try await passes(test, testCase, with: options, function) else { return }
         }

@@ -75,7 +75,7 @@ extension XCTestCase {
     /// - Throws: `FakeConsulError` if a simulation cannot start, or any error that `body` throws.
     public func forEachFakeConsul(
         _ options: FakeConsul.Options = FakeConsul.Options(),
-        seeds: ClosedRange<UInt64>,
+        seeds: ClosedRange<Int>,
         function: String = #function,
         isolation: isolated (any Actor)? = #isolation,
         _ body: (FakeConsul) async throws -> Void

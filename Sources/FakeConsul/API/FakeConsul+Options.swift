@@ -172,10 +172,14 @@ extension FakeConsul.Options {
     }
 
     /// Returns a copy of the options for each seed, or only for `FAKE_CONSUL_SEED` if that is set.
-    package func forEachSeed(_ seeds: ClosedRange<UInt64>) throws(FakeConsulError) -> some Sequence<Self> {
+    ///
+    /// The seeds are not `UInt64`, because Swift 6.3 can't infer that type for a literal range inside `@Test(…)`.
+    package func forEachSeed(_ seeds: ClosedRange<Int>) throws(FakeConsulError) -> some Sequence<Self> {
         guard seed == nil else { throw FakeConsulError("set either seed or seeds, not both") }
+        guard seeds.lowerBound >= 0 else { throw FakeConsulError("must not be negative", field: "seeds") }
 
-        let seeds = try Self.seedFromEnvironment().map { $0...$0 } ?? seeds
+        let seeds =
+            try Self.seedFromEnvironment().map { $0...$0 } ?? UInt64(seeds.lowerBound)...UInt64(seeds.upperBound)
         return seeds.lazy.map { seed in
             var options = self
             options.seed = seed

@@ -58,7 +58,11 @@ extension FakeConsul {
         let test = SimulationTest(consul: self, body: body, callSite: CallSite(fileID, line))
         let outcome = try await test.run(settings)
         guard outcome.failure != nil else { return outcome.report }
-        throw try await test.diagnose(outcome, settings, name: String((options.testName ?? function).prefix { $0 != "(" }))
+        throw try await test.diagnose(
+            outcome,
+            settings,
+            name: String((options.testName ?? function).prefix { $0 != "(" })
+        )
     }
 
     /// Throws if something has happened to the cluster that the new cluster of `simulate` would silently lack.

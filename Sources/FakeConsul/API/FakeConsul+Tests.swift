@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: MIT
 
-import FakeConsulLibC
-
 /// Starts a simulated Consul, passes it to `body`, and stops it when `body` returns or throws.
 ///
 /// ```swift
@@ -38,31 +36,6 @@ public func withFakeConsul<Result>(
     _ body: (FakeConsul) async throws -> Result
 ) async throws -> Result {
     try await withFakeConsul(.init(servers: servers, clients: clients, seed: seed), function: function, body)
-}
-
-/// Runs `body` once for each seed, each time with a new simulated Consul, until it throws.
-///
-/// If `body` throws, the seed is written to the standard error stream. If the environment variable `FAKE_CONSUL_SEED`
-/// is set, only that seed runs. Recordings are kept only for the seed that throws.
-public func withFakeConsul(
-    _ options: FakeConsul.Options = FakeConsul.Options(),
-    seeds: ClosedRange<UInt64>,
-    function: String = #function,
-    isolation: isolated (any Actor)? = #isolation,
-    _ body: (FakeConsul) async throws -> Void
-) async throws {
-    for options in try options.forEachSeed(seeds) {
-        try Task.checkCancellation()
-        try await withFakeConsul(options, function: function) { consul in
-            do {
-                try await body(consul)
-            } catch {
-                _ = try? Files.write(STDERR_FILENO, Array((consul.markTestFailed() + "\n").utf8), "stderr")
-                throw error
-            }
-            consul.removeRecordingIfPassed()
-        }
-    }
 }
 
 /// Runs `body` and then `cleanup`, even if `body` throws.

@@ -82,25 +82,6 @@ struct FakeConsulErrorTests {
         }
     }
 
-    @Test func seeds_runInOrder_untilTheBodyThrows() async throws {
-        var seeds: [UInt64] = []
-        try await withFakeConsul(seeds: 1...3) { seeds.append($0.seed) }
-        expectEqual(seeds, [1, 2, 3])
-
-        await expectError(.timedOut) {
-            try await withFakeConsul(seeds: 4...9) { consul in
-                seeds.append(consul.seed)
-                if consul.seed == 5 {
-                    throw FakeConsulError(.timedOut, "a failed test")
-                }
-            }
-        }
-        await expectError(.invalidArgument) {
-            try await withFakeConsul(Self.manual, seeds: 6...9) { seeds.append($0.seed) }
-        }
-        expectEqual(seeds, [1, 2, 3, 4, 5])
-    }
-
     @Test func incompleteResponse_isAnError() async throws {
         try await withFakeConsul(Self.manual) { consul in
             try await consul.kv.put("a", "a value")
