@@ -16,17 +16,20 @@ enum SimulationSpeed {
     private typealias Put = (_ target: String) async throws -> Bool
 
     static func run() async throws {
-        var total = (simulated: Cost(), real: Cost())
-        printRow("seed", "simulation (CPU)", "socket (CPU)", "ratio")
-
+        var total = (simulated: Cost(), withPorts: Cost(), real: Cost())
         for seed in 1...UInt64(5) {
             let options = FakeConsul.Options(servers: 3, clients: 1, seed: seed)
-            let simulated = try await measure(addingTo: &total.simulated) { try await runInSimulation(options) }
-            let real = try await measure(addingTo: &total.real) { try await runOverSocket(options) }
-            printRow("\(seed)", simulated, real)
+            try await measure(addingTo: &total.simulated) { try await FakeConsul.simulate(options, writeInSimulation) }
+            try await measure(addingTo: &total.withPorts) {
+                _ = try await withFakeConsul(options) { try await $0.simulate(writeInSimulation) }
+            }
+            try await measure(addingTo: &total.real) { try await runOverSocket(options) }
         }
 
-        printRow("total", total.simulated, total.real)
+        printRow("five seeds", "elapsed (CPU)", "ratio")
+        printRow("over a socket", total.real, total.real)
+        printRow("FakeConsul.simulate", total.simulated, total.real)
+        printRow("start, then simulate", total.withPorts, total.real)
         print("target: at most 1/100")
     }
 
@@ -43,13 +46,9 @@ enum SimulationSpeed {
         try await write("after")
     }
 
-    private static func runInSimulation(_ options: FakeConsul.Options) async throws {
-        try await withFakeConsul(options) { consul in
-            _ = try await consul.simulate { sim in
-                try await writeThroughCrash(of: sim.consul, clock: sim.clock) {
-                    try await sim.clients[0].send("PUT", $0).status == 200
-                }
-            }
+    @Sendable private static func writeInSimulation(_ sim: FakeConsul.Simulation) async throws {
+        try await writeThroughCrash(of: sim.consul, clock: sim.clock) {
+            try await sim.clients[0].send("PUT", $0).status == 200
         }
     }
 
@@ -71,14 +70,12 @@ enum SimulationSpeed {
         return response.starts(with: "HTTP/1.1 200".utf8)
     }
 
-    private static func measure(addingTo total: inout Cost, _ body: () async throws -> Void) async rethrows -> Cost {
+    private static func measure(addingTo total: inout Cost, _ body: () async throws -> Void) async rethrows {
         let start = Cost(elapsed: Load.now, cpu: cpuTime)
         try await body()
 
-        let cost = Cost(elapsed: Load.now - start.elapsed, cpu: cpuTime - start.cpu)
-        total.elapsed += cost.elapsed
-        total.cpu += cost.cpu
-        return cost
+        total.elapsed += Load.now - start.elapsed
+        total.cpu += cpuTime - start.cpu
     }
 
     private static var cpuTime: Double {
@@ -87,15 +84,12 @@ enum SimulationSpeed {
         return Double(time.tv_sec) + Double(time.tv_nsec) / 1e9
     }
 
-    private static func printRow(_ name: String, _ simulated: Cost, _ real: Cost) {
-        func format(_ cost: Cost) -> String {
-            "\(Int(cost.elapsed * 1000)) ms (\(Int(cost.cpu * 1000)) ms)"
-        }
-
-        printRow(name, format(simulated), format(real), "1/\(Int(real.elapsed / simulated.elapsed))")
+    private static func printRow(_ name: String, _ cost: Cost, _ real: Cost) {
+        let times = "\(Int(cost.elapsed * 1000)) ms (\(Int(cost.cpu * 1000)) ms)"
+        printRow(name, times, "1/\(Int(real.elapsed / cost.elapsed))")
     }
 
-    private static func printRow(_ name: String, _ simulated: String, _ real: String, _ ratio: String) {
-        print(Benchmarks.padded(name, 8) + Benchmarks.padded(simulated, 22) + Benchmarks.padded(real, 22) + ratio)
+    private static func printRow(_ name: String, _ times: String, _ ratio: String) {
+        print(Benchmarks.padded(name, 24) + Benchmarks.padded(times, 22) + ratio)
     }
 }

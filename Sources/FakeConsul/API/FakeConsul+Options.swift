@@ -44,6 +44,8 @@ extension FakeConsul {
         public var recordingDirectory: String?
         /// The name of the test that uses the simulation, for the command that repeats it; nil if it is unknown.
         var testName: String?
+        /// True to start with the cluster of `simulate`, instead of one with ports.
+        var startsIsolated = false
         /// The datacenters of a scenario, such as `dc1=3+2,dc2=3`, because `KeyValuePairs` can only be literals.
         package var datacenterList: String?
 

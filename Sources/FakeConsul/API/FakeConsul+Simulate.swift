@@ -58,17 +58,39 @@ extension FakeConsul {
         let test = SimulationTest(consul: self, body: body, callSite: CallSite(fileID, line))
         let outcome = try await test.run(settings)
         guard outcome.failure != nil else { return outcome.report }
-        throw try await test.diagnose(
-            outcome,
-            settings,
-            name: String((options.testName ?? function).prefix { $0 != "(" })
-        )
+
+        let name = (options.testName ?? function).prefix { $0 != "(" }
+        throw try await test.diagnose(outcome, settings, name: String(name))
+    }
+
+    /// Starts a cluster, runs your own code inside it, and stops it.
+    ///
+    /// The run is the same as with ``simulate(timeLimit:function:fileID:line:_:)``. It starts sooner, because no
+    /// cluster with ports is started first. Without the trait, a failed `#expect` doesn't end the run and isn't shrunk,
+    /// so use `always` and `eventually`.
+    ///
+    /// - Returns: the summary of the run.
+    /// - Throws: ``FakeConsulError`` if the cluster cannot start or the run fails, or `CancellationError`.
+    @discardableResult
+    public static func simulate(
+        _ options: Options,
+        timeLimit: Duration = .seconds(3600),
+        function: String = #function,
+        fileID: StaticString = #fileID,
+        line: UInt = #line,
+        _ body: @escaping @Sendable (Simulation) async throws -> Void
+    ) async throws -> SimulationReport {
+        var options = options
+        options.startsIsolated = true
+        return try await withFakeConsul(options, function: function) {
+            try await $0.simulate(timeLimit: timeLimit, fileID: fileID, line: line, body)
+        }
     }
 
     /// Throws if something has happened to the cluster that the new cluster of `simulate` would silently lack.
     private func checkIsUnused() throws(FakeConsulError) {
-        let host = try runningHost()
-        guard !isSimulating, !host.isIsolated else {
+        _ = try runningHost()
+        guard !isSimulating, !hasSimulated else {
             throw FakeConsulError("simulate can only be called once for each FakeConsul")
         }
 

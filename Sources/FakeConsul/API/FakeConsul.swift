@@ -23,6 +23,8 @@ public actor FakeConsul {
     private(set) var isStopped = false
     /// True from the start of `simulate` to the end of its last run.
     var isSimulating = false
+    /// True once a run of `simulate` has started.
+    private(set) var hasSimulated = false
     /// True if `stop` was called during `simulate`.
     private(set) var isStopPending = false
     /// Nil until the first call to `events`.
@@ -58,16 +60,22 @@ public actor FakeConsul {
         var plan = plan
         plan.recording = try RecordingFile.open(configuration.simulation)
         let loop = try EventLoop()
-        let host = Host(loop: loop, plan: plan)
+        let world = options.startsIsolated ? World(plan, now: .simulationStart) : nil
+        let host = Host(loop: loop, plan: plan, world: world)
         let agents: [AgentInfo]
         let controlAddress: String
         time = host.clock.shared
 
         do throws(IOError) {
-            try host.openTLS(configuration)
-            agents = try Self.listen(host, configuration.simulation, port: options.port)
+            if host.isIsolated {
+                agents = plan.agents.indices.map { AgentInfo($0, of: host) }
+            } else {
+                try host.openTLS(configuration)
+                agents = try Self.listen(host, configuration.simulation, port: options.port)
+                host.startAuditAndMetrics(configuration)
+            }
+
             controlAddress = host.listeners.controlAddress
-            host.startAuditAndMetrics(configuration)
             try loop.startThread()
         } catch {
             host.close()
@@ -130,7 +138,7 @@ public actor FakeConsul {
             throw FakeConsulError(.startFailed, error.message)
         }
 
-        if options.clock != .manual, options.clock != .running() {
+        if !options.startsIsolated, options.clock != .manual, options.clock != .running() {
             try await consul.setClock(options.clock)
         }
         return consul
@@ -206,12 +214,15 @@ public actor FakeConsul {
         return host.world
     }
 
-    /// Replaces the cluster with a new one that depends on nothing but the seed: it has no ports, and starts at a fixed
+    /// Makes the cluster a new one that depends on nothing but the seed: it has no ports, and starts at a fixed
     /// date.
     func restartInIsolation() {
-        host.close()
-        let world = World(plan, now: .simulationStart)
-        host = Host(loop: loop, plan: plan, world: world, sharedClock: time)
+        if hasSimulated || !host.isIsolated {
+            host.close()
+            host = Host(loop: loop, plan: plan, world: World(plan, now: .simulationStart), sharedClock: time)
+        }
+
+        hasSimulated = true
         host.run()
         knownAgents { [host] in $0 = host.plan.agents.indices.map { AgentInfo($0, of: host) } }
     }

@@ -14,8 +14,7 @@ func simulate(
 ) async throws -> SimulationReport {
     var options = options
     options.seed = seed
-    options.clock = .manual
-    return try await withFakeConsul(options) { try await $0.simulate(timeLimit: timeLimit, body) }
+    return try await FakeConsul.simulate(options, timeLimit: timeLimit, body)
 }
 
 /// Runs a body that must fail, and returns the error.
@@ -100,6 +99,18 @@ struct SimulationTests {
             counts.insert(Int(report.duration.components.seconds))
         }
         expectEqual(counts, [1, 2])
+    }
+
+    @Test func run_isTheSame_whetherOrNotTheClusterHadPorts() async throws {
+        @Sendable func body(_ sim: FakeConsul.Simulation) async throws {
+            try await sim.randomFaults(for: .seconds(60))
+            try await sim.consul.wait(for: .leader, within: .seconds(120))
+            _ = try await sim.send("PUT", "/v1/kv/a", body: sim.send("GET", "/v1/agent/self").body)
+        }
+
+        let options = FakeConsul.Options(servers: 3, instances: ["web": 1], seed: 1)
+        let report = try await withFakeConsul(options) { try await $0.simulate(body) }
+        expectEqual(try await FakeConsul.simulate(options, body), report)
     }
 
     @Test func traceHash_coversTheRequestsOfTheTest() async throws {
