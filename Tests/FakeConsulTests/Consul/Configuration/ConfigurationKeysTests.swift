@@ -73,7 +73,9 @@ struct ConfigurationKeysTests {
     private static func keys(of stanza: Stanza, in path: String = "", setting: String = "") -> [Key] {
         stanza.fields.flatMap { field -> [Key] in
             // Such as `\ACL.tokens`, or `\AgentConfiguration.acl.tokens`.
-            let name = field.target.map { "\($0)".split(separator: ".").dropFirst().joined(separator: ".") } ?? ""
+            let name =
+                field.target.map { "\($0)".split(separator: ".").dropFirst().map(propertyName) }?
+                .joined(separator: ".") ?? ""
             let own = Key(
                 path: path + field.name,
                 field: field,
@@ -89,6 +91,17 @@ struct ConfigurationKeysTests {
 
             return keys(of: inner, in: own.path + ".", setting: own.setting)
         }
+    }
+
+    /// A key path describes a boxed stanza only by its type: `<computed 0x… (AutoConfig)>`.
+    private static func propertyName(_ component: Substring) -> String {
+        guard component.hasPrefix("<"), let type = component.split(separator: "(").last?.dropLast(2) else {
+            return String(component)
+        }
+        if type == "ServerMode" {
+            return "server"
+        }
+        return type == type.uppercased() ? type.lowercased() : type.prefix(1).lowercased() + type.dropFirst()
     }
 
     /// Returns the code that can read settings: everything except their declarations and the endpoint that shows them.

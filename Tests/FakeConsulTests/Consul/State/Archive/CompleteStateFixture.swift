@@ -171,7 +171,7 @@ struct CompleteStateFixture {
             #"{"Name":"jwt","Type":"jwt","MaxTokenTTL":"1h","Config":\#(config)}"#
         )
 
-        let bound = #""BindType":"service","BindName":"s-${value.user}","AgentSelector":"value.user==\"a\"""#
+        let bound = #""BindType":"service","BindName":"s-${value.user}","Selector":"value.user==\"a\"""#
         try put("/v1/acl/binding-rule", "{\"AuthMethod\":\"jwt\",\(bound)}")
     }
 
