@@ -2,6 +2,7 @@
 
 import FakeConsulLibC
 import FakeConsulTestSupport
+import Foundation
 import Testing
 
 @testable import FakeConsul
@@ -16,7 +17,7 @@ struct FakeConsulResourceTests {
     /// The thread holds the loop until it exits, and the loop closes its descriptors when it is freed.
     private struct Remains: @unchecked Sendable {
         weak var loop: EventLoop?
-        weak var host: Host?
+        weak var host: AnyObject?
         weak var world: World?
         weak var cluster: Cluster?
 
@@ -72,10 +73,28 @@ struct FakeConsulResourceTests {
         expect(remains.isEmpty, "\(remains)")
     }
 
-    #if compiler(>=6.2)
-    /// Runs in a child process, because the limit would break other tests.
-    @Test func start_throws_andLeaksNothing_whenDescriptorsRunOut() async {
-        await #expect(processExitsWith: .success) { try await startWithEverMoreDescriptors() }
+    #if os(Linux)
+    private static let childVariable = "RUN_OUT_OF_DESCRIPTORS"
+
+    /// Repeats itself in a child process, because the limit would break other tests.
+    ///
+    /// This is not an exit test, because those never end while another child process is waiting to be reaped.
+    @Test func start_throws_andLeaksNothing_whenDescriptorsRunOut() async throws {
+        guard Environment[Self.childVariable] == nil else { return try await startWithEverMoreDescriptors() }
+
+        let child = Process()
+        let pipe = Pipe()
+        child.executableURL = Bundle.main.executableURL
+        child.arguments = ["--testing-library", "swift-testing", "--filter", "whenDescriptorsRunOut"]
+        child.environment = ProcessInfo.processInfo.environment.merging([Self.childVariable: "1"]) { $1 }
+        child.standardOutput = pipe
+        child.standardError = pipe
+        try child.run()
+
+        let output = String(decoding: pipe.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
+        child.waitUntilExit()
+        expectEqual(child.terminationStatus, 0, output)
+        expect(output, contains: "with 1 test")
     }
     #endif
 }
