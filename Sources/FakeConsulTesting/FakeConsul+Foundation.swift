@@ -84,8 +84,8 @@ extension FakeConsul.KV.Pair {
 extension FakeConsul {
     /// The URL of the first agent's HTTP API, `http://127.0.0.1:PORT`.
     public nonisolated var baseURL: URL {
-        // The address is always that of an open loopback port.
-        URL(string: url)!
+        // Only the cluster of `simulate` has no address, and reading it there has just failed the run.
+        URL(string: url) ?? URL(filePath: "/")
     }
 }
 

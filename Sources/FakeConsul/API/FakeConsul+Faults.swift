@@ -16,7 +16,7 @@ extension FakeConsul {
     @discardableResult
     public func inject(_ fault: Fault, for lifetime: Duration? = nil) throws(FakeConsulError) -> FaultHandle {
         let state = try runningHost().inject(Injection(fault, lifetime: lifetime))
-        return FaultHandle(id: state.id.description, agents: state.agents, consul: self) { host in
+        return makeHandle(id: state.id.description, agents: state.agents) { host in
             host.change(as: .control("DELETE", "/sim/v1/faults/\(state.id)")) { _ = $0.cluster.undo(state.id) }
         }
     }
@@ -37,27 +37,10 @@ extension FakeConsul {
             throw FakeConsulError("must be greater than zero, not \(GoDuration.format(lifetime))", field: "for")
         }
 
-        let name = failure.name
-        let start = Input.control("POST", "/sim/v1/failures") { json in
-            json.object { $0.member("name", name) }
+        let serial = try host.inject(failure, for: lifetime)
+        return makeHandle(id: failure.name) { host in
+            host.change(as: nil) { _ in host.endFailure(failure.name, serial: serial) }
         }
-        try host.change(as: start) { (world) throws(FakeConsulError) in try world.fail(failure) }
-
-        let end: @Sendable (Host) -> Void = { host in
-            host.change(as: .control("DELETE", "/sim/v1/failures/" + PercentEncoding.encodePath(name))) {
-                _ = $0.endFailure(name)
-            }
-        }
-
-        // A failure mode ends by its name, so an earlier timer would end this one, too.
-        if let earlier = host.failureTimers.removeValue(forKey: name) {
-            host.clock.cancel(earlier)
-        }
-        if let lifetime {
-            host.failureTimers[name] = host.after(lifetime) { [weak host] in host.map(end) }
-        }
-
-        return FaultHandle(id: name, agents: [], consul: self, end: end)
     }
 
     /// Adds a wire rule, which delays, modifies or breaks client requests. It is tried after the existing rules.
@@ -80,11 +63,19 @@ extension FakeConsul {
         let input = Input.control("POST", "/sim/v1/wire", rule.write(to:))
         let id = try runningHost().change(as: input) { (world) throws(FakeConsulError) in try world.addRule(rule) }
 
-        return FaultHandle(id: id, agents: [], consul: self) { host in
+        let serial = host.world.wire.ruleTable.entries.first { $0.rule.id == id }?.serial
+        return makeHandle(id: id) { host in
+            // A later rule may have the same ID.
+            guard host.world.wire.ruleTable.entries.contains(where: { $0.serial == serial }) else { return }
+
             host.change(as: .control("DELETE", "/sim/v1/wire/" + PercentEncoding.encodePath(id))) {
                 _ = $0.removeRule(id)
             }
         }
+    }
+
+    private func makeHandle(id: String, agents: [String] = [], end: @escaping @Sendable (Host) -> Void) -> FaultHandle {
+        FaultHandle(id: id, agents: agents, consul: self, resetCount: host.resetCount, end: end)
     }
 
     /// Injects a fault while `body` runs, and undoes it afterwards, even if `body` throws.
@@ -155,12 +146,14 @@ public struct FaultHandle: Sendable {
     /// The names of the agents and service instances that a fault affects. Empty for failure modes and wire rules.
     public let agents: [String]
     let consul: FakeConsul
+    /// After a reset, the same ID belongs to another fault.
+    let resetCount: Int
     let end: @Sendable (Host) -> Void
 
     /// Undoes the fault. Does nothing if it has already ended.
     public func undo() async {
         await consul.run { consul in
-            if !consul.isStopped {
+            if !consul.isStopped, consul.host.resetCount == resetCount {
                 end(consul.host)
             }
         }

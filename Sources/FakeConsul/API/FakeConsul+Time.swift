@@ -105,9 +105,12 @@ extension FakeConsul {
     ///
     /// Elsewhere, tasks wake up as the clock runs, or as `advance(by:)` passes their deadlines. `advance` stops at each
     /// deadline until the woken task sleeps again, and waits for requests that are under way, so that a timeout on this
-    /// clock only expires if its request needs that much virtual time. It cannot see what a client is doing, though: if
-    /// the client neither sleeps nor sends a request for 250 ms of real time, the clock continues without it. Only
-    /// `simulate` is exact.
+    /// clock only expires if its request needs that much virtual time. Only `simulate` is exact, though, because
+    /// `advance` cannot see what a client is doing:
+    ///
+    /// - If the client neither sleeps nor sends a request for 250 ms of real time, or keeps sending requests for about
+    ///   1.5 s, the clock continues without it.
+    /// - A timeout within 10% of the length of the preceding sleep can be mistaken for the loop's next sleep.
     ///
     /// Holding the clock does not keep the simulation running.
     public struct Clock: _Concurrency.Clock {

@@ -156,14 +156,14 @@ extension FakeConsul {
             }
         }
 
-        /// At least `count` clients are sleeping on the simulation's `clock`.
+        /// At least `count` clients are sleeping on the simulation's `clock`. The tasks of `simulate` don't count.
         public static func sleepers(_ count: Int) -> Condition {
             Condition(cause: .clients) { consul in
                 UnmetCondition(
                     of: "sleeping client",
                     "sleeping clients",
                     count,
-                    found: consul.host.clock.sleeperCount
+                    found: consul.host.clock.sleepingClientCount
                 )
             }
         }

@@ -34,9 +34,18 @@ public actor FakeConsul {
     let time: Locked<VirtualClock>
 
     /// The address of the first agent's HTTP API, `http://127.0.0.1:PORT`.
+    ///
+    /// The cluster of `simulate` has no ports, so reading this inside it fails the run.
     public nonisolated var url: String { "http://" + address }
     /// The same address as `host:port`, the format of `CONSUL_HTTP_ADDR`.
-    public nonisolated let address: String
+    public nonisolated var address: String {
+        if let run = loop.simulation {
+            let message = "the cluster of simulate has no ports, so use a transport instead of its URL or address"
+            loop.perform { run.fail(.check(message, at: "FakeConsul.url")) }
+        }
+        return firstAddress
+    }
+    private nonisolated let firstAddress: String
     /// All agents, datacenter by datacenter, servers first.
     public nonisolated var agents: [AgentInfo] { knownAgents { $0 } }
     /// Updated when an agent starts listening.
@@ -87,7 +96,7 @@ public actor FakeConsul {
         self.plan = plan
         self.options = options
         knownAgents = Locked(agents)
-        address = agents[0].address
+        firstAddress = agents[0].address
         seed = plan.seed
         simAddress = controlAddress
         recording = configuration.simulation.recording

@@ -82,6 +82,58 @@ struct FakeConsulErrorTests {
         }
     }
 
+    @Test func failureMode_endsOnTime_whileAHelperWaits() async throws {
+        try await withFakeConsul(.init(servers: 3, seed: 1, clock: .manual)) { consul in
+            try await consul.inject(.noLeader, for: .seconds(1))
+            _ = try? await consul.kv.put("a", "b")
+
+            let start = try require(await consul.journal.entries().last?.at)
+            let heals = await consul.trace.lines.filter { $0.contains(" healed ") }
+            let faults = await consul.trace.lines.filter { $0.contains(" fault ") }
+            let times = [faults.last, heals.last].compactMap { $0?.split(separator: " ").first.flatMap { Int($0) } }
+            await expectGreaterThan(consul.now, start + .seconds(1))
+            try expectEqual(require(times.last) - require(times.first), 1_000_000_000)
+        }
+    }
+
+    @Test func endedHandle_leavesALaterFaultAlone() async throws {
+        try await withFakeConsul(Self.manual) { consul in
+            let rule = WireRule("same", .all, .respond(status: 503))
+            let handles = [
+                try await consul.inject(.aclNotFound, for: .seconds(1)),
+                try await consul.inject(rule, for: .seconds(1)),
+            ]
+            try await consul.advance(by: .seconds(2))
+            try await consul.inject(.aclNotFound)
+            try await consul.inject(rule)
+
+            let count = await consul.wireRules.count
+            for handle in handles {
+                await handle.undo()
+            }
+            await expectEqual(consul.wireRules.count, count)
+
+            try await consul.reset()
+            let pause = try await consul.inject(.pause(.all))
+            try await consul.reset()
+            try await consul.inject(.pause(.all))
+            await pause.undo()
+            await expectEqual(consul.faults.count, 1)
+        }
+    }
+
+    @Test func lifetimeOfAFailureMode_isNoSleepingClient() async throws {
+        try await withFakeConsul(Self.manual) { consul in
+            try await consul.inject(.aclNotFound, for: .seconds(10))
+            await expectError(.timedOut) { try await consul.wait(for: .sleepers(1), within: .zero) }
+        }
+    }
+
+    @Test func url_failsTheRun_insideSimulate() async throws {
+        let error = try await simulationError { _ = $0.consul.url }
+        expect(error.reason, contains: "has no ports")
+    }
+
     @Test func incompleteResponse_isAnError() async throws {
         try await withFakeConsul(Self.manual) { consul in
             try await consul.kv.put("a", "a value")
@@ -159,7 +211,7 @@ struct FakeConsulErrorTests {
             try await consul.inject(.fillDisk(.leader), for: forever)
             try await consul.inject(.aclNotFound, for: forever)
             let sleeper = Task { try await consul.clock.sleep(for: forever) }
-            try await consul.wait(for: .sleepers(2), within: forever)
+            try await consul.wait(for: .sleepers(1), within: forever)
             try await consul.clock.sleep(for: .zero - forever)
             try await consul.advance(by: .seconds(60))
             try await expectEqual(consul.send("GET", "/v1/kv/a").status, 403)

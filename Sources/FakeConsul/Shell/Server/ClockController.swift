@@ -96,7 +96,9 @@ package final class ClockController {
 
     // MARK: Sleeping clients
 
+    /// The number of sleeping clients and timers.
     var sleeperCount: Int { sleepers.count }
+    var sleepingClientCount: Int { sleepers.sleepCount }
     /// The earliest deadline of a sleeping client.
     var nextWakeUp: Instant? { sleepers.next }
 
@@ -256,6 +258,10 @@ package final class ClockController {
             case .by(let duration): now + duration
             case .nextEvent(let limit): min(limit, max(now, simulation.nextEvent ?? limit))
             }
+
+        if case .by = advance.goal {
+            sleepers.expectTimeouts()
+        }
 
         advances[0].target = target
         simulation.world.startHeartbeats(advance.heartbeats)

@@ -50,8 +50,10 @@ package final class Host {
     var autoAdvanceCount = 0
     /// False if time must only pass from event to event, and not run ahead to complete a request.
     var completesRequestsEarly = true
-    /// The timers that end failure modes, keyed by the failure's name.
-    var failureTimers: [String: EventID] = [:]
+    /// The latest in-process injection of each failure mode, keyed by its name.
+    var injectedFailures: [String: (serial: Int, expiry: Instant?)] = [:]
+    var lastFailureSerial = 0
+    private(set) var resetCount = 0
 
     /// Starts a world. Clients can reach it after `listen`, once the loop runs.
     ///
@@ -136,6 +138,8 @@ package final class Host {
     /// Recreates the world from its plan and deletes all stored data. Only the time is kept, because it never goes
     /// back.
     func reset() {
+        resetCount += 1
+        injectedFailures = [:]
         cancelPendingWork()
         listeners.closeInstances()
         wipeStorage()

@@ -61,7 +61,9 @@ struct Sleepers {
     private static let maxTracked = 4_096
     private static let maxRequestsPerTimeout = 8
 
+    /// The number of sleeps and timers.
     var count: Int { queue.count }
+    var sleepCount: Int { numbers.count }
     var next: Instant? { queue.next }
 
     /// True if no client is expected to act before the clock moves.
@@ -97,9 +99,10 @@ struct Sleepers {
 
         ids[number] = nil
         likelyTimeouts.remove(number)
+        // A sleep that is cancelled was probably a timeout.
+        expectTimeouts()
         if let predecessor = possibleTimeouts.removeValue(forKey: number)?.predecessor {
             // It was a timeout, so the woken client has yet to go back to sleep.
-            needlessWaits = 0
             markAwake(predecessor)
         } else if awake.isEmpty {
             isClientActive = true
@@ -124,6 +127,11 @@ struct Sleepers {
         }
 
         return sleeper.wake
+    }
+
+    /// Forgets that recent waits were needless, which says nothing about other clients or a later test.
+    mutating func expectTimeouts() {
+        needlessWaits = 0
     }
 
     mutating func markRunning() {
