@@ -73,7 +73,8 @@ struct FakeConsulResourceTests {
         expect(remains.isEmpty, "\(remains)")
     }
 
-    #if os(Linux)
+    // On macOS, the tests are a bundle, which cannot run by itself.
+    #if !canImport(ObjectiveC)
     private static let childVariable = "RUN_OUT_OF_DESCRIPTORS"
 
     /// Repeats itself in a child process, because the limit would break other tests.
