@@ -19,9 +19,9 @@ extension FakeConsul {
     /// The body and its child tasks run one at a time, in an order that the seed picks. Whenever all of them wait, the
     /// clock moves to the next event. When the body returns, the remaining tasks are cancelled.
     ///
-    /// A task that leaves the simulation fails the run when it comes back, uses the simulation, or doesn't end. Two
-    /// cases can't be noticed: a task that is in `Task.sleep` until it is cancelled, and a `Task.detached` that does
-    /// nothing before the run ends. So check with `eventually` that your code has done its work.
+    /// A task that leaves the simulation fails the run when it comes back, uses the simulation, doesn't end, or is
+    /// still in a real sleep at the end. Not every such task can be noticed, so check with `eventually` that your code
+    /// has done its work.
     ///
     /// Each run gets a new cluster without ports. If the run fails, the body runs again several times to find the
     /// shortest list of faults that causes the failure. So create all state, and set up all data, inside the body.
@@ -193,9 +193,11 @@ private struct SimulationTest: Sendable {
             variables += " FAKE_CONSUL_FAULTS=" + (numbers.isEmpty ? "none" : numbers.joined(separator: ","))
         }
 
+        // The final line break keeps XCTest's closing quote out of the command.
         return FakeConsulError(
             .simulationFailed,
-            shortest.text(of: first.report.faults.count) + "\nRepeat it with: \(variables) swift test --filter \(name)",
+            shortest.text(of: first.report.faults.count)
+                + "\nRepeat it with: \(variables) swift test --filter \(name)\n",
             report: shortest.report
         )
     }
@@ -251,7 +253,8 @@ private struct SimulationTest: Sendable {
     private static let notRepeatable = """
         Another run with the same seed took a different course, so the seed may not reproduce this failure. Look for \
         state that outlives the body, the real clock, UUIDs or random numbers that don't come from \
-        sim.makeRandomNumberGenerator(), and code that depends on the order of a Dictionary or a Set.
+        sim.makeRandomNumberGenerator(), and code that depends on the order of a Dictionary or a Set, \
+        such as JSONEncoder without .sortedKeys.
         """
 }
 

@@ -91,6 +91,15 @@ struct SimulationFailure: Sendable {
         )
     }
 
+    static func waitedOutside(_ tasks: [String]) -> Self {
+        Self(
+            kind: .escape,
+            message: "these tasks were waiting for something outside the simulation when the run ended:" + list(tasks)
+                + "\nReplace Task.sleep and real clocks with sim.clock. If a task only waits for other tasks, cancel "
+                + "it before the body returns."
+        )
+    }
+
     static func escaped(_ action: String, at callSite: CallSite?, from origin: String?) -> Self {
         let place = callSite.map { " at \($0)" } ?? ""
         let parent = origin.map { " It comes from \($0)." } ?? ""

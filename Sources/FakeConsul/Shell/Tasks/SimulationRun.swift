@@ -47,6 +47,9 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     private var outcome: SimulationOutcome?
     /// The tasks that weren't waiting for the simulation at that moment.
     private var tasksOutside: [String] = []
+    /// The tasks that have used the simulation since then, which explains a `CancellationError`.
+    private var tasksWaitingLate: Set<String> = []
+    private var interruptedTasks: [String] = []
 
     private var lastID = 0
     /// The spawned tasks that are still running, or have started tasks that are.
@@ -125,6 +128,8 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
                 } catch {
                     if !Task.isCancelled {
                         loop.perform { self.fail(.thrown(error, by: name)) }
+                    } else if error is CancellationError {
+                        loop.perform { self.taskWasInterrupted(name) }
                     }
                 }
             }
@@ -142,6 +147,14 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         scheduleSlice()
     }
 
+    /// Records a task that the end of the run has interrupted in a wait that isn't the simulation's. That is the only
+    /// sign of a task that has missed the rest of the run in a real sleep.
+    private func taskWasInterrupted(_ name: String) {
+        if phase == .ending, failure == nil, tasksOutside.contains(name), !tasksWaitingLate.contains(name) {
+            interruptedTasks.append(name)
+        }
+    }
+
     private func nextID() -> Int {
         lastID += 1
         return lastID
@@ -150,6 +163,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     /// Registers a wait, and returns the closure that removes it. Cancels the wait if the run is ending.
     func add(_ wait: Wait) -> (() -> Void)? {
         guard phase == .running else {
+            tasksWaitingLate.insert(wait.task)
             wait.cancel()
             return nil
         }
@@ -417,6 +431,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
 
         let resumedOutside = scheduler.hasForeignJob { $0 } ? SimulationFailure.resumedOutside(tasksOutside) : nil
         let cancellation = failure?.isCancellation == true ? failure : nil
+        let lateFailure = lateFailure ?? (interruptedTasks.isEmpty ? nil : .waitedOutside(interruptedTasks.unique))
         outcome.failure =
             cancellation ?? escape { $0 } ?? resumedOutside ?? failure?.followed(by: lateFailure) ?? lateFailure
 
