@@ -106,7 +106,7 @@ struct ArchitectureTests {
         }
     }
 
-    /// The README's test is an excerpt of one that CI builds and runs.
+    /// The README's example comes from Examples, which CI builds and runs.
     @Test func readmeExample_isAnExcerptOfTheExamples() throws {
         let blocks = SourceFile.text(at: "README.md").components(separatedBy: "```")
         let example = try require(blocks.first { $0.hasPrefix("swift\n") && $0.contains("@Test") })

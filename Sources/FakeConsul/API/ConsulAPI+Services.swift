@@ -59,7 +59,7 @@ extension FakeConsul {
 extension ConsulAPI {
     /// Registers a service with the agent, or replaces the agent's service that has the same ID.
     ///
-    /// As in Consul, this succeeds even if the agent cannot update the catalog yet.
+    /// The call succeeds even if the agent cannot update the catalog yet, as it does in Consul.
     public func register(_ service: FakeConsul.Service) async throws {
         let check: JSONMembers? = service.health.map { ["TTL": "24h", "Status": $0.rawValue] }
         let body = JSONValue.object(

@@ -8,7 +8,7 @@ extension ConsulAPI {
 extension FakeConsul {
     /// A session, which holds locks for a client.
     public struct Session: Hashable, Sendable {
-        /// What happens to a session's locked keys when it ends.
+        /// The effect of a session's end on its locked keys.
         public enum Behavior: String, Hashable, Sendable {
             /// The locks are released.
             case release
@@ -24,7 +24,7 @@ extension FakeConsul {
         public var node: String
         /// The time within which the client must renew the session; nil for no limit.
         public var ttl: Duration?
-        /// What happens to the locked keys when the session ends.
+        /// The effect of the session's end on its locked keys.
         public var behavior: Behavior
         /// The time after the session's end during which its locks cannot be acquired.
         public var lockDelay: Duration

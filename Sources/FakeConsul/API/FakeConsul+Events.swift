@@ -30,7 +30,7 @@ extension FakeConsul {
 
         /// The virtual time of the event.
         public var time: VirtualInstant
-        /// What has happened.
+        /// The kind of event.
         public var kind: Kind
     }
 

@@ -19,7 +19,7 @@ extension FakeConsul {
         /// The number of simulated instances to run for each service, such as `["web": 5, "db": 2]`. They serve
         /// requests and can fail.
         public var instances: KeyValuePairs<String, Int>
-        /// Whether ACLs are enabled, and their default policy.
+        /// The ACL mode: disabled, or enabled with a default policy.
         public var acl: ACLMode
         /// Consul agent configuration in HCL or JSON, applied on top of the `-dev` defaults.
         ///
@@ -100,7 +100,7 @@ extension FakeConsul {
         }
     }
 
-    /// Whether ACLs are enabled. If they are, ``FakeConsul/managementToken`` has all permissions.
+    /// A cluster's ACL mode. If ACLs are enabled, ``FakeConsul/managementToken`` has all permissions.
     ///
     /// The first of ``Options/datacenters`` is the primary, and the others replicate its policies and tokens.
     public enum ACLMode: Hashable, Sendable {

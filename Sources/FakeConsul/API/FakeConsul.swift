@@ -223,8 +223,7 @@ public actor FakeConsul {
         return host.world
     }
 
-    /// Makes the cluster a new one that depends on nothing but the seed: it has no ports, and starts at a fixed
-    /// date.
+    /// Prepares an unused cluster that depends only on the seed: it has no ports, and starts at a fixed date.
     func restartInIsolation() {
         if hasSimulated || !host.isIsolated {
             host.close()

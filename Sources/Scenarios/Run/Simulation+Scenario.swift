@@ -171,7 +171,7 @@ final class FaultFilter {
     }
 
     private let run: SimulationRun
-    /// The numbers of each action's remaining repetitions; nil for one that is left out.
+    /// The fault numbers of each action's remaining repetitions. Nil marks a skipped repetition.
     private var numbers: [Position: ArraySlice<Int?>] = [:]
     private(set) var hasLeftOutFaults = false
 

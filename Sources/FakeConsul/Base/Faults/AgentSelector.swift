@@ -63,7 +63,7 @@ public struct AgentSelector: Hashable, Sendable {
     public static let client = AgentSelector(.client)
     /// All agents.
     public static let all = AgentSelector(.all)
-    /// As many random servers as the cluster can lose without losing its quorum: one of three, two of five.
+    /// The largest random set of servers that the cluster can lose and keep its quorum: one of three, two of five.
     public static let minority = AgentSelector(.minority)
     /// The servers that are not in ``minority``. Within one fault, the two never overlap.
     public static let majority = AgentSelector(.majority)

@@ -51,7 +51,7 @@ public struct FakeConsulError: Error, Hashable, Sendable, CustomStringConvertibl
 
     /// The kind of error.
     public let code: Code
-    /// What went wrong, such as `must be at least 1`. If the error comes from Consul, this is Consul's message.
+    /// The message, such as `must be at least 1`. If the error comes from Consul, this is Consul's own.
     public let reason: String
     /// The invalid field, such as `actions[0].delay.fixed`; empty if the error isn't about a specific field.
     public let field: String

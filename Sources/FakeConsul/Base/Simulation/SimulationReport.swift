@@ -8,7 +8,7 @@ public struct SimulationReport: Hashable, Sendable {
         public let number: Int
         /// The virtual time since the start of the run.
         public let time: Duration
-        /// What happened, such as `crash c1 for 12s`.
+        /// A description of the fault, such as `crash c1 for 12s`.
         public let summary: String
     }
 

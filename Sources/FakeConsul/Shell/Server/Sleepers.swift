@@ -9,8 +9,8 @@ struct Sleepers {
     typealias Wake = ClockController.Wake
 
     struct Sleep {
-        /// Nil for a client in another process. A new task may reuse the value of one that has ended, which is why the
-        /// duration is compared, too.
+        /// The task's identity; nil for a client in another process. A new task may reuse a finished task's identity,
+        /// so durations are compared, too.
         let task: Int?
         let duration: Duration
     }
@@ -102,7 +102,7 @@ struct Sleepers {
         // A sleep that is cancelled was probably a timeout.
         expectTimeouts()
         if let predecessor = possibleTimeouts.removeValue(forKey: number)?.predecessor {
-            // It was a timeout, so the woken client has yet to go back to sleep.
+            // It was a timeout, so the woken client is still awake.
             markAwake(predecessor)
         } else if awake.isEmpty {
             isClientActive = true

@@ -20,7 +20,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         var timeLimit: Duration
         /// The numbers of the faults to inject; nil for all.
         var faults: Set<Int>?
-        /// True if the run repeats one that has failed, so that the test framework has already seen its failures.
+        /// True for a rerun after a failure, which the test framework has already reported.
         var isRerun = false
     }
 
