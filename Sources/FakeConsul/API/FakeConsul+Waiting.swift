@@ -213,10 +213,7 @@ extension FakeConsul {
             return leader.server?.store
         }
 
-        let servers = cluster.serverAgents
-            .filter { $0.identity.datacenter == datacenter }
-            .compactMap(\.server)
-        return servers.max { $0.lastApplied < $1.lastApplied }?.store
+        return cluster.newestStore(of: datacenter)
     }
 
     /// A one-line summary of all servers: `s1 dead, s2 candidate in term 4`.

@@ -56,11 +56,6 @@ extension FakeConsul.Transport {
     ///
     /// This reads the servers' state, because more requests would show up in the journal and trigger wire rules.
     private func isFilteredForAnonymous(in cluster: Cluster, _ isFiltered: ACLCheck) -> Bool {
-        func newestStore(in datacenter: String) -> StateStore? {
-            let servers = cluster.serverAgents.filter { $0.identity.datacenter == datacenter }.compactMap(\.server)
-            return servers.max { $0.lastApplied < $1.lastApplied }?.store
-        }
-
         let number = agent ?? cluster.agents.firstIndex { cluster.links[$0.machine] == .running } ?? 0
         let agent = cluster.agents[number]
         let settings = agent.requests.acl
@@ -68,7 +63,8 @@ extension FakeConsul.Transport {
         guard settings.isEnabled, secret.isEmpty || secret == ACLToken.anonymousSecret else { return false }
 
         let datacenter = agent.identity.datacenter
-        guard let store = newestStore(in: datacenter), let primary = newestStore(in: agent.primaryDatacenter),
+        guard let store = cluster.newestStore(of: datacenter),
+            let primary = cluster.newestStore(of: agent.primaryDatacenter),
             let anonymous = try? cluster.identity(of: ACLToken.anonymousSecret, in: primary, isPrimary: true)
         else {
             return true

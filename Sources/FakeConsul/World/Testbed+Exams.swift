@@ -31,7 +31,8 @@ extension Testbed {
 
     /// The keys that sessions hold, in order.
     package var lockedKeys: [String] {
-        newestStore(of: agents[0].datacenter)?.kv.pairs.filter { !$0.value.session.isEmpty }.map(\.key.text) ?? []
+        cluster.newestStore(of: agents[0].datacenter)?.kv.pairs.filter { !$0.value.session.isEmpty }.map(\.key.text)
+            ?? []
     }
 
     /// The names of the services that agents have, in order, without those of simulated instances.

@@ -167,32 +167,25 @@ extension Testbed {
         cluster.leader(of: agents[agent].datacenter)?.number == agent
     }
 
-    /// The state of the server that has applied the most.
-    func newestStore(of datacenter: String) -> StateStore? {
-        cluster.serverAgents
-            .filter { $0.identity.datacenter == datacenter }
-            .max { $0.server?.lastApplied ?? 0 < $1.server?.lastApplied ?? 0 }?.server?.store
-    }
-
     /// The IDs of a service's instances whose checks all pass, in order.
     package func passing(_ service: String, in datacenter: String) -> [String] {
-        newestStore(of: datacenter)?.passingIDs(ofService: service) ?? []
+        cluster.newestStore(of: datacenter)?.passingIDs(ofService: service) ?? []
     }
 
     /// Returns the number of passing instances. After a change, this is much faster than listing them.
     package func passingCount(_ service: String, in datacenter: String) -> Int {
-        newestStore(of: datacenter).map { $0.healthCache.passingCount(of: service, in: $0.catalog) } ?? 0
+        cluster.newestStore(of: datacenter).map { $0.healthCache.passingCount(of: service, in: $0.catalog) } ?? 0
     }
 
     package func value(of key: String, in datacenter: String) -> String? {
-        newestStore(of: datacenter)?.kv.pairs[KVKey(key)].map {
+        cluster.newestStore(of: datacenter)?.kv.pairs[KVKey(key)].map {
             String(decoding: $0.value, as: UTF8.self)
         }
     }
 
     /// The index of the newest change of a datacenter's state.
     package func index(of datacenter: String) -> UInt64 {
-        newestStore(of: datacenter)?.appliedIndex ?? 0
+        cluster.newestStore(of: datacenter)?.appliedIndex ?? 0
     }
 
     /// The number of requests to a path that agents have received; `*` matches anything.
