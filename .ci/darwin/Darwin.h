@@ -23,6 +23,7 @@
 #include <string.h>
 #include <sys/event.h>
 #include <sys/file.h>
+#include <sys/ioctl.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>

@@ -31,6 +31,12 @@ public func fcntl(_ descriptor: Int32, _ command: Int32, _ pointer: UnsafeMutabl
     -1
 }
 
+public func ioctl(_ descriptor: Int32, _ request: UInt, _ pointer: UnsafeMutableRawPointer) -> Int32 {
+    -1
+}
+
+public var TIOCGWINSZ: UInt { 0x4008_7468 }
+
 public var S_IFMT: mode_t { 0o170000 }
 public var S_IFDIR: mode_t { 0o040000 }
 public var S_IFREG: mode_t { 0o100000 }

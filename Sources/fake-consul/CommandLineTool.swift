@@ -186,24 +186,3 @@ enum Terminal {
         }
     }
 }
-
-/// A progress indicator for terminals. Each line replaces the previous one.
-struct Progress {
-    let isShown = isatty(STDERR_FILENO) == 1
-    private var last = ""
-
-    mutating func show(_ text: String) {
-        if !isShown || text == last {
-            return
-        }
-        Terminal.printError((last.isEmpty ? "" : "\u{1b}[1A\u{1b}[K") + text)
-        last = text
-    }
-
-    mutating func clear() {
-        if !last.isEmpty {
-            Terminal.printError("\u{1b}[1A\u{1b}[K\u{1b}[1A")
-        }
-        last = ""
-    }
-}

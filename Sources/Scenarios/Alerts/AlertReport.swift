@@ -185,30 +185,18 @@ extension AlertReport.Summary {
 extension AlertTest {
     /// Runs scenarios with the seeds from 1 to `seeds`, on all cores.
     ///
-    /// - Parameter progress: called periodically with the number of completed runs.
+    /// - Parameter progress: called after each run with the number of completed runs.
     package func run(
         _ scenarios: [Scenario],
         seeds: Int,
-        progress: (Int) -> Void = { _ in }
+        progress: @escaping @Sendable (Int) -> Void = { _ in }
     ) throws -> AlertReport {
         let jobs = scenarios.flatMap { scenario in
             (1...seeds).map { (scenario: scenario, seed: UInt64($0)) }
         }
-        var runs: [AlertRun] = []
-
-        for start in stride(from: 0, to: jobs.count, by: Self.batch) {
-            let batch = Array(jobs[start..<min(start + Self.batch, jobs.count)])
-            runs +=
-                try Threads
-                .map(batch) { run in Result { try self.run(run.scenario, seed: run.seed) } }
-                .map { try $0.get() }
-            progress(runs.count)
-        }
-
+        let runs = try Parallel.map(jobs, progress: progress) { try run($0.scenario, seed: $0.seed) }
         return AlertReport(self, runs, RuleLint.check(file, options.scraping))
     }
-
-    private static let batch = 8
 }
 
 extension AlertReport: CustomStringConvertible {

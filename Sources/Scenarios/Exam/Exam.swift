@@ -97,6 +97,20 @@ public struct Exam: Sendable {
         return ExamReport(program: name, testCases: results, duration: clock.now - start)
     }
 
+    /// Predicts the duration of `run` for a program that starts and recovers quickly.
+    ///
+    /// - Parameter skipped: the names of the test cases that were skipped or could not run.
+    package func expectedDuration(skipping skipped: Set<String> = []) -> Duration {
+        // Each test case starts in the job that is free first.
+        var jobEnds = [Duration](repeating: .zero, count: max(1, min(jobs, testCases.count)))
+        for testCase in testCases {
+            jobEnds[0] += baselineDuration + (skipped.contains(testCase.title) ? .zero : testCase.expectedDuration)
+            jobEnds.sort()
+        }
+
+        return jobEnds[jobEnds.count - 1]
+    }
+
     private func runTestCase(_ testCase: Scenario, _ number: Int) async throws -> ExamReport.ExamCase {
         let consul = try await FakeConsul.start(
             FakeConsul.Options(
@@ -236,24 +250,25 @@ public struct Exam: Sendable {
 }
 
 extension ExamReport {
-    /// Runs an exam against simulated clients in virtual time, which takes less than a second.
+    /// Runs an exam against simulated clients in virtual time, on all cores.
     ///
     /// - Parameters:
     ///   - load: the clients; one is enough.
     ///   - services: the services that the clients look up. The exam starts instances of them.
     ///   - testCases: the test cases to run. Default: all built-in ones.
+    ///   - progress: called after each test case with the number of completed ones, by one thread at a time.
     /// - Throws: `FakeConsulError` if a test case cannot run.
     public init(
         examining load: Load,
         services: [String] = ["web", "api"],
         in testCases: [Scenario] = Exam.testCases,
         rules: [ExamRule] = ExamRule.all,
-        seed: UInt64 = 1
+        seed: UInt64 = 1,
+        progress: @escaping @Sendable (Int) -> Void = { _ in }
     ) throws(FakeConsulError) {
         let clock = ContinuousClock()
         let start = clock.now
-        var results: [ExamCase] = []
-        for testCase in testCases {
+        let results = try Parallel.map(testCases, progress: progress) { testCase throws(FakeConsulError) -> ExamCase in
             let testbed = try testCase.makeTestbed(seed: seed)
             defer { testbed.cancelTimers() }
             var result: ExamCase?
@@ -261,10 +276,19 @@ extension ExamReport {
             ExamCaseRun(testCase, on: testbed, rules, subject) { result = $0 }.begin()
             _ = testbed.advance(within: .seconds(3_600)) { result != nil }
             guard let result else { throw FakeConsulError("\(testCase.title) did not finish") }
-            results.append(result)
+            return result
         }
 
         self.init(program: load.name, testCases: results, duration: clock.now - start)
+    }
+}
+
+extension Scenario {
+    /// The approximate duration of a run. It ignores the time that steps wait for their conditions.
+    fileprivate var expectedDuration: Duration {
+        let timing = RunningScenario.Timing()
+        let lastStepEnd = steps.map { ($0.at ?? .zero) + ($0.duration ?? .zero) }.max() ?? .zero
+        return timing.warmUpTime + (duration ?? lastStepEnd + .seconds(10)) + timing.coolDownTime
     }
 }
 

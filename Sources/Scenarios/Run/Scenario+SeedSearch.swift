@@ -6,59 +6,47 @@ import FakeConsul
 extension Scenario {
     /// Runs the scenario with many seeds, on all cores, until one fails.
     ///
-    /// - Parameter progress: called periodically with the number of completed runs.
+    /// - Parameter progress: called after each run with the number of completed runs, by one thread at a time.
     /// - Returns: the run with the lowest seed that fails, or else the last one.
     public func run(
         seeds: some Sequence<UInt64>,
-        progress: (Int) -> Void = { _ in }
+        progress: @escaping @Sendable (Int) -> Void = { _ in }
     ) throws(FakeConsulError) -> ScenarioRun {
-        var seeds = seeds.makeIterator()
-        var last = try run(seed: seeds.next() ?? 1)
-        var done = 1
-        while last.passed {
-            progress(done)
-            let batch = (0..<Self.batchSize).compactMap { _ in seeds.next() }
-            if batch.isEmpty {
-                break
-            }
-
-            let runs = Threads.map(batch, bytesEach: minimumMemory) { seed in
-                Result { () throws(FakeConsulError) in try self.run(seed: seed) }
-            }
-            for run in runs {
-                last = try run.get()
-                if !last.passed {
-                    return last
-                }
-            }
-
-            done += batch.count
+        var last: Result<ScenarioRun, FakeConsulError>?
+        Parallel.run(seeds, bytesEach: minimumMemory, progress: progress) { seed throws(FakeConsulError) in
+            try run(seed: seed)
+        } consume: { result in
+            last = result
+            return (try? result.get().passed) ?? false
         }
 
-        return last
+        guard let last else { return try run(seed: 1) }
+        return try last.get()
     }
-
-    private static let batchSize = 64
 
     /// Returns the smallest scenario found that fails in the same way with this seed.
     ///
     /// It removes steps, clients and expectations, and halves numbers and durations, as long as the first failure stays
     /// the same.
-    public func minimized(seed: UInt64) -> Scenario {
+    ///
+    /// - Parameter progress: called after each attempt with the number of attempts so far.
+    public func minimized(seed: UInt64, progress: (Int) -> Void = { _ in }) -> Scenario {
         guard let goal = try? run(seed: seed).firstFailure else { return self }
 
         var best = self
-        var attemptsLeft = Self.maxAttempts
+        var attempts = 0
         var isBetter = true
         while isBetter {
             isBetter = false
             var edit = 0
-            while attemptsLeft > 0, let json = best.simplified(by: edit) {
+            while attempts < Self.maxAttempts, let json = best.simplified(by: edit) {
                 edit += 1
                 guard json != best.json, let simpler = try? Scenario(json, at: "") else { continue }
 
-                attemptsLeft -= 1
-                if (try? simpler.run(seed: seed).firstFailure) != goal {
+                let failure = try? simpler.run(seed: seed).firstFailure
+                attempts += 1
+                progress(attempts)
+                if failure != goal {
                     continue
                 }
 

@@ -65,23 +65,29 @@ package struct ScenarioComparison: Sendable {
         }
     }
 
+    /// Returns the number of runs in a comparison, or throws if there are too many.
+    package static func runCount(_ variations: [Variation], seeds: ClosedRange<UInt64>) throws(FakeConsulError) -> Int {
+        let count =
+            variations.reduce(1.0) { $0 * Double($1.values.count) } * (Double(seeds.upperBound - seeds.lowerBound) + 1)
+        guard count <= maxRuns else {
+            throw FakeConsulError(
+                "too many runs: \(Int(exactly: count.rounded()) ?? .max); the maximum is \(Int(maxRuns))"
+            )
+        }
+
+        return Int(count)
+    }
+
     /// Runs a scenario with each combination of the values, and with each seed, on all cores.
     ///
-    /// - Parameter progress: called periodically with the fraction of completed runs.
+    /// - Parameter progress: called after each run with the number of completed runs.
     package init(
         _ scenario: Scenario,
         _ variations: [Variation],
         seeds: ClosedRange<UInt64>,
-        progress: (Double) -> Void
+        progress: @escaping @Sendable (Int) -> Void
     ) throws(FakeConsulError) {
-        let count =
-            variations.reduce(1.0) { $0 * Double($1.values.count) } * (Double(seeds.upperBound - seeds.lowerBound) + 1)
-        guard count <= Self.maxRuns else {
-            throw FakeConsulError(
-                "too many runs: \(Int(exactly: count.rounded()) ?? .max); the maximum is \(Int(Self.maxRuns))"
-            )
-        }
-
+        _ = try Self.runCount(variations, seeds: seeds)
         names = variations.map(\.name)
         let timed = scenario.expectations.enumerated().compactMap { number, expectation in
             if case .that(let text, within: _?) = expectation.assertion {
@@ -108,21 +114,10 @@ package struct ScenarioComparison: Sendable {
             try scenarios.last?.check()
         }
 
-        let jobs = scenarios.flatMap { scenario in seeds.map { (scenario, $0) } }
+        let jobs = scenarios.flatMap { scenario in seeds.map { (scenario: scenario, seed: $0) } }
         let memory = scenarios.map(\.minimumMemory).max() ?? 0
-        var runs: [RunMetrics] = []
-        while runs.count < jobs.count {
-            progress(Double(runs.count) / Double(jobs.count))
-            let batch = Array(jobs[runs.count..<min(jobs.count, runs.count + Self.batch)])
-            let results = Threads.map(batch, bytesEach: memory) { scenario, seed in
-                Result { () throws(FakeConsulError) in
-                    RunMetrics(try scenario.run(seed: seed), timed: timed.map(\.number))
-                }
-            }
-
-            for result in results {
-                runs.append(try result.get())
-            }
+        let runs = try Parallel.map(jobs, bytesEach: memory, progress: progress) { job throws(FakeConsulError) in
+            RunMetrics(try job.scenario.run(seed: job.seed), timed: timed.map(\.number))
         }
 
         let runsPerRow = seeds.count
@@ -130,7 +125,6 @@ package struct ScenarioComparison: Sendable {
     }
 
     private static let maxRuns = 100_000.0
-    private static let batch = 64
 
     /// The `raft_multiplier` of the runs, such as `raft_multiplier 5`.
     package var timing: String { ScenarioRun.timing(rows.flatMap { $0.runs.map(\.raftMultiplier) }) }

@@ -48,11 +48,10 @@ extension Subcommand {
         let seeds = try call.integer("seeds", in: 1...10_000) ?? (options.checksEachScenario ? 10 : 1)
         let names = { (flag: String) in call.values[flag]?.split(separator: ",").map(String.init) }
         let scenarios = try (names("scenario") ?? Scenario.names).map(ScenarioCommand.read)
-        var progress = Progress()
-        let report = try AlertTest(file, alerts: names("alert") ?? [], options).run(scenarios, seeds: seeds) {
-            progress.show("\($0) of \(scenarios.count * seeds) runs")
+        let test = try AlertTest(file, alerts: names("alert") ?? [], options)
+        let report = try ProgressReporter.show(Progress(total: scenarios.count * seeds, unit: "run")) {
+            try test.run(scenarios, seeds: seeds, progress: $0.record)
         }
-        progress.clear()
 
         if let name = call.values["junit"] {
             try write(report.junit, to: name)

@@ -50,17 +50,7 @@ private enum ExamRunner {
             }
         }
 
-        let report =
-            try knownClient.map { client in
-                let load = Load(client.name, .like(client, service: "web"))
-                return try ExamReport(
-                    examining: load,
-                    services: ["web", "api"],
-                    in: exam.testCases,
-                    rules: exam.rules
-                )
-            } ?? run(exam)
-
+        let report = try knownClient.map { try simulate($0, in: exam) } ?? run(exam)
         Terminal.print("\(report)")
         for (file, content) in reports {
             try Subcommand.write(report[keyPath: content], to: file)
@@ -163,22 +153,46 @@ private enum ExamRunner {
         return reports
     }
 
-    /// Runs the exam on other threads while this one handles signals. Otherwise Ctrl-C would orphan the programs.
+    private static func simulate(_ client: ClientKind, in exam: Exam) throws -> ExamReport {
+        try ProgressReporter.show(Progress(total: exam.testCases.count, unit: "test case")) {
+            try ExamReport(
+                examining: Load(client.name, .like(client, service: "web")),
+                services: ["web", "api"],
+                in: exam.testCases,
+                rules: exam.rules,
+                progress: $0.record
+            )
+        }
+    }
+
     private static func run(_ exam: Exam) throws -> ExamReport {
+        // The test cases run concurrently and in real time, so the first results say nothing about the total time.
+        var progress = Progress(total: exam.testCases.count, unit: "test case")
+        progress.expectedDuration = exam.expectedDuration()
+
+        let completed = Locked<[ExamReport.ExamCase]>([])
+        return try ProgressReporter.show(progress) { reporter in
+            try runHandlingSignals(exam) { testCase in
+                completed { completed in
+                    completed.append(testCase)
+                    let skipped = completed.filter { !$0.wasEvaluated }.map(\.name)
+                    reporter.expect(duration: exam.expectedDuration(skipping: Set(skipped)))
+                    reporter.record(completed: completed.count)
+                }
+            }
+        }
+    }
+
+    /// Runs the exam on other threads while this one handles signals. Otherwise Ctrl-C would orphan the programs.
+    private static func runHandlingSignals(
+        _ exam: Exam,
+        progress: @escaping @Sendable (ExamReport.ExamCase) -> Void
+    ) throws -> ExamReport {
         let loop = try EventLoop()
         let result = Locked<Result<ExamReport, any Error>?>(nil)
-        let done = Locked((count: 0, progress: Progress()))
-        let count = exam.testCases.count
-        Terminal.printError("Running \(count) test case\(count == 1 ? "" : "s"). This takes one to three minutes.")
         let task = Task {
             do {
-                let report = try await exam.run { testCase in
-                    done { done in
-                        done.count += 1
-                        done.progress.show("\(done.count) of \(count): \(testCase.name)")
-                    }
-                }
-
+                let report = try await exam.run(progress: progress)
                 result { $0 = .success(report) }
             } catch {
                 result { $0 = .failure(error) }
@@ -190,7 +204,6 @@ private enum ExamRunner {
         let signals = SignalSource([SIGINT, SIGTERM, SIGHUP], on: loop) { _ in task.cancel() }
         loop.run()
         signals.close()
-        done { $0.progress.clear() }
         guard let result = result({ $0 }) else { throw CommandError("the exam was interrupted") }
 
         do {

@@ -115,7 +115,9 @@ enum ScenarioCommand {
             run.outcome != .aborted
         {
             Terminal.printError("\(run)\n\nShrinking to the smallest scenario that still fails...\n")
-            scenario = scenario.minimized(seed: run.seed)
+            scenario = ProgressReporter.show(Progress(total: nil, unit: "attempt")) {
+                scenario.minimized(seed: run.seed, progress: $0.record)
+            }
             Terminal.print("# Fails with: -seed \(run.seed)\n" + scenario.text)
             throw CommandError("", status: status(of: run))
         }
@@ -165,11 +167,10 @@ enum ScenarioCommand {
             }
         }
 
-        var progress = Progress()
-        let comparison = try ScenarioComparison(scenario, variations, seeds: seeds) {
-            progress.show("\(Int($0 * 100))%")
+        let count = try ScenarioComparison.runCount(variations, seeds: seeds)
+        let comparison = try ProgressReporter.show(progress(total: count, unit: "run")) {
+            try ScenarioComparison(scenario, variations, seeds: seeds, progress: $0.record)
         }
-        progress.clear()
 
         for file in files {
             try Subcommand.write(comparison.json, to: file)
@@ -205,14 +206,8 @@ enum ScenarioCommand {
         let count = (bounds.1 - bounds.0 + part.1 - part.0 + 1) / part.1
         guard count > 0 else { throw CommandError("-shard: this shard has no seeds") }
 
-        var progress = Progress()
-        var tenths = 0
-        let run = try scenario.run(seeds: seeds.lazy.map { UInt64($0) }) { done in
-            progress.show("\(done) of \(count) seeds")
-            if !progress.isShown, done * 10 / count > tenths {
-                Terminal.printError("\(done) of \(count) seeds")
-            }
-            tenths = done * 10 / count
+        let run = try ProgressReporter.show(progress(total: count, unit: "seed")) {
+            try scenario.run(seeds: seeds.lazy.map { UInt64($0) }, progress: $0.record)
         }
 
         if run.passed, count > 1 {
@@ -220,6 +215,18 @@ enum ScenarioCommand {
         }
 
         return run
+    }
+
+    /// Returns the progress of many runs. In a debug build, it recommends a release build if they take long.
+    private static func progress(total: Int, unit: String) -> Progress {
+        var progress = Progress(total: total, unit: unit)
+        #if DEBUG
+        progress.hint = """
+            This is a debug build. A release build is several times faster: run bin/build-release once,
+            which takes up to 15 minutes. bin/fake-consul then uses it.
+            """
+        #endif
+        return progress
     }
 
     private static func numbers(_ text: String, around separator: String) -> (Int, Int)? {

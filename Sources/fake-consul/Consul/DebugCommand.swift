@@ -145,13 +145,13 @@ private final class DebugRecording {
         }
 
         let end = ContinuousClock.now + whole
-        var progress = Progress()
+        var statusLine = StatusLine()
         while !isInterrupted, ContinuousClock.now < end {
-            progress.show("\((end - .now).components.seconds) seconds left")
+            statusLine.show("\((end - .now).components.seconds) seconds left")
             usleep(100_000)
         }
 
-        progress.clear()
+        statusLine.clear()
         if isInterrupted {
             Terminal.printError("==> Error encountered during collection: stopping collection due to shutdown signal")
         }

@@ -35,16 +35,16 @@ extension Subcommand {
         }
 
         var bytes: [UInt8] = []
-        var progress = Progress()
+        var statusLine = StatusLine()
         let response = try call.withErrorPrefix("Error saving snapshot") {
             try consul.send("GET", "/v1/snapshot", call.staleQuery) { chunk in
                 bytes += chunk
-                progress.show("Received \(size(bytes.count))")
+                statusLine.show("Received \(size(bytes.count))")
                 return true
             }
         }
 
-        progress.clear()
+        statusLine.clear()
         try call.withErrorPrefix("Error verifying snapshot file") { try SnapshotArchive.read(bytes) }
         try call.withErrorPrefix("Error writing unverified snapshot file") {
             try Files.replace(file, with: bytes, syncs: true)
@@ -69,12 +69,12 @@ extension Subcommand {
         let file = try call.file()
         let consul = try call.consul()
         let bytes = try call.withErrorPrefix("Error opening snapshot file") { try read(file) }
-        var progress = Progress()
-        progress.show("Restoring \(size(bytes.count))")
+        var statusLine = StatusLine()
+        statusLine.show("Restoring \(size(bytes.count))")
         try call.withErrorPrefix("Error restoring snapshot") {
             try consul.send("PUT", "/v1/snapshot", [], bytes)
         }
-        progress.clear()
+        statusLine.clear()
         Terminal.print("Restored snapshot")
     }
 

@@ -25,6 +25,16 @@ struct ExamTests {
         return report.findings.map(\.rule.name)
     }
 
+    @Test func expectedDuration_dependsOnJobsAndSkippedTestCases() throws {
+        var exam = Exam(command: ["true"])
+        exam.testCases = try ["baseline", "frozen", "gone"].map { try Scenario(named: $0) }
+        expectEqual(exam.expectedDuration(), .seconds(127))
+        expectEqual(exam.expectedDuration(skipping: ["gone"]), .seconds(92))
+
+        exam.jobs = 1
+        expectEqual(exam.expectedDuration(), .seconds(52 + 92 + 127))
+    }
+
     @Test func wellBehavedClients_haveNoFindings() throws {
         try expectEqual(findings(.watchers(1, service: "web")), [])
         try expectEqual(findings(.lockers(1, lock: "jobs/lock", holdTime: .seconds(600))), [])
