@@ -83,19 +83,12 @@ struct FakeConsulResourceTests {
     @Test func start_throws_andLeaksNothing_whenDescriptorsRunOut() async throws {
         guard Environment[Self.childVariable] == nil else { return try await startWithEverMoreDescriptors() }
 
-        let child = Process()
-        let pipe = Pipe()
-        child.executableURL = Bundle.main.executableURL
-        child.arguments = ["--testing-library", "swift-testing", "--filter", "whenDescriptorsRunOut"]
-        child.environment = ProcessInfo.processInfo.environment.merging([Self.childVariable: "1"]) { $1 }
-        child.standardOutput = pipe
-        child.standardError = pipe
-        try child.run()
-
-        let output = String(decoding: pipe.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
-        child.waitUntilExit()
-        expectEqual(child.terminationStatus, 0, output)
-        expect(output, contains: "with 1 test")
+        let command = [
+            CommandLine.arguments[0], "--testing-library", "swift-testing", "--filter", "whenDescriptorsRunOut",
+        ]
+        let outcome = try await TestProcess(command, environment: [Self.childVariable: "1"]).wait()
+        expectEqual(outcome.status, 0, outcome.output + outcome.errors)
+        expect(outcome.output + outcome.errors, contains: "with 1 test")
     }
     #endif
 }

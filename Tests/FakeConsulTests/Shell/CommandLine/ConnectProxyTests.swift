@@ -16,7 +16,7 @@ final class ConnectProxyTests {
     private let consul: FakeConsul
     /// The local port at which `web` reaches `db`.
     private let port: UInt16
-    private let proxies: [Process]
+    private let proxies: [TestProcess]
 
     init() async throws {
         consul = try await FakeConsul.start()
@@ -43,12 +43,7 @@ final class ConnectProxyTests {
         ]
 
         proxies = try options.map { [address = consul.address] options in
-            let process = Process()
-            process.executableURL = URL(fileURLWithPath: BuiltCommand.path)
-            process.arguments = ["connect", "proxy", "-http-addr=" + address] + options
-            process.standardOutput = FileHandle.nullDevice
-            try process.run()
-            return process
+            try TestProcess([BuiltCommand.path, "connect", "proxy", "-http-addr=" + address] + options)
         }
 
         try await consul.wait(until: "web reaches db", within: .unlimited) {
