@@ -14,21 +14,20 @@ enum AgentServiceEndpoint: Endpoint {
         try call.rejectNamespaces()
         let filter = call.query["filter"] ?? ""
         return .local(as: call.token) { (view, authorizer) throws(ConsulError) in
-            let datacenter = view.agent.identity.datacenter
-            let services = view.agent.local.state.allServices.map {
-                AgentServiceView(service: $0, datacenter: datacenter)
-            }
             let compiled = try CompiledFilter.checked(filter, for: AgentServiceView.filterSchema)
-            let seen = view.visible(services, to: authorizer) { $0.filter { compiled.matches($0) } }
-            var reply =
-                Reply
-                .json { $0.object(of: seen.elements, named: \.service.id) }
-                .filtered(seen.isFiltered)
+            let state = view.agent.local.state
+            let datacenter = view.agent.identity.datacenter
+            let services = { state.allServices.map { AgentServiceView(service: $0, datacenter: datacenter) } }
+            let matching = { (all: [AgentServiceView]) in all.filter { compiled.matches($0) } }
 
-            if !view.agent.requests.acl.isEnabled {
-                reply.version = view.agent.local.state.servicesVersion
+            guard authorizer.isUnrestricted else {
+                let seen = view.visible(services(), to: authorizer, filtered: matching)
+                return .json { $0.object(of: seen.elements, named: \.service.id) }.filtered(seen.isFiltered)
             }
 
+            // The body may be cached, so the list is only built when it is written.
+            var reply = Reply.json { $0.object(of: matching(services()), named: \.service.id) }
+            reply.version = state.servicesVersion
             return reply
         }
     }

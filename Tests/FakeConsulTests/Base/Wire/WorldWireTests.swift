@@ -41,6 +41,19 @@ struct WorldWireTests {
         expectAtMost(at - start, .seconds(17), "after \(at - start)")
     }
 
+    /// The agent caches this list, which must not mix the filtered and the complete one.
+    @Test func aclFilter_hidesTheServicesOfTheAgent_onlyWhileItIsActive() throws {
+        let world = try world()
+        _ = world.send("PUT", "/v1/agent/service/register", body: Array(#"{"Name": "billing"}"#.utf8))
+        expect(world.send("GET", "/v1/agent/services").text, contains: "billing")
+
+        let rule = try world.add(WireRule("", .all, .aclFilter))
+        expectEqual(world.send("GET", "/v1/agent/services").text, "{}")
+
+        world.remove(rule: rule)
+        expect(world.send("GET", "/v1/agent/services").text, contains: "billing")
+    }
+
     @Test func drip_sendsTheBodyPieceByPiece() throws {
         let world = try world()
         try world.add(WireRule("", RequestMatch(path: "/v1/kv/*"), .drip(bytes: 2, every: .seconds(1))))
