@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import FakeConsulLibC
 
 /// Runs independent simulations on all cores. The results don't depend on the number of cores.
 ///
-/// Each thread takes the next item as soon as it is free, so a slow item never leaves the other cores idle.
+/// Each thread takes the next item as soon as it is free, so a slow item doesn't leave the other cores idle.
 enum Parallel {
     /// Returns the result of `work` for each item, in the order of the items.
     ///
@@ -39,7 +40,12 @@ enum Parallel {
     ) {
         let queue = Locked(WorkQueue(items, progress: progress, consume: consume))
         _ = Threads.map(Array(0..<Threads.processors), bytesEach: bytesEach) { _ in
-            while let (index, item) = queue({ $0.next() }) {
+            while true {
+                while queue({ $0.isFull }) {
+                    usleep(1_000)
+                }
+
+                guard let (index, item) = queue({ $0.next() }) else { return }
                 let result = Result { () throws(Failure) in try work(item) }
                 queue { $0.complete(index, with: result) }
             }
@@ -63,6 +69,9 @@ struct WorkQueue<Item, Output> {
         self.progress = progress
         self.consume = consume
     }
+
+    /// True if so many results wait for a slow item that no more work should start. This limits their memory.
+    var isFull: Bool { !isStopped && waiting.count >= 64 }
 
     /// Returns the next item and its index, or nil if there is no more work.
     func next() -> (offset: Int, element: Item)? {

@@ -43,4 +43,16 @@ struct ParallelTests {
         expectEqual(consumed, ["slow", "stop"])
         expectNil(queue.next())
     }
+
+    @Test func queue_isFull_whileManyResultsWaitForASlowItem() {
+        var queue = WorkQueue<Int, Int>(0..., progress: { _ in }) { _ in true }
+        for index in 1...64 {
+            expect(!queue.isFull)
+            queue.complete(index, with: index)
+        }
+        expect(queue.isFull)
+
+        queue.complete(0, with: 0)
+        expect(!queue.isFull)
+    }
 }
