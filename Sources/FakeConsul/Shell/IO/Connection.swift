@@ -132,17 +132,17 @@ final class Connection: ReadinessHandler {
         if state == .closed || state == .abandoned {
             return
         }
-        if readiness.contains(.failed) {
+        if readiness.hasFailed {
             return handleBrokenSocket()
         }
-        if readiness.contains(.writable) && unsent > 0 {
+        if readiness.isWritable && unsent > 0 {
             server.activate(self)
         }
 
-        guard !readiness.isDisjoint(with: [.readable, .inputEnded]) else { return }
+        guard readiness.isReadable || readiness.hasInputEnded else { return }
 
         canRead = !inputHasEnded
-        isEOFReported = isEOFReported || readiness.contains(.inputEnded)
+        isEOFReported = isEOFReported || readiness.hasInputEnded
         read()
 
         if state == .open {
@@ -188,7 +188,7 @@ final class Connection: ReadinessHandler {
                 endInput()
             }
             if count > 0 && state == .open {
-                consume(UnsafeRawBufferPointer(rebasing: server.loop.scratch[..<count]))
+                consume(UnsafeRawBufferPointer(start: server.loop.scratch.baseAddress, count: count))
             }
 
             return count > 0 ? count : nil

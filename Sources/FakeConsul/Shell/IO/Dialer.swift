@@ -100,7 +100,7 @@ package final class Dialer: ReadinessHandler {
             return tryNext()
         }
 
-        if readiness.contains(.writable) {
+        if readiness.isWritable {
             loop.unwatch(descriptor)
             succeed()
         }

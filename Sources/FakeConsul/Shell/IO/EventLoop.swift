@@ -354,19 +354,13 @@ extension EventLoop: SerialExecutor {
 }
 
 /// The events of a descriptor. They are edge-triggered: a handler must read or write until the system would block.
-package struct Readiness: OptionSet, Sendable {
-    package let rawValue: UInt8
-
-    static let readable = Readiness(rawValue: 1)
-    static let writable = Readiness(rawValue: 2)
-    /// The peer will send nothing more, but there may still be data to read.
-    static let inputEnded = Readiness(rawValue: 4)
-    /// The connection is dead in both directions.
-    static let failed = Readiness(rawValue: 8)
-
-    package init(rawValue: UInt8) {
-        self.rawValue = rawValue
-    }
+package struct Readiness: Sendable {
+    var isReadable = false
+    var isWritable = false
+    /// True if the peer will send nothing more. There may still be data to read.
+    var hasInputEnded = false
+    /// True if the connection is dead in both directions.
+    var hasFailed = false
 }
 
 /// The owner of a descriptor that the event loop watches.

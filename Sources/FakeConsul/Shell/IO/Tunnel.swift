@@ -65,17 +65,17 @@ final class Tunnel {
     }
 
     fileprivate func ready(_ side: Side, _ readiness: Readiness) {
-        let isEnding = !readiness.isDisjoint(with: [.inputEnded, .failed])
+        let isEnding = readiness.hasInputEnded || readiness.hasFailed
         // A client that has only half-closed is still waiting for the response.
-        if isPaused && side.isClient && readiness.contains(.failed) {
+        if isPaused && side.isClient && readiness.hasFailed {
             return end(.closed(byClient: true))
         }
-        if side.hasEnded && readiness.contains(.failed) {
+        if side.hasEnded && readiness.hasFailed {
             return end(.reset(byClient: side.isClient))
         }
 
         side.isEnding = isEnding
-        if isEnding || readiness.contains(.readable) {
+        if isEnding || readiness.isReadable {
             if side.isClient && delay > .zero {
                 loop.schedule(after: delay) { [self] in
                     side.canRead = true

@@ -161,14 +161,14 @@ struct Poller: ~Copyable {
         let ended = Int32(event.flags) & EV_EOF != 0
         // Once a direction has ended, the filter's flags hold the socket's error.
         if ended && event.fflags != 0 {
-            return .failed
+            return Readiness(hasFailed: true)
         }
         if Int32(event.filter) == EVFILT_READ {
-            return ended ? [.readable, .inputEnded] : .readable
+            return Readiness(isReadable: true, hasInputEnded: ended)
         }
 
         // After our own half-close, the other side may still be sending.
-        return ended ? [] : .writable
+        return Readiness(isWritable: !ended)
     }
 }
 #endif

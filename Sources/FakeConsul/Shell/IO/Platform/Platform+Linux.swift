@@ -125,21 +125,12 @@ struct Poller: ~Copyable {
     }
 
     private static func readiness(_ events: UInt32) -> Readiness {
-        var readiness: Readiness = []
-        if events & EPOLLIN.rawValue != 0 {
-            readiness.insert(.readable)
-        }
-        if events & EPOLLOUT.rawValue != 0 {
-            readiness.insert(.writable)
-        }
-        if events & EPOLLRDHUP.rawValue != 0 {
-            readiness.insert(.inputEnded)
-        }
-        if events & (EPOLLERR.rawValue | EPOLLHUP.rawValue) != 0 {
-            readiness.insert(.failed)
-        }
-
-        return readiness
+        Readiness(
+            isReadable: events & EPOLLIN.rawValue != 0,
+            isWritable: events & EPOLLOUT.rawValue != 0,
+            hasInputEnded: events & EPOLLRDHUP.rawValue != 0,
+            hasFailed: events & (EPOLLERR.rawValue | EPOLLHUP.rawValue) != 0
+        )
     }
 }
 #endif
