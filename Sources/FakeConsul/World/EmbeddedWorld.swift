@@ -32,7 +32,7 @@ final class EmbeddedWorld: WorldDriver {
     /// The time of the next event in the cluster or of a client.
     var nextEvent: Instant? {
         guard let next = clientTimers.next else { return world.cluster.machines.nextDeadline }
-        return world.cluster.machines.nextDeadline.map { min($0, next) } ?? next
+        return min(next, world.cluster.machines.nextDeadline ?? next)
     }
 
     @discardableResult

@@ -6,7 +6,7 @@ import FakeConsul
 extension ReplicationTransport {
     /// Executes a control command that affects every process of a shared world. Returns false for other commands.
     func perform(_ command: ControlCommand, completion: @escaping (Result<Void, FakeConsulError>) -> Void) -> Bool {
-        guard core.isShared else { return false }
+        guard core.phase.isShared else { return false }
 
         switch command {
         case .advance(let duration, _):
@@ -30,7 +30,7 @@ extension ReplicationTransport {
 
     /// Translates an effect to this process's request IDs and agent numbers. Returns nil if it is for another process.
     func localEffect(of effect: Effect) -> Effect? {
-        guard core.isShared else { return effect }
+        guard core.phase.isShared else { return effect }
 
         if case .probe(let id, _) = effect, mode == .replaying || host.ownAgents.isEmpty {
             deferredProbes[id] = effect

@@ -71,9 +71,9 @@ final class ReplicationTransport: HostReplication {
     }
 
     /// True if this process's events only take effect once they are committed to the replicated log.
-    var usesReplicatedLog: Bool { core.isShared && mode != .standalone }
+    var usesReplicatedLog: Bool { core.phase.isShared && mode != .standalone }
 
-    var isJoining: Bool { core.isJoining }
+    var isJoining: Bool { core.phase.isJoining }
 
     /// The number of Raft log entries that this process's servers have stored.
     private var storedEntries: LogIndex { host.ownAgents.reduce(0) { $0 + $1.storedEntries } }

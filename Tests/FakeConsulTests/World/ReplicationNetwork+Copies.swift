@@ -68,7 +68,7 @@ extension ReplicationNetwork {
     func compareCopies() {
         let groups = Dictionary(
             grouping: processes.filter {
-                $0.isRunning && !$0.isAlone && !$0.isWaiting && $0.core.isShared
+                $0.isRunning && !$0.isAlone && !$0.isWaiting && $0.core.phase.isShared
             },
             by: { $0.core.localPeer.worldStartedAt }
         )

@@ -353,7 +353,7 @@ final class ReplicationNetwork {
         let process = processes[number]
         guard process.isRunning,
             !process.hangs,
-            process.core.isShared,
+            process.core.phase.isShared,
             !process.isWaiting,
             !process.isAlone
         else {

@@ -145,7 +145,7 @@ extension Call {
 
     /// Returns nil for an empty value as well, because Consul treats it like a missing one.
     func nonEmpty(_ text: String?) -> String? {
-        text.flatMap { $0.isEmpty ? nil : $0 }
+        text?.isEmpty == false ? text : nil
     }
 
     /// Returns a parameter as a number, or nil. The errors are those of Go's `strconv.ParseUint`.
@@ -165,6 +165,8 @@ extension Call {
 
     /// The pairs from all `?node-meta=key:value` parameters. If a key is repeated, its last value wins.
     var nodeMeta: [(key: String, value: String)] {
+        guard query.has("node-meta") else { return [] }
+
         let meta = StringMap(
             query.all("node-meta").map { text in
                 let parts = text.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)

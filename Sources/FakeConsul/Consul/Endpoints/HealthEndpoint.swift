@@ -236,7 +236,7 @@ enum HealthEndpoint: Endpoint {
 
     /// Removes the instances that aren't passing. As in Consul, each is replaced by the last instance in the list.
     private static func passingOnly(_ instances: [InstanceHealth]) -> [InstanceHealth] {
-        guard !instances.allSatisfy(\.isPassing) else { return instances }
+        guard instances.contains(where: { !$0.isPassing }) else { return instances }
 
         var remaining = instances
         var position = 0

@@ -117,11 +117,10 @@ struct MetricsPrometheus {
 
     /// Replaces characters that a name must not contain with underscores, as go-metrics does.
     package static func flat(_ name: String) -> String {
-        String(
-            decoding: name.utf8.map { " .=-/".utf8.contains($0) ? UInt8(ascii: "_") : $0 },
-            as: UTF8.self
-        )
+        String(decoding: name.utf8.map { separators.contains($0) ? UInt8(ascii: "_") : $0 }, as: UTF8.self)
     }
+
+    private static let separators = Array(" .=-/".utf8)
 
     private static func escaped(_ value: String) -> String {
         guard value.utf8.contains(where: { $0 == UInt8(ascii: "\\") || $0 == UInt8(ascii: "\"") || $0 == 0x0a }) else {

@@ -48,7 +48,11 @@ extension Host {
     /// Returns one of this process's agents. While the process is joining a world, returns the agent from the previous
     /// world.
     package func ownAgent(_ number: Int) -> Agent {
-        ownAgents.dropFirst(number).first ?? (replication?.previousAgents ?? [])[number]
+        let agents = world.cluster.agents
+        guard number < plan.agents.count, number < agents.count - firstAgent else {
+            return (replication?.previousAgents ?? [])[number]
+        }
+        return agents[firstAgent + number]
     }
 
     /// Writes a line to an agent's log.

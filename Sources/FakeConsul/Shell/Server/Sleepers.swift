@@ -165,7 +165,9 @@ struct Sleepers {
         }
 
         newRequests.append(id)
-        possibleTimeouts[lastNumber]?.isFollowedByRequest = true
+        if !possibleTimeouts.isEmpty {
+            possibleTimeouts[lastNumber]?.isFollowedByRequest = true
+        }
     }
 
     /// Returns false if the request is not one of the tracked ones.

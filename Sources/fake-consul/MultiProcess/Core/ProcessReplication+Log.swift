@@ -375,7 +375,7 @@ extension ProcessReplication {
     }
 
     mutating func received(_ message: RaftMessage<ReplicatedEntry>, from sender: PeerHello) {
-        guard isShared else { return }
+        guard phase.isShared else { return }
 
         if case .joining(var attempt) = phase, attempt.seedPeer != nil {
             // A process without a copy of the log must not vote, or it could help elect a leader that lacks entries.

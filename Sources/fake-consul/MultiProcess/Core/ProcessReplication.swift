@@ -30,6 +30,24 @@ struct ProcessReplication {
         /// The process is replaying the log to rejoin its peers, which may have declared its agents dead in the
         /// meantime.
         case resyncing(joinID: UInt64, wasDeclaredDead: Bool)
+
+        /// True if there is a replicated log, in which case events only take effect through it.
+        var isShared: Bool {
+            if case .standalone = self {
+                false
+            } else {
+                true
+            }
+        }
+
+        /// True while this process's agents are waiting to be admitted to a world.
+        var isJoining: Bool {
+            if case .joining = self {
+                true
+            } else {
+                false
+            }
+        }
     }
 
     /// An attempt to join a shared world.
@@ -163,24 +181,6 @@ struct ProcessReplication {
 
     // MARK: State for the transport
 
-    /// True if there is a replicated log, in which case events only take effect through it.
-    var isShared: Bool {
-        if case .standalone = phase {
-            false
-        } else {
-            true
-        }
-    }
-
-    /// True while this process's agents are waiting to be admitted to a world.
-    var isJoining: Bool {
-        if case .joining = phase {
-            true
-        } else {
-            false
-        }
-    }
-
     /// The ID that distinguishes this process's requests from those of its peers; nil outside a shared world.
     var joinID: UInt64? {
         switch phase {
@@ -190,7 +190,7 @@ struct ProcessReplication {
     }
 
     /// True if this process is the Raft leader of the replicated log.
-    var isLeader: Bool { isShared && replicatedLog.raft.isLeader }
+    var isLeader: Bool { phase.isShared && replicatedLog.raft.isLeader }
 
     /// True if the process must flush its agents' latest changes to disk, and then report that it has done so.
     var needsStorageFlush: Bool {
@@ -202,7 +202,7 @@ struct ProcessReplication {
     }
 
     /// The next time at which `deadlineReached` is due.
-    var nextDeadline: Instant? { isShared ? replicatedLog.timers.map(\.deadline).min() : nil }
+    var nextDeadline: Instant? { phase.isShared ? replicatedLog.timers.map(\.deadline).min() : nil }
 
     // MARK: Joining a shared world
 

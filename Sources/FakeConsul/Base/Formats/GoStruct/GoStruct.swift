@@ -85,6 +85,25 @@ struct FieldTraits: OptionSet {
     static let neverNull = FieldTraits(rawValue: 128)
 }
 
+// Every field of every record uses these members. Those of `OptionSet` are generic, and slow in debug builds.
+extension FieldTraits {
+    init(arrayLiteral elements: FieldTraits...) {
+        var rawValue: UInt16 = 0
+        for index in elements.indices {
+            rawValue |= elements[index].rawValue
+        }
+        self.init(rawValue: rawValue)
+    }
+
+    func contains(_ member: FieldTraits) -> Bool {
+        rawValue & member.rawValue == member.rawValue
+    }
+
+    func isDisjoint(with other: FieldTraits) -> Bool {
+        rawValue & other.rawValue == 0
+    }
+}
+
 protocol GoValue: BinaryCodable, JSONWritable {
     static var zeroValue: Self { get }
     static var goType: GoType { get }

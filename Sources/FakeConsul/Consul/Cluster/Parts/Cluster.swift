@@ -174,8 +174,8 @@ package final class Cluster {
     /// Adds an observation to the trace and passes it to the observers.
     func record(_ observation: Observation) {
         recordInTrace(observation)
-        for observer in observers {
-            observer(self, observation)
+        for index in observers.indices {
+            observers[index](self, observation)
         }
     }
 

@@ -114,17 +114,19 @@ final class AppliedStateCache {
     /// The number of entries by which a follower can lag and still reuse the leader's state.
     static let capacity = 16
     private var entries: [Entry] = []
+    private var highestIndex: LogIndex = 0
 
     func step(at index: LogIndex, term: Term, in group: RaftConfiguration) -> StateStore.AppliedEntry? {
-        entries.indices
-            .last { entries[$0].index == index && entries[$0].term == term && group.contains(entries[$0].server) }
-            .map { entries[$0].step }
+        // The leader is the first to apply an entry, so its lookups all fail.
+        guard index <= highestIndex else { return nil }
+        return entries.last { $0.index == index && $0.term == term && group.contains($0.server) }?.step
     }
 
     func add(_ entry: Entry) {
         if entries.count == Self.capacity {
             entries.removeFirst()
         }
+        highestIndex = max(highestIndex, entry.index)
         entries.append(entry)
     }
 }

@@ -4,7 +4,8 @@
 extension Cluster {
     func measure(_ caller: Caller, isError: Bool = false) {
         let agent = caller.agent
-        let isRead = caller.client.map { $0.method == .get || $0.method == .head } ?? true
+        let method = caller.client?.method ?? .get
+        let isRead = method == .get || method == .head
 
         // For a write, 2.1 ms is the typical work of a real agent, including the log entry.
         agent.metrics.measure(caller.metric, since: caller.startedAt, work: isRead ? nil : 2.1, at: now)

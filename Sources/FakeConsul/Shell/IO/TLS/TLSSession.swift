@@ -252,7 +252,7 @@ package final class TLSSession {
         }
 
         let start = output.count
-        output.append(contentsOf: repeatElement(0, count: count))
+        output += [UInt8](repeating: 0, count: count)
         let moved = output.withUnsafeMutableBytes { buffer in
             library.readBuffer(outgoing, buffer.baseAddress.map { $0 + start }, Int32(count))
         }

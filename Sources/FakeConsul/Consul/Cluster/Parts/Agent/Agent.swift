@@ -91,7 +91,32 @@
         @inline(__always) _modify { yield &memory[keyPath: property] }
     }
 
-    // Debug builds copy values that are read through a key path. The next two properties are too large for that.
+    // Key paths are slow in debug builds, and copy their values. These properties are large, or used by every request.
+
+    var bodies: BodyCache {
+        _read { yield memory.bodies }
+        _modify { yield &memory.bodies }
+    }
+
+    var limits: RequestLimits {
+        _read { yield memory.limits }
+        _modify { yield &memory.limits }
+    }
+
+    var servers: ServerList {
+        _read { yield memory.servers }
+        _modify { yield &memory.servers }
+    }
+
+    var streams: [ResponseStream] {
+        _read { yield memory.streams }
+        _modify { yield &memory.streams }
+    }
+
+    var tokens: AgentTokens {
+        _read { yield memory.tokens }
+        _modify { yield &memory.tokens }
+    }
 
     var metrics: Metrics {
         _read { yield memory.metrics }
