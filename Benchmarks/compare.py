@@ -46,7 +46,7 @@ LOADS = {
 }
 
 USER_MANIFEST = """\
-// swift-tools-version: 6.0
+// swift-tools-version: 6.2
 import PackageDescription
 
 let package = Package(

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-// Traits can run code around a test since Swift 6.1.
-#if canImport(Testing) && compiler(>=6.1)
+#if canImport(Testing)
 import FakeConsul
 import Testing
 
@@ -21,7 +20,7 @@ extension Trait where Self == FakeConsulTrait {
     /// that reproduces the run. Recordings are kept only for failed runs. Known issues and warnings are not failures.
     ///
     /// Inside `simulate`, a failed `#expect` or `#require` ends the run. It is reported once, followed by the error of
-    /// `simulate` with the faults that cause it. Swift 6.1 also lists it as a known issue for each rerun.
+    /// `simulate` with the faults that cause it.
     ///
     /// - Parameters:
     ///   - options: the cluster's size and settings.
@@ -44,8 +43,6 @@ extension Trait where Self == FakeConsulTrait {
 public struct FakeConsulTrait: TestTrait, SuiteTrait, TestScoping {
     fileprivate let options: FakeConsul.Options
     fileprivate let seeds: ClosedRange<Int>?
-    /// False to behave as with Swift 6.1, where a trait can't change or drop issues.
-    package var editsIssues = true
 
     /// Always true, so that each test of a suite gets its own simulation.
     public var isRecursive: Bool { true }
@@ -88,16 +85,10 @@ public struct FakeConsulTrait: TestTrait, SuiteTrait, TestScoping {
 
             let reporter = FailureReporter(consul: consul, test: test)
             try await FakeConsul.running.withValue(consul) {
-                #if compiler(>=6.2)
-                if editsIssues {
-                    let editor = IssueHandlingTrait.compactMapIssues { reporter.edit($0) }
-                    return try await editor.provideScope(for: test, testCase: testCase) {
-                        try await reporter.observe(function)
-                    }
+                let editor = IssueHandlingTrait.compactMapIssues { reporter.edit($0) }
+                try await editor.provideScope(for: test, testCase: testCase) {
+                    try await reporter.observe(function)
                 }
-                #endif
-
-                try await reporter.observe(function)
             }
             return !consul.hasTestFailed
         }
@@ -119,7 +110,7 @@ private struct FailureReporter: Sendable {
     func observe(_ function: @Sendable () async throws -> Void) async throws {
         var controlFlow: (any Error)?
 
-        // A matcher works with every version of Swift Testing, and doesn't see the test's own known issues.
+        // Unlike the issue handler, a matcher doesn't see the test's own known issues.
         await withKnownIssue("a rerun of the failed simulation", isIntermittent: true) {
             do {
                 try await withTaskCancellationHandler(operation: function, onCancel: reportTimeLimit)

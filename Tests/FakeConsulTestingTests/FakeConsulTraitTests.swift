@@ -58,20 +58,17 @@ struct FakeConsulTraitTests {
 }
 
 #if compiler(>=6.3)
-/// Every test runs both with the current Swift Testing and as with Swift 6.1, where a trait can't edit issues.
 struct FakeConsulTraitFailureTests {
-    @Test(arguments: [true, false])
-    func issue_showsTheSeed_andEndsTheSeeds(editsIssues: Bool) async throws {
-        let result = try await run(seeds: 1...5, editsIssues) { expectNotEqual($0.seed, 3) }
+    @Test func issue_showsTheSeed_andEndsTheSeeds() async throws {
+        let result = try await run(seeds: 1...5) { expectNotEqual($0.seed, 3) }
         expectEqual(result.seeds, [1, 2, 3])
-        expectEqual(result.failures.count, editsIssues ? 1 : 2)
+        expectEqual(result.failures.count, 1)
         expect(result.lastComment, hasPrefix: "FakeConsul ran with FAKE_CONSUL_SEED=3; replay with: ")
         expectEqual(result.recordings.count, 1)
     }
 
-    @Test(arguments: [true, false])
-    func thrownError_keepsItsType_andShowsTheSeedOnce(editsIssues: Bool) async throws {
-        let result = try await run(seeds: 4...5, editsIssues) { consul in
+    @Test func thrownError_keepsItsType_andShowsTheSeedOnce() async throws {
+        let result = try await run(seeds: 4...5) { consul in
             try await consul.kv.put("k", "v")
             throw Planted()
         }
@@ -84,18 +81,16 @@ struct FakeConsulTraitFailureTests {
         await #expect(throws: FakeConsulError.stopped) { try await result.simulations[0].send("GET", "/") }
     }
 
-    @Test(arguments: [true, false])
-    func failedRequire_isNotReportedAsAnError(editsIssues: Bool) async throws {
-        let result = try await run(seeds: 1...2, editsIssues) { try #require($0.seed == 0) }
+    @Test func failedRequire_isNotReportedAsAnError() async throws {
+        let result = try await run(seeds: 1...2) { try #require($0.seed == 0) }
         expectEqual(result.seeds, [1])
-        expectEqual(result.failures.count, editsIssues ? 1 : 2)
+        expectEqual(result.failures.count, 1)
         expect(result.lastComment, contains: "FAKE_CONSUL_SEED=1")
         expect(result.thrown is ExpectationFailedError)
     }
 
-    @Test(arguments: [true, false])
-    func knownIssuesAndWarnings_areNotFailures(editsIssues: Bool) async throws {
-        let result = try await run(seeds: 1...2, editsIssues) { consul in
+    @Test func knownIssuesAndWarnings_areNotFailures() async throws {
+        let result = try await run(seeds: 1...2) { consul in
             try await consul.simulate { _ in
                 withKnownIssue { Issue.record("known") }
                 Issue.record("warning", severity: .warning)
@@ -111,10 +106,10 @@ struct FakeConsulTraitFailureTests {
         expectEqual(result.recordings.count, 0)
     }
 
-    @Test(arguments: [true, false], [true, false])
-    func expectationInSimulate_endsTheRun_andIsShrunk(editsIssues: Bool, isRequired: Bool) async throws {
+    @Test(arguments: [true, false])
+    func expectationInSimulate_endsTheRun_andIsShrunk(isRequired: Bool) async throws {
         let place = #_sourceLocation
-        let result = try await run(seeds: 1...2, editsIssues) { consul in
+        let result = try await run(seeds: 1...2) { consul in
             try await consul.simulate { sim in
                 sim.spawn {
                     while true {
@@ -134,7 +129,7 @@ struct FakeConsulTraitFailureTests {
 
         expectEqual(result.seeds, [1])
         expectEqual(result.failures.map { $0.error is FakeConsulError }, [false, true])
-        expectEqual(result.issues.count == 2, editsIssues)
+        expectEqual(result.issues.count, 2)
 
         let error = try require(result.failures.last?.error as? FakeConsulError)
         expect(error.reason, contains: "Expectation failed: isUp (FakeConsulTraitTests.swift:\(place.line))")
@@ -143,9 +138,8 @@ struct FakeConsulTraitFailureTests {
         expectEqual(result.recordings.count, 1)
     }
 
-    @Test(arguments: [true, false])
-    func expectationInSimulate_failsTheTest_whenTheErrorIsIgnored(editsIssues: Bool) async throws {
-        let result = try await run(seeds: 1...2, editsIssues) { consul in
+    @Test func expectationInSimulate_failsTheTest_whenTheErrorIsIgnored() async throws {
+        let result = try await run(seeds: 1...2) { consul in
             _ = try? await consul.simulate { _ in Issue.record("planted") }
         }
 
@@ -168,14 +162,12 @@ struct FakeConsulTraitFailureTests {
     /// Runs a body as a test with the trait, and collects its issues instead of reporting them.
     private func run(
         seeds: ClosedRange<Int>,
-        _ editsIssues: Bool,
         _ body: @Sendable (FakeConsul) async throws -> Void
     ) async throws -> Outcome {
         let folder = FileManager.default.temporaryDirectory.appendingPathComponent("\(UUID())").path
         defer { try? FileManager.default.removeItem(atPath: folder) }
 
-        var trait: FakeConsulTrait = .fakeConsul(.init(recordingDirectory: folder), seeds: seeds)
-        trait.editsIssues = editsIssues
+        let trait: FakeConsulTrait = .fakeConsul(.init(recordingDirectory: folder), seeds: seeds)
 
         let test = try require(Test.current)
         let outcome = Locked(Outcome())
