@@ -1,5 +1,16 @@
-// swift-tools-version: 6.0
+// swift-tools-version: 6.2
 import PackageDescription
+
+// Tests use debug builds, so these must be fast too. See "Debug builds" in ARCHITECTURE.md.
+let lean: [SwiftSetting] = [
+    .unsafeFlags(["-enforce-exclusivity=unchecked", "-Xfrontend", "-gline-tables-only"], .when(configuration: .debug))
+]
+let optimized: [SwiftSetting] =
+    lean + [
+        .unsafeFlags(["-O", "-assert-config", "Debug"], .when(configuration: .debug)),
+        // Lets the library specialize the target's generic types.
+        .unsafeFlags(["-cross-module-optimization"], .when(configuration: .release)),
+    ]
 
 let package = Package(
     name: "fake-consul",
@@ -25,32 +36,46 @@ let package = Package(
             ]
         ),
         .target(name: "FakeConsulLibC"),
+        .target(name: "FakeConsulCollections", swiftSettings: optimized),
+        .target(
+            name: "FakeConsulPrimitives",
+            dependencies: ["FakeConsulCollections"],
+            exclude: ["README.md"],
+            swiftSettings: optimized
+        ),
         .target(
             name: "FakeConsul",
             dependencies: [
                 "FakeConsulLibC",
+                "FakeConsulPrimitives",
                 "CFakeConsulFiles",
                 .target(name: "CFakeConsulEpoll", condition: .when(platforms: [.linux])),
             ],
             exclude: ["Shell/WebUI", "Tables", "World/Failures/failures.json"]
-                + ["API", "Shell", "World", "Mesh", "Consul", "Base"].map { $0 + "/README.md" }
+                + ["API", "Shell", "World", "Mesh", "Consul", "Base"].map { $0 + "/README.md" },
+            swiftSettings: lean
         ),
         // Apart from FakeConsul, so that only tests link the testing library.
         .target(name: "FakeConsulTesting", dependencies: ["FakeConsul"]),
         .target(
             name: "Scenarios",
             dependencies: ["FakeConsul", "FakeConsulLibC"],
-            exclude: ["Library", "ExamCases", "Clients", "Exam/rules.hcl"]
+            exclude: ["Library", "ExamCases", "Clients", "Exam/rules.hcl"],
+            swiftSettings: lean
         ),
         .executableTarget(
             name: "fake-consul",
             dependencies: ["FakeConsul", "FakeConsulLibC", "Scenarios"],
-            exclude: ["agent-flags.txt", "commands.txt", "client-types.json", "snapshot-requests.json"]
+            exclude: ["agent-flags.txt", "commands.txt", "client-types.json", "snapshot-requests.json"],
+            swiftSettings: lean
         ),
         .target(name: "FakeConsulTestSupport", dependencies: ["FakeConsulLibC"], path: "Tests/Support"),
         .testTarget(
             name: "FakeConsulTests",
-            dependencies: ["FakeConsulTestSupport", "FakeConsul", "FakeConsulLibC", "Scenarios", "fake-consul"]
+            dependencies: [
+                "FakeConsulTestSupport", "FakeConsul", "FakeConsulLibC", "FakeConsulPrimitives", "Scenarios",
+                "fake-consul",
+            ]
         ),
         .testTarget(
             name: "FakeConsulTestingTests",

@@ -77,6 +77,6 @@ struct PublicNamesTests {
         ]
 
         let modules = Set(types.map { String(reflecting: $0).prefix { $0 != "." } })
-        expectEqual(modules, ["FakeConsul", "FakeConsulTesting", "Scenarios"])
+        expectEqual(modules, ["FakeConsul", "FakeConsulPrimitives", "FakeConsulTesting", "Scenarios"])
     }
 }

@@ -15,6 +15,8 @@ struct ArchitectureTests {
     /// The state machine that orders the events of several processes is pure too, although it is part of the command.
     static let pureFiles =
         SourceFile.all(under: "Sources/FakeConsul", in: core)
+        + SourceFile.all(under: "Sources/FakeConsulPrimitives")
+        + SourceFile.all(under: "Sources/FakeConsulCollections")
         + SourceFile.all(under: "Sources/fake-consul/MultiProcess/Core")
 
     @Test(arguments: pureFiles)

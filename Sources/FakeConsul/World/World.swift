@@ -30,6 +30,7 @@ package final class World {
     var launchTimes: [String: Instant] = [:]
 
     static var routes: [Route] { (API.endpoints + ServiceMesh.endpoints).flatMap { $0.routes } }
+    private static let router = Router(routes)
 
     /// Creates a world. Its agents have started and, if they can, elected leaders.
     ///
@@ -44,7 +45,7 @@ package final class World {
         )
         readyAt = now
         cluster.addObserver { [history] in history.record($1, in: $0) }
-        api = API(cluster: cluster, routes: Self.routes)
+        api = API(cluster: cluster, router: Self.router)
         dns = DNSResponder(cluster: cluster)
         wireRandom = cluster.random.fork("wire")
         wire = Wire(ruleTable: WireRuleTable(random: wireRandom))
@@ -86,7 +87,7 @@ package final class World {
     /// Switches to another cluster that has the same agents. No wire rules may be active.
     func replace(_ new: Cluster) {
         cluster = new
-        api = API(cluster: new, routes: Self.routes)
+        api = API(cluster: new, router: Self.router)
         dns = DNSResponder(cluster: new)
         new.addObserver { [history] in history.record($1, in: $0) }
         wireRandom = new.random.fork("wire")

@@ -54,7 +54,7 @@ private struct StringInterner {
         let text: String
 
         static func == (a: Key, b: Key) -> Bool {
-            a.text.utf8.elementsEqual(b.text.utf8)
+            a.text.hasSameBytes(as: b.text)
         }
     }
 

@@ -144,9 +144,3 @@ package struct BinaryWriter {
         }
     }
 }
-
-extension FixedWidthInteger {
-    package var bigEndianBytes: [UInt8] { withUnsafeBytes(of: bigEndian) { Array($0) } }
-
-    var littleEndianBytes: [UInt8] { withUnsafeBytes(of: littleEndian) { Array($0) } }
-}

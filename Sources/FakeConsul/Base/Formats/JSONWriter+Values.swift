@@ -29,7 +29,7 @@ extension JSONWriter {
         switch value {
         case .number(let text):
             beginValue()
-            append(contentsOf: text)
+            bytes.append(contentsOf: text.utf8)
         case .array(let elements):
             array { json in
                 for element in elements {
@@ -76,13 +76,6 @@ extension JSONWriter {
                 json.value(member.value)
             }
         }
-    }
-}
-
-extension String {
-    /// Compares strings by their bytes, like Go's `<`.
-    func precedesInBytes(_ other: String) -> Bool {
-        utf8.lexicographicallyPrecedes(other.utf8)
     }
 }
 

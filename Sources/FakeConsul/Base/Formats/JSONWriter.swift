@@ -52,7 +52,7 @@ package struct JSONWriter {
     mutating func key(_ name: StaticString) {
         separate()
         bytes.append(UInt8(ascii: "\""))
-        append(name)
+        bytes.append(name)
         bytes.append(UInt8(ascii: "\""))
         endKey()
     }
@@ -60,7 +60,7 @@ package struct JSONWriter {
     /// Starts a member whose name may need escaping.
     mutating func key(_ name: String) {
         separate()
-        appendQuoted(name)
+        bytes.append(jsonString: name)
         endKey()
     }
 
@@ -74,13 +74,13 @@ package struct JSONWriter {
 
     mutating func string(_ value: String) {
         beginValue()
-        appendQuoted(value)
+        bytes.append(jsonString: value)
     }
 
     /// Writes a string that may not be valid UTF-8. Invalid bytes become `\ufffd`.
     mutating func string(utf8 value: [UInt8]) {
         beginValue()
-        value.withUnsafeBufferPointer { appendQuoted($0) }
+        value.withUnsafeBufferPointer { bytes.append(jsonString: $0) }
     }
 
     mutating func int(_ value: some BinaryInteger) {
@@ -88,7 +88,7 @@ package struct JSONWriter {
         if let value = Int64(exactly: value) {
             bytes.append(decimal: value.magnitude, isNegative: value < 0)
         } else {
-            append(contentsOf: String(value))
+            bytes.append(contentsOf: String(value).utf8)
         }
     }
 
@@ -96,7 +96,7 @@ package struct JSONWriter {
     mutating func double(_ value: Double) {
         guard value.isFinite else { return null() }
         beginValue()
-        append(contentsOf: GoFloat.json(value))
+        bytes.append(contentsOf: GoFloat.json(value).utf8)
     }
 
     /// Writes bytes like Go writes a `[]byte`: in base64, or null for a nil slice.
@@ -119,7 +119,7 @@ package struct JSONWriter {
 
     private mutating func literal(_ text: StaticString) {
         beginValue()
-        append(text)
+        bytes.append(text)
     }
 
     mutating func beginValue() {
@@ -168,7 +168,7 @@ package struct JSONWriter {
     private mutating func indent() {
         bytes.append(UInt8(ascii: "\n"))
         for _ in 0..<depth {
-            append(indentation)
+            bytes.append(indentation)
         }
     }
 }

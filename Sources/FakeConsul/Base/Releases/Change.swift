@@ -75,7 +75,6 @@ package enum Change: Int, CaseIterable, Sendable {
         self = change
     }
 
-    var bit: UInt128 { 1 << UInt128(rawValue) }
     package var span: Range<ConsulRelease.Number> { Self.entries[rawValue].span }
     package var effect: Effect { Self.entries[rawValue].effect }
     /// A one-sentence description, without the final period.

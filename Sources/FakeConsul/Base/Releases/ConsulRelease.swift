@@ -7,8 +7,8 @@
 /// [versions.md](https://github.com/fake-consul/fake-consul/blob/main/docs/versions.md).
 public struct ConsulRelease: Sendable, Hashable, Comparable, LosslessStringConvertible {
     private let number: Number
-    /// A bit for each `Change` that the release has, so that `has(_:)` is a single bit test.
-    private var bits: UInt128
+    /// The raw values of the changes that the release has.
+    private var changeSet: BitSet
 
     /// Consul 1.16.4.
     public static let v1_16 = ConsulRelease(Number(1, 16, 4))
@@ -69,19 +69,20 @@ public struct ConsulRelease: Sendable, Hashable, Comparable, LosslessStringConve
 
     private init(_ number: Number) {
         self.number = number
-        bits = Change.allCases.reduce(0) { $0 | ($1.span.contains(number) ? $1.bit : 0) }
+        changeSet = BitSet(Change.allCases.filter { $0.span.contains(number) }.map(\.rawValue))
     }
 
     /// The full version number, such as `1.22.0`.
     public var description: String { number.description }
 
     @inline(__always) package func has(_ change: Change) -> Bool {
-        bits & change.bit != 0
+        changeSet.contains(change.rawValue)
     }
 
     /// Returns true if this release has the change. Nil means a feature that all releases have.
     func has(since change: Change?) -> Bool {
-        change.map { has($0) } ?? true
+        guard let change else { return true }
+        return has(change)
     }
 
     /// Returns the changes that this release has and `other` doesn't.
@@ -92,7 +93,7 @@ public struct ConsulRelease: Sendable, Hashable, Comparable, LosslessStringConve
     /// Returns this release with one change toggled. Used to find the change that causes a response to differ.
     package func toggling(_ change: Change) -> ConsulRelease {
         var other = self
-        other.bits ^= change.bit
+        other.changeSet.toggle(change.rawValue)
         return other
     }
 
@@ -121,7 +122,7 @@ public struct ConsulRelease: Sendable, Hashable, Comparable, LosslessStringConve
         package var description: String { "\(major).\(minor).\(patch)" }
 
         package static func < (a: Self, b: Self) -> Bool {
-            (a.major, a.minor, a.patch) < (b.major, b.minor, b.patch)
+            a.major != b.major ? a.major < b.major : a.minor != b.minor ? a.minor < b.minor : a.patch < b.patch
         }
     }
 }

@@ -43,13 +43,8 @@ struct API {
         ]
     }
 
-    let router: Router
     let cluster: Cluster
-
-    init(cluster: Cluster, routes: [Route]) {
-        self.cluster = cluster
-        router = Router(routes)
-    }
+    let router: Router
 
     /// Handles a request to an agent. The cluster emits the response as an effect, immediately or later.
     func received(_ request: Request, id: RequestID, at agent: Agent) {
@@ -78,8 +73,10 @@ struct API {
         }
     }
 
+    private static let snapshotPath = Array("/v1/snapshot".utf8)
+
     func bodyLimit(path: [UInt8], at agent: Agent) -> Int {
-        path.elementsEqual("/v1/snapshot".utf8) ? SnapshotEndpoint.bodyLimit : agent.requests.bodyLimit
+        path.hasSameBytes(as: Self.snapshotPath) ? SnapshotEndpoint.bodyLimit : agent.requests.bodyLimit
     }
 
     private func run(
@@ -120,7 +117,7 @@ struct API {
             return cluster.submit(.reply(reply), from: caller)
         }
 
-        let call = Call(request: request, agent: agent, tail: Array(request.path[tailStart...]))
+        let call = Call(request: request, agent: agent, tail: request.path.bytes(from: tailStart))
         if let name = route.catalogCall {
             agent.metrics.count(.clientAPI, [name, agent.identity.nodeName], at: cluster.now)
         }

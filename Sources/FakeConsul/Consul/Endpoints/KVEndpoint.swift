@@ -327,8 +327,9 @@ enum KVKeyRules {
         return containsDotDot(decoded) ? traversal : decoded.contains(space) ? spaces : nil
     }
 
+    private static let dotDot = ByteSearch("..")
+
     private static func containsDotDot(_ text: [UInt8]) -> Bool {
-        let dot = UInt8(ascii: ".")
-        return zip(text, text.dropFirst()).contains { $0 == dot && $1 == dot }
+        dotDot.isFound(in: text)
     }
 }

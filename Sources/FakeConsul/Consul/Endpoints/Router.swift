@@ -1,27 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-/// Finds the route of a path as Go's `ServeMux` does. A pattern that ends with `/` matches everything below it, and the
-/// longest match applies.
-///
-/// The routes are in a tree of path segments, so that a lookup does not allocate.
-struct Router {
-    private final class Node {
-        let segment: [UInt8]
-        var children: [Node] = []
-        /// The route whose pattern ends here without a slash.
-        var exact: Route?
-        /// The route whose pattern ends here with a slash.
-        var subtree: Route?
-
-        init(_ segment: [UInt8]) {
-            self.segment = segment
-        }
-
-        func child(_ name: ArraySlice<UInt8>) -> Node? {
-            children.first { $0.segment.elementsEqual(name) }
-        }
-    }
-
+/// Finds the route of a path, among those that a release has.
+struct Router: Sendable {
     enum Match {
         /// The route, and the offset of the tail in the path.
         case route(Route, tailStart: Int)
@@ -30,66 +10,20 @@ struct Router {
         case none
     }
 
-    private let root = Node([])
+    private let routes: [Route]
+    private let tree: PathTree
 
     init(_ routes: [Route]) {
-        for route in routes {
-            insert(route)
-        }
-    }
-
-    private func insert(_ route: Route) {
-        var node = root
-        for part in route.pattern.utf8.split(separator: UInt8(ascii: "/")) {
-            let segment = Array(part)
-            if let child = node.child(segment[...]) {
-                node = child
-            } else {
-                let child = Node(segment)
-                node.children.append(child)
-                node = child
-            }
-        }
-
-        if route.pattern.hasSuffix("/") {
-            node.subtree = route
-        } else {
-            node.exact = route
-        }
+        self.routes = routes
+        tree = PathTree(patterns: routes.map { $0.pattern })
     }
 
     func match(_ path: [UInt8], _ release: ConsulRelease = .defaultRelease) -> Match {
-        func isKnown(_ route: Route) -> Bool {
-            release.has(since: route.change)
+        switch tree.match(path, where: { release.has(since: routes[$0].change) }) {
+        case .pattern(let index, let tailStart): .route(routes[index], tailStart: tailStart)
+        case .redirectToSlash: .redirectToSlash
+        case .none: .none
         }
-
-        var node = root
-        var best: (route: Route, tailStart: Int)?
-        var start = 1
-        while start <= path.count {
-            let end = path[start...].firstIndex(of: UInt8(ascii: "/")) ?? path.count
-            guard let child = node.child(path[start..<end]) else { break }
-
-            node = child
-            if end == path.count {
-                if let route = node.exact, isKnown(route) {
-                    return .route(route, tailStart: end)
-                }
-                return node.subtree.map(isKnown) == true ? .redirectToSlash : found(best)
-            }
-
-            if let route = node.subtree, isKnown(route) {
-                best = (route, end + 1)
-            }
-
-            start = end + 1
-        }
-
-        return found(best)
-    }
-
-    private func found(_ best: (route: Route, tailStart: Int)?) -> Match {
-        best.map { .route($0.route, tailStart: $0.tailStart) } ?? .none
     }
 }
 
@@ -142,7 +76,10 @@ struct Route: Sendable {
     var isProfilerRoute: Bool { pattern.hasPrefix("/debug/") }
 
     func metric(_ method: HTTPMethod) -> MetricsKey {
-        handlers.firstIndex { $0.method == method }.map { metrics[$0] } ?? Self.metric(method, pattern)
+        guard let index = handlers.firstIndex(where: { $0.method == method }) else {
+            return Self.metric(method, pattern)
+        }
+        return metrics[index]
     }
 
     private static func metric(_ method: HTTPMethod, _ pattern: String) -> MetricsKey {
@@ -152,11 +89,19 @@ struct Route: Sendable {
 }
 
 /// An HTTP request as an endpoint sees it: its parameters and body, and the agent that received it.
-struct Call {
+///
+/// It is a class, because debug builds would copy a struct of this size for every access.
+final class Call {
     let request: Request
     let agent: Agent
     /// The decoded path after the route's pattern.
     let tail: [UInt8]
+
+    init(request: Request, agent: Agent, tail: [UInt8]) {
+        self.request = request
+        self.agent = agent
+        self.tail = tail
+    }
 
     var tailText: String { String(decoding: tail, as: UTF8.self) }
     var query: QueryParameters { request.query }

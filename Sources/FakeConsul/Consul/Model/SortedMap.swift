@@ -8,11 +8,17 @@ package struct SortedMap<Value: Sendable>: Sendable {
     init() {}
 
     init(_ dictionary: [String: Value]) {
+        guard !dictionary.isEmpty else { return }
         pairs = dictionary.map { (key: $0.key, value: $0.value) }.sorted { $0.key.precedesInBytes($1.key) }
     }
 
     /// If a key occurs several times, the last pair wins.
     init(_ elements: [(key: String, value: Value)]) {
+        guard elements.count > 1 else {
+            pairs = elements
+            return
+        }
+
         let sorted = elements.enumerated().sorted { a, b in
             if a.element.key.precedesInBytes(b.element.key) {
                 return true
@@ -22,7 +28,7 @@ package struct SortedMap<Value: Sendable>: Sendable {
 
         pairs.reserveCapacity(sorted.count)
         for (_, pair) in sorted {
-            if let last = pairs.last, last.key.utf8.elementsEqual(pair.key.utf8) {
+            if let last = pairs.last, last.key.hasSameBytes(as: pair.key) {
                 pairs.removeLast()
             }
             pairs.append(pair)
@@ -31,7 +37,7 @@ package struct SortedMap<Value: Sendable>: Sendable {
 
     var isEmpty: Bool { pairs.isEmpty }
     var count: Int { pairs.count }
-    var keys: [String] { pairs.map(\.key) }
+    var keys: [String] { pairs.map { $0.key } }
 
     package subscript(_ key: String) -> Value? {
         get {
@@ -50,7 +56,7 @@ package struct SortedMap<Value: Sendable>: Sendable {
     }
 
     private func isKey(_ key: String, at position: Int) -> Bool {
-        position < pairs.count && pairs[position].key.utf8.elementsEqual(key.utf8)
+        position < pairs.count && pairs[position].key.hasSameBytes(as: key)
     }
 
     /// Returns the index of the key, or the index to insert it at.
@@ -84,7 +90,7 @@ extension SortedMap: ExpressibleByDictionaryLiteral {
 extension SortedMap: Equatable where Value: Equatable {
     package static func == (a: Self, b: Self) -> Bool {
         a.count == b.count
-            && zip(a.pairs, b.pairs).allSatisfy { $0.key.utf8.elementsEqual($1.key.utf8) && $0.value == $1.value }
+            && zip(a.pairs, b.pairs).allSatisfy { $0.key.hasSameBytes(as: $1.key) && $0.value == $1.value }
     }
 }
 
@@ -107,7 +113,7 @@ extension StringMap {
     /// Returns whether the map contains every pair of the filter (`?node-meta`).
     func satisfies(_ filter: [(key: String, value: String)]) -> Bool {
         filter.allSatisfy {
-            self[$0.key].map { [value = $0.value] in $0.utf8.elementsEqual(value.utf8) } ?? false
+            self[$0.key].map { [value = $0.value] in $0.hasSameBytes(as: value) } ?? false
         }
     }
 }

@@ -210,34 +210,12 @@ extension Catalog: BinaryCodable {
 /// (`consul agent/consul/state catalog_schema.go`), and no name is a prefix of a longer one.
 enum CatalogKey {
     static func of(_ parts: String...) -> KVKey {
-        var bytes: [UInt8] = []
-        bytes.reserveCapacity(parts.reduce(parts.count) { $0 + $1.utf8.count })
-
-        for part in parts {
-            append(part, to: &bytes)
-            bytes.append(0)
-        }
-
-        return KVKey(bytes)
+        KVKey(lowercasingAndTerminating: parts)
     }
 
     /// Returns the name, in lower case, from a key that consists of one name.
     static func name(of key: KVKey) -> String {
         String(decoding: key.bytes.dropLast(), as: UTF8.self)
-    }
-
-    private static func append(_ text: String, to bytes: inout [UInt8]) {
-        for byte in text.utf8 {
-            if byte >= 0x80 {
-                return appendUnicode(text, to: &bytes)
-            }
-            bytes.append(byte.lowercasedASCII)
-        }
-    }
-
-    private static func appendUnicode(_ text: String, to bytes: inout [UInt8]) {
-        bytes.removeLast(text.utf8.prefix { $0 < 0x80 }.count)
-        bytes.append(contentsOf: text.lowercased().utf8)
     }
 
     /// Returns the bytes of a UUID or UUID prefix, or nil if the string is neither.

@@ -264,11 +264,11 @@ extension BodyError: BinaryCodable {
     private static let all =
         [.declaredTooLong, .tooLong, .endedEarly] + ChunkedDecoder.Failure.allCases.map(BodyError.malformedChunks)
 
-    func write(to writer: inout BinaryWriter) {
+    package func write(to writer: inout BinaryWriter) {
         writer.value(Self.all.firstIndex(of: self) ?? 0)
     }
 
-    init(from reader: inout BinaryReader) throws(FormatError) {
+    package init(from reader: inout BinaryReader) throws(FormatError) {
         let number = try reader.value(Int.self)
         guard Self.all.indices.contains(number) else {
             throw reader.decodingError("unknown body type \(number)")

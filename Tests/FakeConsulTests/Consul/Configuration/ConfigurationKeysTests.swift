@@ -123,10 +123,10 @@ struct ConfigurationKeysTests {
     private static func isNamed(_ setting: String, in code: String) -> Bool {
         let names = setting.split(separator: ".").map(String.init)
         let last = names[names.count - 1]
-        if code.contains("." + names.suffix(2).joined(separator: ".")) {
+        if ByteSearch("." + names.suffix(2).joined(separator: ".")).isFound(in: code) {
             return true
         }
-        return !common.contains(last) && code.contains(last)
+        return !common.contains(last) && ByteSearch(last).isFound(in: code)
     }
 
     /// Names that other types have as well.

@@ -94,21 +94,15 @@ extension Cluster {
     }
 
     private func performEffects(of agent: Agent, _ server: Server) {
-        var effects = server.raft.effects.takeAll()
-        perform(effects, of: agent, server)
-
-        // Return the array's storage to the node, to avoid an allocation.
-        effects.removeAll(keepingCapacity: true)
-        if effects.capacity > server.raft.effects.capacity, server.raft.effects.isEmpty {
-            server.raft.effects = effects
-        }
+        perform(server.raft.takeEffects(), of: agent, server)
     }
 
     /// Performs effects, then calls the callbacks. The callbacks run last, because they may pass the next input to the
     /// node.
     func perform(_ effects: [RaftEffect<Command>], of agent: Agent, _ server: Server) {
         var callbacks: [(Cluster) -> Void] = []
-        effects: for (index, effect) in effects.enumerated() {
+        effects: for index in effects.indices {
+            let effect = effects[index]
             switch effect {
             case .setTimer(let timer, let deadline):
                 setTimer(timer, at: deadline, of: agent, server)

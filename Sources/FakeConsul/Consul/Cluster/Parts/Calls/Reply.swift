@@ -219,23 +219,10 @@ final class LastBody {
     /// Returns an equal array, which shares its storage with the last body if possible.
     func share(_ body: [UInt8]) -> [UInt8] {
         guard (1 << 10..<16 << 20).contains(body.count) else { return body }
-        let isSame = body.withUnsafeBytes { new in bytes.withUnsafeBytes { Self.areEqual(new, $0) } }
-        if !isSame {
+        if !body.hasSameBytes(as: bytes) {
             bytes = body
         }
         return bytes
-    }
-
-    /// Compares eight bytes at a time, whereas `==` compares single bytes.
-    private static func areEqual(_ a: UnsafeRawBufferPointer, _ b: UnsafeRawBufferPointer) -> Bool {
-        guard a.count == b.count else { return false }
-
-        return a.baseAddress == b.baseAddress
-            || stride(from: 0, to: a.count, by: 8).allSatisfy { start in
-                let offset = min(start, a.count - 8)
-                return a.loadUnaligned(fromByteOffset: offset, as: UInt64.self)
-                    == b.loadUnaligned(fromByteOffset: offset, as: UInt64.self)
-            }
     }
 }
 

@@ -16,19 +16,22 @@ extension LogEntry: BinaryCodable where Command: BinaryCodable {
     }
 
     package init(from reader: inout BinaryReader) throws(FormatError) {
-        index = try reader.raftNumber()
+        let index = try reader.raftNumber()
         guard index > 0 else { throw FormatError("invalid log index 0: indexes start at 1") }
 
-        term = try reader.raftNumber()
-        proposedAt = try reader.value()
+        let term = try reader.raftNumber()
+        let proposedAt: Instant = try reader.value()
+        let kind: Kind
 
         switch try reader.byte() {
         case 1: kind = .command(try reader.value())
         case 2: kind = .noop
         case 3: kind = .barrier
         case 4: kind = .configuration(try reader.value())
-        case let kind: throw FormatError("unknown kind \(kind) of log entry")
+        case let tag: throw FormatError("unknown kind \(tag) of log entry")
         }
+
+        self.init(index: index, term: term, proposedAt: proposedAt, kind: kind)
     }
 }
 
@@ -41,10 +44,12 @@ extension RaftSnapshotMeta: BinaryCodable {
     }
 
     package init(from reader: inout BinaryReader) throws(FormatError) {
-        index = try reader.raftNumber()
-        term = try reader.raftNumber()
-        configuration = try reader.value()
-        configurationIndex = try reader.raftNumber()
+        self.init(
+            index: try reader.raftNumber(),
+            term: try reader.raftNumber(),
+            configuration: try reader.value(),
+            configurationIndex: try reader.raftNumber()
+        )
     }
 }
 

@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: MIT
+
+/// The simulated machines: their virtual time, the network between them, and all scheduled events.
+///
+/// An event can belong to the process on a machine. Such an event is held while the process is frozen, and dropped when
+/// the process exits.
+///
+/// Each event receives the `Context`, the object that owns the machines, as a parameter. So its closure does not need
+/// to capture the owner, which would be a retain cycle.
+package final class Machines<Context: AnyObject> {
+    package typealias Work = (Context) -> Void
+
+    package private(set) var now: Instant
+    package let startedAt: Instant
+    package let links = Links()
+    package var random: SeededRandom
+    private var queue = EventQueue<MachineEvent>()
+    /// The events that are held for frozen processes, in order.
+    private var waiting: [MachineID: [MachineEvent]] = [:]
+    /// Maps the original IDs of released events to the IDs under which they were rescheduled.
+    private var released: [EventID: EventID] = [:]
+    package private(set) var messageCount = 0
+
+    package init(startingAt now: Instant, random: SeededRandom) {
+        self.now = now
+        startedAt = now
+        self.random = random
+    }
+
+    package var nextDeadline: Instant? { queue.next }
+    package var deadlines: [EventID: Instant] { queue.deadlines }
+
+    /// Advances the time to the next event and runs it. If no event is due by `limit`, advances to `limit` and returns
+    /// false. Time never moves backwards.
+    package func runNext(upTo limit: Instant, in context: Context) -> Bool {
+        let id = queue.nextID
+        guard let (deadline, event) = queue.popNext(upTo: limit) else {
+            now = max(now, limit)
+            return false
+        }
+
+        now = max(now, deadline)
+        if event.isMessage {
+            messageCount -= 1
+        }
+        if let id = event.id {
+            released[id] = nil
+        }
+
+        switch event.machine.map({ links[$0] }) ?? .running {
+        case .running:
+            event.run(context)
+        case .frozen:
+            var held = event
+            held.id = event.id ?? id
+            if let machine = event.machine {
+                waiting[machine, default: []].append(held)
+            }
+        case .dead:
+            event.dropped?(context)
+        }
+
+        return true
+    }
+
+    /// Schedules an event. If `machine` is nil, the event is not tied to a process.
+    @discardableResult
+    package func schedule(
+        at time: Instant,
+        on machine: MachineID? = nil,
+        _ run: @escaping Work
+    ) -> EventID {
+        queue.schedule(at: time, MachineEvent(machine: machine, run: erased(run)))
+    }
+
+    /// Schedules a timer of a process. A process that resumes fires its overdue timers before it reads its sockets.
+    @discardableResult
+    package func setTimer(at time: Instant, on machine: MachineID, _ run: @escaping Work) -> EventID {
+        queue.schedule(at: time, MachineEvent(machine: machine, isTimer: true, run: erased(run)))
+    }
+
+    package func cancel(_ event: EventID) {
+        if queue.cancel(event) {
+            return
+        }
+        if let new = released.removeValue(forKey: event) {
+            queue.cancel(new)
+        }
+
+        for machine in waiting.keys {
+            waiting[machine]?.removeAll { $0.id == event }
+        }
+    }
+
+    /// Sends a message through the network. It arrives at the machine after the delay.
+    package func send(to machine: MachineID, after delay: Duration, _ arrived: @escaping Work) {
+        messageCount += 1
+        queue.schedule(at: now + delay, MachineEvent(machine: machine, isMessage: true, run: erased(arrived)))
+    }
+
+    package func travelTime(from source: MachineID, to target: MachineID) -> Duration {
+        links.travelTime(from: source, to: target, using: &random)
+    }
+
+    /// Holds work for a frozen process until the process resumes.
+    package func hold(on machine: MachineID, _ run: @escaping Work, dropped: Work? = nil) {
+        waiting[machine, default: []].append(
+            MachineEvent(machine: machine, run: erased(run), dropped: dropped.map(erased))
+        )
+    }
+
+    /// The number of held events that have a `dropped` callback.
+    package var heldCount: Int {
+        waiting.isEmpty ? 0 : waiting.values.reduce(0) { $0 + $1.count { $0.dropped != nil } }
+    }
+
+    /// Reschedules the held events of a resumed process for the current time: first its timers, then all other events,
+    /// each in their original order.
+    package func release(_ machine: MachineID) {
+        let events = waiting.removeValue(forKey: machine) ?? []
+        for event in events.filter({ $0.isTimer }) + events.filter({ !$0.isTimer }) {
+            if event.isMessage {
+                messageCount += 1
+            }
+
+            let new = queue.schedule(at: now, event)
+            if let id = event.id {
+                released[id] = new
+            }
+        }
+    }
+
+    /// Discards the held events of a process that has exited.
+    package func drop(_ machine: MachineID, in context: Context) {
+        for event in waiting.removeValue(forKey: machine) ?? [] {
+            event.dropped?(context)
+        }
+    }
+
+    /// Events only ever get the context that `runNext` and `drop` receive, so the cast can't fail.
+    private func erased(_ work: @escaping Work) -> (AnyObject) -> Void {
+        { work(unsafeDowncast($0, to: Context.self)) }
+    }
+}
+
+/// An event of `Machines`. It isn't generic, so that a debug build needn't look up its layout.
+struct MachineEvent {
+    /// The machine whose process must be running; nil if the event is not tied to a process.
+    let machine: MachineID?
+    /// True for a message in the network, for which a client's request may be waiting.
+    var isMessage = false
+    /// True if the event runs before all other waiting events when its frozen process resumes.
+    var isTimer = false
+    let run: (AnyObject) -> Void
+    /// Called if the process exits before the event has run.
+    var dropped: ((AnyObject) -> Void)?
+    /// The event's original ID. Set once the event has been held for a frozen process.
+    var id: EventID?
+}
