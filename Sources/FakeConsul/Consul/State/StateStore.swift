@@ -21,7 +21,7 @@
     }
 
     subscript<Table>(dynamicMember table: WritableKeyPath<StateSnapshot, Table>) -> Table {
-        @inline(__always) _read { yield tables[keyPath: table] }
+        @inline(__always) get { tables[keyPath: table] }
         @inline(__always) _modify { yield &tables[keyPath: table] }
     }
 
@@ -154,25 +154,25 @@
     }
 }
 
-/// Direct accessors for the most frequently read tables, because debug builds copy values accessed through key paths.
+/// Direct accessors for the most frequently read tables, because key paths are slow in debug builds.
 extension StateStore {
     var kv: KVTable {
-        @inline(__always) _read { yield tables.kv }
+        @inline(__always) get { tables.kv }
         @inline(__always) _modify { yield &tables.kv }
     }
 
     var catalog: Catalog {
-        @inline(__always) _read { yield tables.catalog }
+        @inline(__always) get { tables.catalog }
         @inline(__always) _modify { yield &tables.catalog }
     }
 
     var acl: ACLTables {
-        @inline(__always) _read { yield tables.acl }
+        @inline(__always) get { tables.acl }
         @inline(__always) _modify { yield &tables.acl }
     }
 
     var configEntries: ConfigEntryTable {
-        @inline(__always) _read { yield tables.configEntries }
+        @inline(__always) get { tables.configEntries }
         @inline(__always) _modify { yield &tables.configEntries }
     }
 }

@@ -91,40 +91,40 @@
         @inline(__always) _modify { yield &memory[keyPath: property] }
     }
 
-    // Key paths are slow in debug builds, and copy their values. These properties are large, or used by every request.
+    // Key paths are slow in debug builds, so the most frequently used properties have direct accessors.
 
     var bodies: BodyCache {
-        _read { yield memory.bodies }
+        get { memory.bodies }
         _modify { yield &memory.bodies }
     }
 
     var limits: RequestLimits {
-        _read { yield memory.limits }
+        get { memory.limits }
         _modify { yield &memory.limits }
     }
 
     var servers: ServerList {
-        _read { yield memory.servers }
+        get { memory.servers }
         _modify { yield &memory.servers }
     }
 
     var streams: [ResponseStream] {
-        _read { yield memory.streams }
+        get { memory.streams }
         _modify { yield &memory.streams }
     }
 
     var tokens: AgentTokens {
-        _read { yield memory.tokens }
+        get { memory.tokens }
         _modify { yield &memory.tokens }
     }
 
     var metrics: Metrics {
-        _read { yield memory.metrics }
+        get { memory.metrics }
         _modify { yield &memory.metrics }
     }
 
     package var local: LocalAgent {
-        _read { yield memory.local }
+        get { memory.local }
         _modify { yield &memory.local }
     }
 }
