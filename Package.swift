@@ -5,12 +5,10 @@ import PackageDescription
 let lean: [SwiftSetting] = [
     .unsafeFlags(["-enforce-exclusivity=unchecked", "-Xfrontend", "-gline-tables-only"], .when(configuration: .debug))
 ]
-let optimized: [SwiftSetting] =
-    lean + [
-        .unsafeFlags(["-O", "-assert-config", "Debug"], .when(configuration: .debug)),
-        // Lets the library specialize the target's generic types.
-        .unsafeFlags(["-cross-module-optimization"], .when(configuration: .release)),
-    ]
+let optimized: [SwiftSetting] = lean + [.unsafeFlags(["-O", "-assert-config", "Debug"], .when(configuration: .debug))]
+// Lets other targets specialize Raft. `-cross-module-optimization` would ignore `package` symbols. Only one target can
+// have this flag, because two would define the same specializations.
+let inlinable: [SwiftSetting] = [.unsafeFlags(["-enable-cmo-everything"], .when(configuration: .release))]
 
 let package = Package(
     name: "fake-consul",
@@ -41,7 +39,7 @@ let package = Package(
             name: "FakeConsulPrimitives",
             dependencies: ["FakeConsulCollections"],
             exclude: ["README.md"],
-            swiftSettings: optimized
+            swiftSettings: optimized + inlinable
         ),
         .target(
             name: "FakeConsul",
