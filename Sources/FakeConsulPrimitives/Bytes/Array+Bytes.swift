@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 extension [UInt8] {
-    /// Like `==`, which compares single bytes, but faster.
+    /// Returns the same result as `==`, but compares eight bytes at a time.
     package func hasSameBytes(as other: [UInt8]) -> Bool {
         count == other.count && commonPrefixLength(with: other) == count
     }

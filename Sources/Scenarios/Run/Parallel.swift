@@ -70,7 +70,7 @@ struct WorkQueue<Item, Output> {
         self.consume = consume
     }
 
-    /// True if so many results wait for a slow item that no more work should start. This limits their memory.
+    /// True if too many results are waiting for a slow item. New work then has to wait, which limits memory use.
     var isFull: Bool { !isStopped && waiting.count >= 64 }
 
     /// Returns the next item and its index, or nil if there is no more work.
