@@ -164,9 +164,10 @@ class Browser:
         until = time.monotonic() + seconds
         while not (result := condition()):
             if time.monotonic() > until:
+                # The reason comes last, because CI's summary shows the end of a log.
+                page = self.run("return document.body.innerText.slice(0, 2000)")
                 raise SystemExit(
-                    "browser: waited %d seconds for %s. The page says:\n%s"
-                    % (seconds, what, self.run("return document.body.innerText.slice(0, 2000)"))
+                    "%s\nbrowser: waited %d seconds for %s in this page" % (page, seconds, what)
                 )
             time.sleep(0.05)
 

@@ -120,7 +120,8 @@ def select_past_time(browser):
     browser.run("scrollTo(0, document.body.scrollHeight)")
     browser.click("#cluster [aria-label=Timeline]")
     browser.find("h2", "At ")
-    browser.find("h2", "requests around")
+    # The number of requests at that time depends on the machine's speed, and can be one.
+    browser.find("h2", "request", " around ")
 
     read_edges = "const { top, bottom } = document.querySelector('.map').getBoundingClientRect(); return [top, bottom]"
     top, bottom = browser.run(read_edges)
