@@ -105,14 +105,15 @@ package struct RaftNode<Command: Sendable>: Sendable {
 
     /// Removes and returns the pending effects.
     package mutating func takeEffects() -> [RaftEffect<Command>] {
-        guard !effects.isEmpty else { return [] }
-
-        // The next input usually has several effects too. Growing to that size would take several allocations.
-        defer { effects.reserveCapacity(Self.typicalEffectCount) }
-        return effects.takeAll()
+        effects.takeAll()
     }
 
-    private static var typicalEffectCount: Int { 8 }
+    /// Takes back the array of performed effects, so that the next input doesn't have to allocate one.
+    package mutating func recycle(_ performed: inout [RaftEffect<Command>]) {
+        guard effects.isEmpty, !performed.isEmpty else { return }
+        performed.removeAll(keepingCapacity: true)
+        swap(&effects, &performed)
+    }
 
     package mutating func start() {
         if let meta = log.snapshot {

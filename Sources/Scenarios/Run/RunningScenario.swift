@@ -101,8 +101,11 @@ package final class RunningScenario {
 
     /// Schedules work for a client or an action. It is dropped if the run has been deallocated by then.
     func after(_ delay: Duration, _ work: @escaping () -> Void) {
-        let work = ifAlive(work)
-        testbed.after(delay) { work(()) }
+        // This runs for every request, and the generic `ifAlive` would allocate three more closures.
+        testbed.after(delay) { [weak self] in
+            guard let self else { return }
+            withExtendedLifetime(self, work)
+        }
     }
 
     // MARK: Clients

@@ -367,7 +367,7 @@ extension ProcessReplication {
         while let input = raftInputs.first {
             replicatedLog.raft.now = now
             input(&replicatedLog.raft)
-            for effect in replicatedLog.raft.effects.takeAll() {
+            for effect in replicatedLog.raft.takeEffects() {
                 perform(effect)
             }
             raftInputs.removeFirst()

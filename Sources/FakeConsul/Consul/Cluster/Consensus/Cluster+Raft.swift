@@ -94,7 +94,9 @@ extension Cluster {
     }
 
     private func performEffects(of agent: Agent, _ server: Server) {
-        perform(server.raft.takeEffects(), of: agent, server)
+        var effects = server.raft.takeEffects()
+        perform(effects, of: agent, server)
+        server.raft.recycle(&effects)
     }
 
     /// Performs effects, then calls the callbacks. The callbacks run last, because they may pass the next input to the
@@ -311,7 +313,7 @@ extension Cluster {
         server.snapshotState = server.store.snapshot
         countSnapshot(of: agent)
 
-        for effect in server.raft.effects.takeAll() {
+        for effect in server.raft.takeEffects() {
             persist(effect, of: agent, server)
         }
 

@@ -85,7 +85,7 @@ extension Cluster {
             return completion(.internal("Raft error when restoring snapshot: " + error.message))
         }
 
-        perform(server.raft.effects.takeAll(), of: leader, server)
+        perform(server.raft.takeEffects(), of: leader, server)
     }
 }
 
