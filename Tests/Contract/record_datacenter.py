@@ -143,8 +143,8 @@ class Datacenter:
             raise RuntimeError(f"{method} {path}: {response.status} {data.decode()}")
         return data
 
-    def get(self, path):
-        return json.loads(self.request("GET", path))
+    def get(self, path, agent="server-1"):
+        return json.loads(self.request("GET", path, agent=agent))
 
     def put(self, path, body=None, agent="server-1"):
         return json.loads(self.request("PUT", path, body, agent) or "null")
@@ -279,23 +279,35 @@ def add_acls(dc):
     dc.put("/v1/acl/binding-rule", rule)
 
 
+def checks_are_synced(dc):
+    """Returns whether every periodic check has run, and the catalog agrees with the agents."""
+
+    def result(check):
+        return check["Node"], check["CheckID"], check["Status"], check["Output"]
+
+    catalog = {result(check) for check in dc.get("/v1/health/state/any")}
+    return all(
+        result(check) in catalog and (check["Output"] or not check["Interval"])
+        for agent in dc.processes
+        for check in dc.get("/v1/agent/checks", agent).values()
+    )
+
+
 def fill(dc):
     add_acls(dc)
     add_services(dc)
     add_data(dc)
 
-    def has_check(path, status):
-        return any(
-            check["Node"] == FAILED_AGENT and check["Status"] == status for check in dc.get(path)
-        )
-
-    wait_until("the checks have run", lambda: has_check("/v1/health/checks/web", "passing"))
+    wait_until("the catalog has the results of all checks", lambda: checks_are_synced(dc))
     dc.processes[FAILED_AGENT].kill()
-    wait_until("the agent has failed", lambda: has_check("/v1/health/state/any", "critical"))
+    path = f"/v1/health/node/{FAILED_AGENT}?filter=CheckID==serfHealth"
+    wait_until("the agent has failed", lambda: dc.get(path)[0]["Status"] == "critical")
 
 
 def responses(dc):
-    services = dc.get("/v1/catalog/services")
+    """Returns the requests and their responses, in the format of responses.json."""
+    # Consul returns the tags of a service in random order.
+    services = {name: sorted(tags) for name, tags in dc.get("/v1/catalog/services").items()}
     paths = ["catalog/nodes", "catalog/services", "health/state/any"]
     for name in sorted(services):
         paths += [f"health/service/{name}", f"health/service/{name}?passing"]
@@ -305,10 +317,10 @@ def responses(dc):
     paths += [f"acl/{kind}" for kind in ("policies", "roles", "tokens")]
     paths += ["acl/auth-methods", "acl/auth-method/workloads", "acl/binding-rules"]
     pairs = [{"request": {"path": f"/v1/{p}"}, "response": dc.get(f"/v1/{p}")} for p in paths]
+    pairs[paths.index("catalog/services")]["response"] = services
 
     names = ["healthy-web.query", "api.connect", "billing.node", "managed-db.node"]
     for name, tags in sorted(services.items()):
-        tags.sort()
         names += [f"{name}.service"] + [f"{tag}.{name}.service" for tag in tags]
     for name in names:
         for kind in ["A"] if name.endswith(".node") else ["A", "SRV"]:
@@ -317,8 +329,6 @@ def responses(dc):
             response = contractlib.dns_query(dc.dns_port, request["name"], kind, tcp=True)
             pairs.append({"request": request, "response": response})
 
-    # Consul returns the tags of a service in random order.
-    pairs[paths.index("catalog/services")]["response"] = services
     return pairs
 
 
