@@ -108,7 +108,7 @@ extension FakeConsul.Agent {
 }
 
 extension InstanceState {
-    /// The URL of the instance, such as `http://127.64.0.2:8080`.
+    /// The URL of the instance, such as `http://127.64.0.2:7380`.
     ///
     /// - Throws: `FakeConsulError` if `address` is not a valid host and port.
     public var baseURL: URL {

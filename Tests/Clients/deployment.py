@@ -40,7 +40,7 @@ def resolve(dns):
 
 
 def call(dns):
-    with socket.create_connection((resolve(dns), 8080), timeout=1) as client:
+    with socket.create_connection((resolve(dns), 7380), timeout=1) as client:
         client.sendall(b"GET / HTTP/1.1\r\nHost: web\r\nConnection: close\r\n\r\n")
         if not client.recv(4096).startswith(b"HTTP/1.1 200"):
             raise OSError("no response")
@@ -74,7 +74,7 @@ def real_failures(binary):
             caller.start()
 
         time.sleep(2)
-        cluster.sim("deploy", "web", "-deregister=false", "-parallel", "6")
+        cluster.sim("deploy", "web", "-json", "-deregister=false", "-parallel", "6")
         for caller in callers:
             caller.join()
 

@@ -56,7 +56,7 @@ http {{
         listen 127.0.0.1:{port};
         location / {{
             set $web web.service.consul;
-            proxy_pass http://$web:8080;
+            proxy_pass http://$web:7380;
         }}
     }}
 }}

@@ -64,6 +64,7 @@ def test_instances_respond_and_count_calls_after_a_crash(consul_cluster):
         assert (dead.process, dead.calls) == ("dead", 1)
         assert dead.diagnostic.startswith("1 call after it died")
 
+    assert consul_cluster.instances["web-1"].health == "passing"
     consul_cluster.faults.scale("web", 3)
     consul_cluster.wait_until(
         lambda: all(one.process == "running" for one in consul_cluster.instances.values())

@@ -141,7 +141,7 @@ extension FakeConsul {
         host.leader(of: datacenter).map { agents[$0.number].name }
     }
 
-    /// The simulated service instances, with their addresses, liveness and call counts.
+    /// The simulated service instances, with their addresses, liveness, health in Consul and call counts.
     ///
     /// ```swift
     /// try await consul.withFault(.crash("web-2")) {

@@ -12,10 +12,19 @@ extension FakeConsul {
     /// - Parameters:
     ///   - fault: the fault.
     ///   - lifetime: the virtual time after which the fault ends. If nil, it lasts until you undo it.
-    /// - Throws: ``FakeConsulError`` if the fault cannot be applied. In that case, nothing changes.
+    /// - Throws: ``FakeConsulError`` if the fault cannot be applied. In that case, nothing changes. After scaling, also
+    ///   throws ``FakeConsulError/Code/startFailed`` if an instance can't listen. That instance is dead.
     @discardableResult
     public func inject(_ fault: Fault, for lifetime: Duration? = nil) throws(FakeConsulError) -> FaultHandle {
         let state = try runningHost().inject(Injection(fault, lifetime: lifetime))
+        if case .scale(let name, _, _) = fault {
+            for instance in world.cluster.members(of: try world.cluster.group(named: name)) where instance.exists {
+                if let error = instance.listenError {
+                    throw FakeConsulError(.startFailed, "instance \(instance.name) failed to listen: \(error)")
+                }
+            }
+        }
+
         return makeHandle(id: state.id.description, agents: state.agents) { host in
             host.change(as: .control("DELETE", "/sim/v1/faults/\(state.id)")) { _ = $0.cluster.undo(state.id) }
         }

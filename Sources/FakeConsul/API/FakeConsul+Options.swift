@@ -17,7 +17,7 @@ extension FakeConsul {
         /// The numbers of servers and client agents in each datacenter, instead of ``servers`` and ``clients``.
         public var datacenters: KeyValuePairs<String, Datacenter>
         /// The number of simulated instances to run for each service, such as `["web": 5, "db": 2]`. They serve
-        /// requests and can fail.
+        /// requests and can fail. A name such as `"web@dc2"` places them in another datacenter than the first.
         public var instances: KeyValuePairs<String, Int>
         /// The ACL mode: disabled, or enabled with a default policy.
         public var acl: ACLMode

@@ -163,7 +163,11 @@ public actor FakeConsul {
     }
 
     package static func checkMemory(for configuration: AgentConfiguration) throws(FakeConsulError) {
-        let bytes = Memory.minimumBytes(agents: configuration.simulation.shape?.agentCount ?? 1)
+        let bytes = Memory.minimumBytes(
+            agents: configuration.simulation.shape?.agentCount ?? 1,
+            instancesAndClients: Double(configuration.simulation.instances.reduce(0) { $0 + $1.count })
+        )
+
         if let shortage = Memory.shortage(of: bytes) {
             throw FakeConsulError(.startFailed, shortage)
         }

@@ -105,7 +105,7 @@ extension ConsulAPI {
     /// - Parameters:
     ///   - method: the HTTP method, such as `GET`.
     ///   - target: the percent-encoded path and query, such as `/v1/kv/color?raw`. To call a service instance, pass
-    ///     a URL with the address and port that Consul lists for it, such as `http://127.64.0.1:8080/orders`.
+    ///     a URL with the address and port that Consul lists for it, such as `http://127.64.0.1:7380/orders`.
     ///     `http://localhost:8500` and `http://127.0.0.1:8500` stand for the transport's agent.
     ///   - headers: the request's headers.
     ///   - body: the request's body.

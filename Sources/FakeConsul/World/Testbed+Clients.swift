@@ -65,7 +65,7 @@ extension Testbed {
         !cluster.instances.of(service).isEmpty
     }
 
-    /// Calls an instance of a service at an address, such as `127.64.0.1:8080`. Without a port, it takes the service's.
+    /// Calls an instance of a service at an address, such as `127.64.0.1:7380`. Without a port, it takes the service's.
     package func call(
         _ address: String,
         of service: String,
@@ -74,7 +74,7 @@ extension Testbed {
         completion: @escaping (ConsulResponse) -> Void
     ) {
         let port = { [cluster] in
-            cluster.instances.all.first { $0.settings.service == service }?.settings.port ?? 0
+            cluster.instances.of(service).first?.settings.port ?? 0
         }
         let location = address.contains(":") ? address : "\(address):\(port())"
         guard let instance = cluster.instances.instance(at: location),

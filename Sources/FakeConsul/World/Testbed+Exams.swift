@@ -37,8 +37,11 @@ extension Testbed {
 
     /// The names of the services that agents have, in order, without those of simulated instances.
     package var registeredServices: [String] {
-        let all = cluster.agents.flatMap(\.local.state.services.pairs)
-        let own = all.filter { !$0.value.isDeleted && cluster.instances.named($0.key) == nil }
+        let own = cluster.agents.flatMap { agent in
+            agent.local.state.services.pairs.filter {
+                !$0.value.isDeleted && cluster.instances.instance(withServiceID: $0.key, at: agent.number) == nil
+            }
+        }
         return Set(own.compactMap { $0.value.service?.name }).sorted()
     }
 
@@ -55,7 +58,9 @@ extension Testbed {
 
     /// The names of the simulated instances of these services whose checks all pass.
     package func healthyInstances(of services: [String]) -> Set<String> {
-        let passing = services.flatMap { self.passing($0, in: agents[0].datacenter) }
-        return Set(passing.filter { cluster.instances.named($0) != nil })
+        let datacenter = agents[0].datacenter
+        let catalog = cluster.newestStore(of: datacenter)?.catalog
+        let all = services.flatMap { cluster.members(of: Instances.Group(service: $0, datacenter: datacenter)) }
+        return Set(all.filter { cluster.health(of: $0, in: catalog).status == .passing }.map(\.name))
     }
 }

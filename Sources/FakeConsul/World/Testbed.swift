@@ -61,6 +61,8 @@ package final class Testbed {
     private var catalogIndexes: [MachineID: UInt64] = [:]
     /// The agents whose process has changed since `takeChangedAgents`.
     private var changedProcesses: Set<Int> = []
+    /// The instances that a scenario will add by scaling, so that its other steps can name them.
+    private var plannedInstances: [AgentDirectory.ServiceInstance] = []
     var cluster: Cluster { driver.world.cluster }
 
     package init(_ driver: any WorldDriver) {
@@ -375,17 +377,43 @@ extension Testbed {
     }
 
     /// Validates a fault against the cluster's agents. It is not yet known which server will lead when it is injected.
+    ///
+    /// Later validations accept the instances that the fault adds.
     package func check(_ fault: Fault) throws(FakeConsulError) {
         do throws(FakeConsulError) {
             try check { (resolver) throws(FakeConsulError) in
                 if case .transferLeadership(let to?) = fault {
                     _ = try Fault.candidates(to, &resolver)
                 } else {
-                    _ = try fault.target(&resolver)
+                    let target = try fault.target(&resolver)
+                    if case .scale(let name, let count, _) = fault {
+                        try planInstances(count - target.agents.count, of: name, in: resolver.directory)
+                    }
                 }
             }
         } catch {
             throw FakeConsulError(fault.inScenario(error.reason))
+        }
+    }
+
+    private func planInstances(_ count: Int, of name: String, in directory: AgentDirectory) throws(FakeConsulError) {
+        guard count > 0 else { return }
+
+        let (service, datacenter) = try directory.scaledGroup(name)
+        let hosts = cluster.instanceHosts(in: datacenter)
+        let known = directory.instances.count { $0.service == service }
+        let total = cluster.instances.all.count + plannedInstances.count
+        guard total + count <= InstanceSettings.maxInstances else {
+            throw FakeConsulError("a simulation can have at most \(InstanceSettings.maxInstances) instances")
+        }
+
+        plannedInstances += (0..<count).map {
+            AgentDirectory.ServiceInstance(
+                number: Instance.first + total + $0,
+                name: "\(service)-\(known + $0 + 1)",
+                service: service,
+                agent: hosts[(total + $0) % hosts.count]
+            )
         }
     }
 
@@ -394,7 +422,10 @@ extension Testbed {
     }
 
     package func check(_ rule: WireRule) throws(FakeConsulError) {
-        try rule.match.check(among: agents.map(\.name), cluster.instances.all.map(\.name))
+        try rule.match.check(
+            among: agents.map(\.name),
+            cluster.instances.all.map(\.name) + plannedInstances.map(\.name)
+        )
     }
 
     package func check(_ match: JournalMatch) throws(FakeConsulError) {
@@ -402,7 +433,12 @@ extension Testbed {
     }
 
     private func check(_ take: (inout SelectorResolver) throws(FakeConsulError) -> Void) throws(FakeConsulError) {
-        var resolver = SelectorResolver(at: cluster.directory, random: SeededRandom(seed: 0))
+        var directory = cluster.directory
+        for instance in plannedInstances {
+            directory.add(instance)
+        }
+
+        var resolver = SelectorResolver(at: directory, random: SeededRandom(seed: 0))
         do throws(FakeConsulError) {
             try take(&resolver)
         } catch {

@@ -222,7 +222,9 @@ extension World {
             let state = agent.local.state
             // Simulated instances would re-register immediately.
             for (id, service) in state.services.pairs
-            where service.service != nil && !service.isDeleted && cluster.instances.named(id) == nil {
+            where service.service != nil && !service.isDeleted
+                && cluster.instances.instance(withServiceID: id, at: number) == nil
+            {
                 sendInternal("PUT", "/v1/agent/service/deregister/" + escaped(id), at: number)
             }
 

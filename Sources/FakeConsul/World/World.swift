@@ -167,6 +167,12 @@ package final class World {
             cluster.fetched(request, at: agent, result)
         case .effectCompleted(let number, let failure):
             cluster.requests.takeEffectCompletion(number)?(cluster, failure)
+        case .listenFailed(let failures):
+            for failure in failures {
+                if let instance = cluster.instances[failure.instance] {
+                    cluster.failedToListen(instance, failure.error)
+                }
+            }
         default:
             break
         }
@@ -181,7 +187,7 @@ package final class World {
             received(request, id: id, at: agent)
         case .request(let request, let id, nil):
             receivedControl(request, id: id)
-        case .dns, .resolverAnswer, .probe, .command, .relay, .fetched, .effectCompleted:
+        case .dns, .resolverAnswer, .probe, .command, .relay, .fetched, .effectCompleted, .listenFailed:
             report(input)
         case .hangUp(let id):
             _ = clientHungUp(id)
@@ -396,7 +402,8 @@ package final class World {
         case .command(let id, .run):
             report(.command(id, .failed("commands need real time")))
         case .respond, .begin, .send, .end, .hangUp, .drop, .respondDNS, .persist, .file, .wipe, .cancelProbe, .command,
-            .refuseConnections, .acceptConnections, .closePort, .openPort, .reload, .control, .stop, .adjustConnections:
+            .refuseConnections, .acceptConnections, .closePort, .openPort, .reload, .control, .stop, .adjustConnections,
+            .checkPort:
             return false
         }
 

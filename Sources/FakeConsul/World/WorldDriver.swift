@@ -295,7 +295,7 @@ extension World {
             eventCount += 1
             cluster.advance(to: next)
 
-            if eventCount % Self.batch == 0 {
+            if eventCount % Self.batch == 0 || cluster.effects.hasPortCheck {
                 flush()
             }
         }

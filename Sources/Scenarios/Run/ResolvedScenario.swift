@@ -168,19 +168,10 @@ struct ResolvedScenario {
         let actions =
             scenario.given.enumerated().map { ("given[\($0)]", $1.action) }
             + scenario.steps.enumerated().map { ("step[\($0)]", $1.action) }
-        for (path, action) in actions {
-            switch action {
-            case .fault(let fault):
-                try Self.at("\(path).\(fault.kind)") { () throws(FakeConsulError) in
-                    try testbed.check(fault)
-                }
-            case .request(_, _, let to?, _):
-                try Self.at(path + ".to") { () throws(FakeConsulError) in try testbed.check(to) }
-            case .wire(let rule):
-                try Self.at(path + ".wire") { () throws(FakeConsulError) in try testbed.check(rule) }
-            default:
-                break
-            }
+
+        // Scaling comes first, because steps don't have to be in chronological order.
+        for (path, action) in actions.filter(\.1.isScaling) + actions.filter({ !$1.isScaling }) {
+            try Self.check(action, at: path, on: testbed)
         }
 
         for (index, expectation) in scenario.expectations.enumerated() {
@@ -207,6 +198,20 @@ struct ResolvedScenario {
                 continue
             }
             throw FakeConsulError("unknown datacenter \(GoQuote.quote(name))", field: path)
+        }
+    }
+
+    /// Validates the agents and instances that an action names.
+    static func check(_ action: Action, at path: String, on testbed: Testbed) throws(FakeConsulError) {
+        switch action {
+        case .fault(let fault):
+            try at("\(path).\(fault.kind)") { () throws(FakeConsulError) in try testbed.check(fault) }
+        case .request(_, _, let to?, _):
+            try at(path + ".to") { () throws(FakeConsulError) in try testbed.check(to) }
+        case .wire(let rule):
+            try at(path + ".wire") { () throws(FakeConsulError) in try testbed.check(rule) }
+        default:
+            break
         }
     }
 
@@ -263,6 +268,16 @@ struct ResolvedScenario {
             try check()
         } catch {
             throw FakeConsulError(error.reason, field: path)
+        }
+    }
+}
+
+extension Action {
+    fileprivate var isScaling: Bool {
+        if case .fault(.scale) = self {
+            true
+        } else {
+            false
         }
     }
 }

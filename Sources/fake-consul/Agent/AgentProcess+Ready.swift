@@ -92,14 +92,14 @@ extension Host {
         return "==> Starting a simulated Consul cluster...\n" + body + "\n" + bannerFooter
     }
 
-    /// A line for each service that has instances: `web: 5 instances, 127.64.0.1:8080 to 127.64.0.5:8080`.
+    /// A line for each service that has instances: `web: 5 instances, 127.64.0.1:7380 to 127.64.0.5:7380`.
     private var instanceLines: String {
         plan.agents[0].configuration.simulation.instances
             .map { group in
-                let own = world.instanceLocations(of: group.service)
+                let own = world.instanceLocations(of: group)
                 let locations = own.count > 1 ? "\(own[0]) to \(own[own.count - 1])" : own[0]
                 let message = "\(counted(own.count, "instance")), \(locations)"
-                return "    " + AgentConfiguration.aligned(group.service) + ": " + message + "\n"
+                return "    " + AgentConfiguration.aligned(group.label) + ": " + message + "\n"
             }
             .joined()
     }

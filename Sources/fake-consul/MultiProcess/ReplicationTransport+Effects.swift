@@ -100,7 +100,7 @@ extension ReplicationTransport {
             }
             deferredJoins.append(effect)
             return nil
-        case .command, .cancelProbe, .queryResolver, .adjustConnections:
+        case .command, .cancelProbe, .queryResolver, .adjustConnections, .checkPort:
             return effect
         }
     }

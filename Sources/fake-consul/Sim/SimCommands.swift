@@ -112,7 +112,7 @@ extension Subcommand {
             }
         },
         sim("instances") { call in
-            try call.report("GET", "/sim/v1/instances") { instances($0.elements) }
+            try call.report("GET", "/sim/v1/instances") { instanceTable($0.elements) }
         },
         sim("faults") { call in
             try call.report("GET", "/sim/v1/faults") { response in
@@ -187,29 +187,12 @@ extension Subcommand {
             lines.append("Consul \(release): " + agents.map { $0.text("name") }.joined(separator: ", "))
         }
 
-        let programs = cluster.list("instances")
-        let services = Dictionary(grouping: programs) { $0.text("service") }
-        for (service, group) in services.sorted(by: { $0.key < $1.key }) {
-            let running = group.count { $0.text("process") == "running" }
-            lines.append("Service \(service): \(running) of \(counted(group.count, "instance")) running")
-        }
-
+        lines += serviceLines(cluster.list("instances"))
         for link in cluster.list("links") {
             lines.append(self.link(link))
         }
 
         return lines + cluster.list("faults").map { "Fault " + fault($0) }
-    }
-
-    private static func instances(_ all: [JSONValue]) -> [String] {
-        if all.isEmpty {
-            return ["No instances: start some with `fake-consul sim scale web 5`"]
-        }
-
-        let rows = all.map { row in
-            ["name", "address", "agent", "process", "calls", "failed", "diagnostic"].map { row.text($0) }
-        }
-        return Terminal.table([["Instance", "Address", "Agent", "Process", "Calls", "Failed", ""]] + rows)
     }
 
     private static func link(_ link: JSONValue) -> String {
@@ -308,6 +291,12 @@ extension Subcommand {
             if kind == "upgrade", !call.isJSON {
                 return try follow(call.send("POST", "/sim/v1/faults", body), call)
             }
+            if kind == "deploy", !call.isJSON {
+                return try deploy(body, call)
+            }
+            if kind == "scale" {
+                return try scale(body, call)
+            }
 
             try call.report("POST", "/sim/v1/faults", body: body) { [fault($0)] }
         }
@@ -319,7 +308,7 @@ extension Subcommand {
         guard let restart = JSONValue.reading(response.body) else { return }
 
         Terminal.print(fault(restart))
-        let get = { JSONValue.reading(try call.send("GET", "/sim/v1/" + $0).body) ?? .null }
+        let get = call.read
         while try get("faults").elements.contains(where: { $0.text("id") == restart.text("id") }) {
             if try get("clock").text("mode") == "paused" {
                 return Terminal.print("The clock is paused: run `sim advance` to continue the restart")
@@ -333,7 +322,7 @@ extension Subcommand {
         guard var upgrade = JSONValue.reading(response.body) else { return }
 
         let id = upgrade.text("id")
-        let get = { JSONValue.reading(try call.send("GET", "/sim/v1/" + $0).body) ?? .null }
+        let get = call.read
         Terminal.print(fault(.object(upgrade.members.filter { $0.name != "waits_for" })))
         var printedAdvisories = 0
         var blocker = ""
@@ -452,7 +441,10 @@ extension Subcommand {
         }
 
         if argument.name == "service" {
-            return ("SERVICE COUNT", "\(summary) until COUNT are running.")
+            return (
+                "SERVICE COUNT",
+                "\(summary) until COUNT are running.\n\n" + CommandHelp(of: "faults that scale").details
+            )
         }
         if name == "upgrade" {
             return ("SELECTOR -to RELEASE", CommandHelp(of: "faults of releases").details)
@@ -580,6 +572,11 @@ extension CommandCall {
         throw CommandError("Simulation at \(address): \(response.text)")
     }
 
+    /// Returns a resource of the simulation, such as `faults`.
+    func read(_ resource: String) throws -> JSONValue {
+        JSONValue.reading(try send("GET", "/sim/v1/" + resource).body) ?? .null
+    }
+
     /// Sends a request and prints the response: as JSON, or as the lines that the closure returns.
     func report(
         _ method: String,
@@ -587,7 +584,11 @@ extension CommandCall {
         body: [UInt8] = [],
         _ lines: (JSONValue) -> [String]
     ) throws {
-        let response = try send(method, target, body)
+        print(try send(method, target, body), lines)
+    }
+
+    /// Prints a response: as JSON, or as the lines that the closure returns.
+    func print(_ response: ConsulResponse, _ lines: (JSONValue) -> [String]) {
         guard !isJSON, let value = JSONValue.reading(response.body) else {
             return Terminal.print(response.text.hasSuffix("\n") ? String(response.text.dropLast()) : response.text)
         }

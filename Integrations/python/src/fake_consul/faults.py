@@ -8,6 +8,7 @@ from typing import Any, Union
 
 from ._control import Control, Json, Undoable
 from ._values import Duration, duration_text
+from .errors import FakeConsulError
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
@@ -205,9 +206,19 @@ class Faults:
         """Breaks DNS. `answers` is `servfail`, `nxdomain`, `empty`, `truncated` or `silence`."""
         return self._inject("dns", selector=selector, answers=answers, lifetime=lifetime)
 
-    def scale(self, service: str, count: int) -> Fault:
-        """Starts or removes instances of a service, until there are `count`."""
-        return self._inject("scale", service=service, count=count)
+    def scale(self, service: str, count: int, *, create: bool = False) -> Fault:
+        """Starts or removes instances of a service, until there are `count`.
+
+        If the service runs in several datacenters, name one: `web@dc2`. An unknown service is an
+        error, unless `create` is true or the simulation has no instances yet. Raises
+        `FakeConsulError` if an instance can't listen.
+        """
+        fault = self._inject("scale", service=service, count=count, create=create)
+        for item in self._control.call("GET", "/instances"):
+            names = (item["service"], f"{item['service']}@{item['datacenter']}")
+            if service in names and item["listen_error"]:
+                raise FakeConsulError(f"{item['name']} failed to listen: {item['listen_error']}")
+        return fault
 
     def upgrade(
         self,

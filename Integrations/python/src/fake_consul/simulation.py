@@ -92,8 +92,15 @@ class Instance:
     """Its host and port. A deployment changes them."""
     agent: str
     """The name of the agent that it is registered with."""
+    datacenter: str
     process: str
     """`starting`, `running`, `frozen` or `dead`."""
+    listen_error: str
+    """Why the process is dead if it failed to listen, for example on a taken port. Else empty."""
+    health: str
+    """Its health in Consul's catalog: `passing`, `warning`, `critical` or `not_registered`."""
+    health_reason: str
+    """Why it is not passing, or why Consul's entry is out of date. Else empty."""
     since: datetime
     """The virtual time at which the process entered this state."""
     calls: int

@@ -22,8 +22,14 @@ struct AgentDirectory: Sendable {
         let agent: Int
     }
 
+    /// The maximum number of service instances in a simulation.
+    static let maxInstances = 50_000
+
     let members: [Member]
+    /// The instances, in the order of their numbers.
     var instances: [ServiceInstance] = []
+    /// The datacenters of each service that has had instances, even if it was scaled to zero.
+    var serviceDatacenters: [String: [String]] = [:]
 
     var datacenters: [String] { members.map(\.datacenter).unique }
 
@@ -36,15 +42,37 @@ struct AgentDirectory: Sendable {
 
     var noLeaderError: FakeConsulError { FakeConsulError("there is no leader yet; the agents are \(summary)") }
 
+    /// Adds an instance whose number is higher than all others.
+    ///
+    /// - Parameter exists: false if it was removed by scaling down, so that only its service is known.
+    mutating func add(_ instance: ServiceInstance, exists: Bool = true) {
+        if exists {
+            instances.append(instance)
+        }
+
+        let datacenter = members[instance.agent].datacenter
+        if serviceDatacenters[instance.service]?.contains(datacenter) != true {
+            serviceDatacenters[instance.service, default: []].append(datacenter)
+        }
+    }
+
     func name(of number: Int) -> String {
         if members.indices.contains(number) {
             return members[number].name
         }
-        return instances.first { $0.number == number }?.name ?? ""
+
+        var rest = instances[...]
+        while rest.count > 1 {
+            let middle = rest.startIndex + rest.count / 2
+            rest = number < rest[middle].number ? rest[..<middle] : rest[middle...]
+        }
+
+        return rest.first { $0.number == number }?.name ?? ""
     }
 
     func names(of agents: [Int]) -> String {
-        agents.map(name).joined(separator: ", ")
+        let names = agents.prefix(20).map(name).joined(separator: ", ")
+        return agents.count > 20 ? "\(names) and \(agents.count - 20) more" : names
     }
 }
 
@@ -93,8 +121,12 @@ struct SelectorResolver {
             throw directory.noLeaderError
         }
 
-        if case .named(let name) = selector.role, selector.datacenter == nil {
-            let instances = directory.instances.filter { $0.name == name || $0.service == name }.map(\.number)
+        if case .named(let name) = selector.role {
+            let instances = directory.instances
+                .filter { $0.name == name || $0.service == name }
+                .filter { selector.datacenter == nil || selector.datacenter == directory.members[$0.agent].datacenter }
+                .map(\.number)
+
             if !instances.isEmpty, includesInstances {
                 return instances
             }

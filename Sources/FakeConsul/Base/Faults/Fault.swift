@@ -54,8 +54,12 @@ public enum Fault: Hashable, Sendable {
     case gray(AgentSelector, Gray)
     /// Makes the DNS servers of agents fail.
     case dns(AgentSelector, DNSFailureMode)
-    /// Starts or removes instances of a service until there are this many. Creates the service if it is new.
-    case scale(String, to: Int)
+    /// Starts or removes instances of a service until there are this many. If the service runs in several
+    /// datacenters, name one: `web@dc2`.
+    ///
+    /// - `creates`: true to create the service if it is new. Otherwise an unknown name is an error, unless the
+    ///   simulation has no instances yet.
+    case scale(String, to: Int, creates: Bool = false)
     /// Replaces instances of services, as an orchestrator does. Undoing the deployment stops it.
     case deploy(AgentSelector, Deployment = Deployment())
     /// Performs a rolling upgrade: restarts agents one by one with another release, keeping their data. Followers go
@@ -146,8 +150,8 @@ public enum Fault: Hashable, Sendable {
             try links(of: agents, to: to, &resolver)
         case .transferLeadership(let to):
             FaultTarget(agents: try Self.successors(to, &resolver))
-        case .scale(let service, _):
-            try scaleTarget(service, &resolver)
+        case .scale(let service, let count, let creates):
+            try scaleTarget(service, to: count, creates: creates, in: resolver.directory)
         case .deploy(let selector, _):
             FaultTarget(agents: try instances(selector, &resolver))
         }
@@ -560,12 +564,13 @@ extension Fault: CodecRepresentable {
         Codec(
             "scale",
             "Starts or removes instances of a service",
-            .text("service", upTo: 128, "The service name."),
-            .integer("count", in: 0...1_000, "The desired number of instances."),
-            make: { .scale($0, to: $1) }
+            .text("service", upTo: 128, "The service name, optionally with a datacenter: web@dc2."),
+            .integer("count", in: 0...AgentDirectory.maxInstances, "The desired number of instances."),
+            .flag("create", "Create the service if it is new. Required if other services have instances."),
+            make: { .scale($0, to: $1, creates: $2) }
         ) {
-            if case .scale(let service, let count) = $0 {
-                (service, count)
+            if case .scale(let service, let count, let creates) = $0 {
+                (service, count, creates)
             } else {
                 nil
             }
@@ -592,7 +597,7 @@ extension Fault: CodecRepresentable {
             ),
             .integer(
                 "parallel",
-                in: 1...1_000,
+                in: 1...AgentDirectory.maxInstances,
                 else: 1,
                 "The number of instances to replace at the same time. Default: 1."
             ),

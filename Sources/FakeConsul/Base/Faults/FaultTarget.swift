@@ -7,6 +7,26 @@ struct FaultTarget: Sendable {
 }
 
 extension AgentDirectory {
+    /// Returns the service and the datacenter that a `scale` fault names as `web` or `web@dc2`.
+    func scaledGroup(_ text: String) throws(FakeConsulError) -> (service: String, datacenter: String) {
+        let parts = text.split(separator: "@", maxSplits: 1, omittingEmptySubsequences: false).map { String($0) }
+        if parts.count == 2 {
+            guard datacenters.contains(parts[1]) else {
+                let names = datacenters.joined(separator: ", ")
+                throw FakeConsulError("unknown datacenter \(GoQuote.quote(parts[1])); the datacenters are \(names)")
+            }
+            return (parts[0], parts[1])
+        }
+
+        let known = serviceDatacenters[text] ?? []
+        guard known.count <= 1 else {
+            let names = known.map { "\(text)@\($0)" }.joined(separator: " or ")
+            throw FakeConsulError("service: \(text) runs in several datacenters; name one: \(names)")
+        }
+
+        return (text, known.first ?? members.first?.datacenter ?? "")
+    }
+
     /// Returns the machines that these agents or service instances communicate with: all agents, and for instances also
     /// their external callers.
     fileprivate func network(of numbers: [Int]) -> [Int] {
@@ -31,15 +51,17 @@ extension Fault {
         )
     }
 
-    /// Returns the current instances of a service. A new service has none.
-    func scaleTarget(_ service: String, _ resolver: inout SelectorResolver) throws(FakeConsulError) -> FaultTarget {
-        let directory = resolver.directory
-        let names = Set(directory.instances.map(\.service)).sorted()
-        if !names.contains(service) {
-            if let hint = SpellingSuggestion.hint(for: service, among: names) {
-                throw FakeConsulError("service: unknown service \(GoQuote.quote(service))\(hint)")
-            }
-
+    /// Returns the current instances of a service in one datacenter. A new service has none.
+    ///
+    /// An unknown name is probably a typo, unless the simulation has no instances yet or `creates` is true.
+    func scaleTarget(
+        _ text: String,
+        to count: Int,
+        creates: Bool,
+        in directory: AgentDirectory
+    ) throws(FakeConsulError) -> FaultTarget {
+        let (service, datacenter) = try directory.scaledGroup(text)
+        if directory.serviceDatacenters[service] == nil {
             let taken =
                 AgentSelector.keywords.map(\.word) + directory.members.map(\.name) + directory.instances.map(\.name)
             guard !taken.contains(service),
@@ -50,9 +72,19 @@ extension Fault {
                     "service: \(GoQuote.quote(service)) is not a valid service name, or is already in use"
                 )
             }
+
+            let names = directory.serviceDatacenters.keys.sorted()
+            guard count > 0, creates || names.isEmpty else {
+                let hint = SpellingSuggestion.hint(for: service, among: names) ?? "."
+                let advice = count > 0 ? " To add a service, use the create option" : " It has no instances to remove"
+                throw FakeConsulError("service: unknown service \(GoQuote.quote(service))\(hint)\(advice)")
+            }
         }
 
-        return FaultTarget(agents: directory.instances.filter { $0.service == service }.map(\.number))
+        let current = directory.instances.filter {
+            $0.service == service && directory.members[$0.agent].datacenter == datacenter
+        }
+        return FaultTarget(agents: current.map(\.number))
     }
 
     static func target(
@@ -69,7 +101,7 @@ extension Fault {
         }
 
         let named = result.flatMap { $0 }.sorted()
-        let rest = resolver.directory.network(of: named).filter { !named.contains($0) }
+        let rest = resolver.directory.network(of: named).filter { [named = Set(named)] in !named.contains($0) }
         if !rest.isEmpty {
             result.append(rest)
         }

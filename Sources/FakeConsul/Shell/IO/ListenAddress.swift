@@ -19,6 +19,58 @@ package enum ListenAddress: Sendable {
         }
     }
 
+    /// Throws if a TCP port is in use, without listening on it.
+    ///
+    /// - Parameter listenerCount: the number of listeners that are about to be opened. Throws if they would use up the
+    ///   process's file descriptors.
+    func checkAvailability(listenerCount: Int) throws(IOError) {
+        guard case .tcp(let ip, let port) = self, let address = SocketAddress(ip: ip, port: port) else { return }
+
+        let bind = { (candidate: SocketAddress) throws(IOError) -> Int32 in
+            let descriptor = try Self.bind(.stream, to: candidate, as: "tcp \(address.text)") {
+                Sockets.set($0, SOL_SOCKET, SO_REUSEADDR)
+            }
+            close(descriptor)
+            return descriptor
+        }
+
+        // A new descriptor has the lowest free number, so that many are open.
+        try Self.reserveDescriptors(Int(bind(address)) + listenerCount)
+
+        // Otherwise, the new listener would take connections from the program that has the port.
+        for wildcard in Platform.sharesPortsWithWildcard ? ["0.0.0.0", "::"] : [] {
+            do throws(IOError) {
+                _ = try SocketAddress(ip: wildcard, port: port).map(bind)
+            } catch {
+                if error.message.contains(SystemError(EADDRINUSE).message) {
+                    throw error
+                }
+            }
+        }
+    }
+
+    /// Raises the soft limit of open files if this many would leave little room for connections. Throws if they would
+    /// leave so little that the control API could become unreachable.
+    private static func reserveDescriptors(_ count: Int) throws(IOError) {
+        var limit = rlimit()
+        guard getrlimit(Platform.openFilesResource, &limit) == 0 else { return }
+
+        // macOS rejects values above a system-wide maximum, which the hard limit doesn't show.
+        for wanted in [count * 2 + 1_024, count + 128] where limit.rlim_cur < count + 128 {
+            var raised = rlimit(rlim_cur: min(rlim_t(wanted), limit.rlim_max), rlim_max: limit.rlim_max)
+            if setrlimit(Platform.openFilesResource, &raised) == 0 {
+                limit = raised
+            }
+        }
+
+        guard limit.rlim_cur < count + 64 else { return }
+
+        throw IOError(
+            "too many open files: each instance needs one, and the limit is \(limit.rlim_cur). "
+                + "Simulate fewer instances, or raise `ulimit -n`"
+        )
+    }
+
     private static func openTCP(_ ip: String, _ port: UInt16) throws(IOError) -> Int32 {
         guard let address = SocketAddress(ip: ip, port: port) else {
             throw IOError("listen tcp: lookup \(ip): no such host")

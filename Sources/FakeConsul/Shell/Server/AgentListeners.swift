@@ -64,6 +64,8 @@ package final class AgentListeners {
     private var entries: [Int: Entry] = [:]
     /// The addresses of the agents whose listeners are only opened on demand.
     private var deferred: [Int: Addresses] = [:]
+    /// The instances that are starting, and will each need a listener.
+    private var startingInstances: Set<Int> = []
     private let onReopenFailure: (_ agent: Int, _ message: String) -> Void
 
     /// The delay before retrying a port that is in use.
@@ -138,6 +140,11 @@ package final class AgentListeners {
             return try dns.listen(ip: ip, port: number, as: id)
         }
 
+        if id.agent >= Instance.first {
+            startingInstances.remove(id.agent)
+            try port.address.checkAvailability(listenerCount: 1)
+        }
+
         var options = options
         options.tls = port.service == .https ? tls : nil
         return try http.listen(to: port.address, as: id, options)
@@ -152,6 +159,15 @@ package final class AgentListeners {
     func open(_ instance: Instance, onAccept: AcceptHandler?) throws(IOError) {
         let entry = register(instance, onAccept: onAccept)
         _ = try open(entry.ports[0], as: ListenerID(agent: instance.number, number: 0), entry.options)
+    }
+
+    /// Throws if an instance that is starting won't be able to listen.
+    func checkPort(of instance: Instance) throws(IOError) {
+        guard isOpen, !http.isListening(ListenerID(agent: instance.number, number: 0)) else { return }
+
+        startingInstances.remove(instance.number)
+        try ListenAddress(instance).checkAvailability(listenerCount: startingInstances.count + 1)
+        startingInstances.insert(instance.number)
     }
 
     /// Reopens the listener of an instance that has started, possibly at a new address.
@@ -171,6 +187,7 @@ package final class AgentListeners {
 
     /// Closes the listeners of all instances, because the next world may have different instances.
     func closeInstances() {
+        startingInstances = []
         for number in entries.keys where number >= Instance.first {
             http.close(ListenerID(agent: number, number: 0), resettingConnections: true)
             entries[number] = nil
@@ -178,11 +195,10 @@ package final class AgentListeners {
     }
 
     private func register(_ instance: Instance, onAccept: AcceptHandler?) -> Entry {
-        let address = ListenAddress.tcp(ip: instance.address.description, port: UInt16(clamping: instance.port))
         var entry = entries[instance.number] ?? Entry()
         entry.options.limiter.maxPerClient = 0
         entry.options.onAccept = onAccept
-        entry.ports = [Port(service: .http, address: address)]
+        entry.ports = [Port(service: .http, address: ListenAddress(instance))]
         entries[instance.number] = entry
         return entry
     }
@@ -226,6 +242,7 @@ package final class AgentListeners {
 
     /// Closes an agent's listeners and resets their connections.
     func close(_ agent: Int, because reason: CloseReason) {
+        startingInstances.remove(agent)
         entries[agent, default: Entry()].closedBy.insert(reason)
         close(entries[agent]?.ports ?? [], of: agent) { $0.isClosed(by: [reason]) }
     }
@@ -257,6 +274,7 @@ package final class AgentListeners {
     }
 
     /// Reopens an agent's closed listeners. If another process has taken a port, reports the error and retries later.
+    /// An instance exits instead.
     private func reopen(_ agent: Int) {
         guard isOpen, let entry = entries[agent] else { return }
 
@@ -277,7 +295,7 @@ package final class AgentListeners {
         guard let failure else { return }
 
         onReopenFailure(agent, failure)
-        if entry.isRetrying {
+        if entry.isRetrying || agent >= Instance.first {
             return
         }
 
@@ -298,6 +316,10 @@ extension ListenerID {
 }
 
 extension ListenAddress {
+    fileprivate init(_ instance: Instance) {
+        self = .tcp(ip: instance.address.description, port: UInt16(clamping: instance.port))
+    }
+
     /// Returns the same address with the port that the system chose.
     fileprivate func at(port: UInt16) -> ListenAddress {
         if case .tcp(let ip, 0) = self {

@@ -154,20 +154,40 @@ extension Host {
 
         return AgentListeners(http: http, dns: dns) { [weak self] number, message in
             guard let self else { return }
-            let agent = world.cluster.instances[number]?.agent ?? number
-            writeLog(.error, "failed to reopen listener", ["error": message], at: agent)
+            guard number < Instance.first else {
+                return listenFailures.append(ListenFailure(instance: number, error: message))
+            }
+            writeLog(.error, "failed to reopen listener", ["error": message], at: number)
         }
     }
 
     // MARK: Service instances
 
     private func listenForInstances() throws(IOError) {
-        for instance in world.cluster.instances.all where world.cluster.links[instance.machine] != .dead {
+        let instances = world.cluster.instances
+        if let first = instances.all.first(where: { $0.settings.address == nil }),
+            let shortage = instances.shortage(adding: 0, like: first.settings)
+        {
+            throw IOError(shortage)
+        }
+
+        for instance in instances.all where world.cluster.links[instance.machine] != .dead {
             do throws(IOError) {
                 try listeners.open(instance, onAccept: acceptHandler(of: instance))
             } catch {
                 throw IOError(Self.errorMessage(error, instance))
             }
+        }
+    }
+
+    /// Ends a starting instance whose port is not available, so that the error doesn't wait until it is ready.
+    func checkPort(ofInstance number: Int) {
+        guard let instance = world.cluster.instances[number], instance.start != nil else { return }
+
+        do throws(IOError) {
+            try listeners.checkPort(of: instance)
+        } catch {
+            listenFailures.append(ListenFailure(instance: number, error: error.message))
         }
     }
 
@@ -201,7 +221,8 @@ extension Host {
             return prefix + "Set address in \(stanza) to a local address, or omit it"
         }
 
-        return prefix + "Stop the program that uses the port, or set a different port in \(stanza)"
+        return prefix + "Stop the program that uses the port, or choose another: -sim-instances "
+            + "\(instance.settings.label)=\(instance.settings.count):PORT, or port in \(stanza)"
     }
 }
 
@@ -214,9 +235,11 @@ extension InstanceAddressRange {
         var addresses = InstanceAddressRange()
         let clients = plan.agents.first?.configuration.addresses.clients ?? []
         let outward = clients.contains { !$0.isLoopback } ? Machine.outwardAddress : nil
-        for number in 0..<512 where outward == nil {
-            addresses.block = UInt64(0x7f40_0000 + number * size)
-            let last = IPAddress(v4: UInt32(0x7f40_0000 + (number + 1) * size - 1))
+
+        // The blocks are 127.64.0.0/16 to 127.254.0.0/16, then those below. Agents start in 127.0.0.0/16.
+        for number in Array(64...254) + Array(1..<64) where outward == nil {
+            addresses.block = UInt64(0x7f00_0000 + number * size)
+            let last = IPAddress(v4: UInt32(addresses.block) + UInt32(size - 1))
             do throws(IOError) {
                 return (addresses, try ListenAddress.tcp(ip: last.description, port: 8400).open())
             } catch {
@@ -230,7 +253,7 @@ extension InstanceAddressRange {
         let shared = outward ?? .loopbackV4
         addresses.block = UInt64(shared.v4 ?? 0)
 
-        for port in stride(from: 16_000, to: 48_000, by: 4_000) {
+        for port in stride(from: 16_000, to: 48_000, by: portCount) {
             addresses.port = port + 1
             if let lock = try? ListenAddress.tcp(ip: shared.description, port: UInt16(port)).open() {
                 return (addresses, lock)

@@ -110,6 +110,12 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
 
     package func performEffects() {
         world.performEffects { perform($0) }
+
+        // One input for all failures, because each input makes the agents sync, and thousands of instances may fail.
+        while !listenFailures.isEmpty {
+            world.report(.listenFailed(listenFailures.takeAll()))
+            world.performEffects { perform($0) }
+        }
     }
 
     package func respond(_ id: RequestID, _ response: Response) {
@@ -178,12 +184,7 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
                 fail(error)
             }
         case .drop(let id):
-            if id.slot == RequestID.dnsSlot {
-                listeners.dns.respond(id, nil)
-            } else {
-                audit?.discardRequest(id)
-                listeners.http[id]?.hangUp(.reset)
-            }
+            drop(id)
         case .relay(let id, let request):
             externalTasks.start(request, as: id) { [weak self] in self?.report(.relay(id, $0)) }
         case .fetch(let agent, let request):
@@ -212,6 +213,8 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
             if !isIsolated {
                 tunnels.adjustConnections(to: number)
             }
+        case .checkPort(let number):
+            checkPort(ofInstance: number)
         case .closePort(let agent):
             refuseConnections(to: agent, because: .wire)
         case .openPort(let agent):
@@ -221,6 +224,15 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
             world.report(.effectCompleted(number, failure))
         case .stop(let agent, let status):
             stop(agent, status)
+        }
+    }
+
+    private func drop(_ id: RequestID) {
+        if id.slot == RequestID.dnsSlot {
+            listeners.dns.respond(id, nil)
+        } else {
+            audit?.discardRequest(id)
+            listeners.http[id]?.hangUp(.reset)
         }
     }
 

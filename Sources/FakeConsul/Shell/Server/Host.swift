@@ -34,6 +34,8 @@ package final class Host {
     /// A socket that keeps other simulations from using the same addresses for their instances; -1 for none.
     private var instanceAddressLock: Int32 = -1
 
+    /// The instances that could not listen, until the current effects have been performed.
+    var listenFailures: [ListenFailure] = []
     /// The real time of the last request or response over a socket.
     var lastTraffic = Instant(nanoseconds: 0)
     /// The file error that stopped the world, if any.

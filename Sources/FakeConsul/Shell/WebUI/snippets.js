@@ -9,7 +9,8 @@ const shortNames = { transfer_leadership: "transfer", skew_clock: "skew" };
 // Returns the arguments of `fake-consul sim` for a fault.
 export function command({ kind, selector, groups = [], ...fault }) {
   if (kind === "scale") {
-    return ["scale", fault.service, fault.count].map(quote).join(" ");
+    const flags = fault.create ? ["-create"] : [];
+    return ["scale", fault.service, fault.count, ...flags].map(quote).join(" ");
   }
 
   const isTransfer = kind === "transfer_leadership";

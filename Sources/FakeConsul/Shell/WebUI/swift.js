@@ -94,7 +94,11 @@ const customArguments = {
     waits,
     down: down && duration(down),
   }),
-  scale: ({ service, count }) => ({ "": stringLiteral(service), to: count }),
+  scale: ({ service, count, create }) => ({
+    "": stringLiteral(service),
+    to: count,
+    creates: create,
+  }),
   transfer_leadership: (fault) => ({ to: fault.to && selector(fault.to) }),
   gray: ({ error, stall }) => ({
     "":

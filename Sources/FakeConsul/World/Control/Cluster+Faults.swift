@@ -5,7 +5,7 @@ extension Cluster {
     /// The agents and instances against which selectors are resolved.
     var directory: AgentDirectory {
         let leaders = Set(Set(serverAgents.map(\.identity.datacenter)).compactMap { leader(of: $0)?.number })
-        return AgentDirectory(
+        var directory = AgentDirectory(
             members: agents.map { agent in
                 AgentDirectory.Member(
                     name: agent.name,
@@ -14,16 +14,20 @@ extension Cluster {
                     isLeader: leaders.contains(agent.number),
                     isRunning: links[agent.machine] != .dead
                 )
-            },
-            instances: instances.all.filter(\.exists).map {
-                AgentDirectory.ServiceInstance(
-                    number: $0.number,
-                    name: $0.name,
-                    service: $0.settings.service,
-                    agent: $0.agent
-                )
             }
         )
+
+        for instance in instances.all {
+            let entry = AgentDirectory.ServiceInstance(
+                number: instance.number,
+                name: instance.name,
+                service: instance.settings.service,
+                agent: instance.agent
+            )
+            directory.add(entry, exists: instance.exists)
+        }
+
+        return directory
     }
 
     /// Returns the leader of a datacenter. If several servers think that they lead, the latest term decides.
@@ -57,10 +61,8 @@ extension Cluster {
             try transferLeadership(to: target.agents)
         }
 
-        if case .scale(let service, let count) = injection.fault,
-            instances.all.count + count - instances.of(service).count > InstanceSettings.maxInstances
-        {
-            throw FakeConsulError("count: too many instances (limit \(InstanceSettings.maxInstances))")
+        if case .scale(let name, let count, _) = injection.fault {
+            try checkCapacity(scaling: group(named: name), to: count)
         }
 
         if case .scale = injection.fault, isMultiProcess, agents.count > 1 {
@@ -179,8 +181,11 @@ extension Cluster {
                 endFaults(thatStop: number)
             }
             recover(fault.agents.map { agents[$0] })
-        case .scale(let service, let count):
-            scale(service, to: count)
+        case .scale(let name, let count, _):
+            // `inject` has checked the name.
+            if let group = try? group(named: name) {
+                scale(group, to: count)
+            }
         default:
             precondition(!fault.fault.isInstantaneous, "unhandled fault kind \(fault.fault.kind)")
             let before = conditions(of: fault.agents)
@@ -198,7 +203,7 @@ extension Cluster {
             // A new deployment ends older ones of the same instances.
             if case .deploy = fault.fault {
                 for older in faults.active where older.fault.kind == fault.fault.kind {
-                    if older.agents.contains(where: fault.agents.contains) {
+                    if !Set(older.agents).isDisjoint(with: fault.agents) {
                         undo(older.id)
                     }
                 }
@@ -227,16 +232,20 @@ extension Cluster {
             }
 
             if case .deploy(_, let plan) = fault.fault {
-                let deployment = InstanceDeployment(
-                    of: fault.agents.compactMap { instances[$0] },
-                    plan: plan,
-                    fault: fault.id,
-                    willReplace: { cluster, instance in cluster.endFaults(thatStop: instance.number) },
-                    done: { [id = fault.id] cluster in cluster.undo(id) }
-                )
-                deployment.begin(in: self)
+                beginDeployment(fault, plan)
             }
         }
+    }
+
+    private func beginDeployment(_ fault: ActiveFault, _ plan: Fault.Deployment) {
+        let deployment = InstanceDeployment(
+            of: fault.agents.compactMap { instances[$0] },
+            plan: plan,
+            fault: fault.id,
+            willReplace: { cluster, instance in cluster.endFaults(thatStop: instance.number) },
+            done: { [id = fault.id] cluster in cluster.undo(id) }
+        )
+        deployment.begin(in: self)
     }
 
     /// Ends the faults that stop an agent or an instance, before its process is replaced. Starts nothing.
@@ -301,7 +310,7 @@ extension Cluster {
         let state = faults.state(of: instance.number)
         instance.faults = state
 
-        if before.isDown, !state.isDown {
+        if before.isDown, !state.isDown, instance.exists {
             start(instance)
         } else if state.isDown, !before.isDown {
             if state.hasLeft {

@@ -89,6 +89,18 @@ public struct InstanceState: Hashable, Sendable, JSONConvertible, JSONWritable {
         case dead
     }
 
+    /// The health of an instance in Consul's catalog, including the checks of its node.
+    public enum Health: String, Hashable, Sendable {
+        /// All checks pass.
+        case passing
+        /// A check has a warning, and none is critical.
+        case warning
+        /// A check is critical.
+        case critical
+        /// The catalog doesn't have the instance.
+        case notRegistered = "not_registered"
+    }
+
     /// The instance's name in selectors, such as `web-2`. It is also the ID of its registration.
     public var name: String
     /// The name of its service.
@@ -97,8 +109,17 @@ public struct InstanceState: Hashable, Sendable, JSONConvertible, JSONWritable {
     public var address: String
     /// The name of the agent that it is registered with.
     public var agent: String
+    /// The name of that agent's datacenter.
+    public var datacenter: String
     /// The state of the instance's process.
     public var process: Process
+    /// The reason why the process is dead if it failed to listen, for example because its port is in use; otherwise
+    /// empty.
+    public var listenError: String
+    /// The instance's health according to Consul, which takes a while to notice changes.
+    public var health: Health
+    /// The reason why the instance is not passing, or why Consul's entry is out of date; otherwise empty.
+    public var healthReason: String
     /// The virtual time at which the process entered this state.
     public var since: VirtualInstant
     /// The number of calls since then.
@@ -108,7 +129,7 @@ public struct InstanceState: Hashable, Sendable, JSONConvertible, JSONWritable {
     /// A description of suspicious calls, such as `212 calls after its death, for 9s`; empty if there are none.
     public var diagnostic: String
 
-    /// The URL of the instance, `http://127.64.0.2:8080`.
+    /// The URL of the instance, `http://127.64.0.2:7380`.
     public var url: String { "http://" + address }
 
     var document: JSONValue {
@@ -117,7 +138,11 @@ public struct InstanceState: Hashable, Sendable, JSONConvertible, JSONWritable {
             "service": service,
             "address": address,
             "agent": agent,
+            "datacenter": datacenter,
             "process": process.rawValue,
+            "listen_error": listenError,
+            "health": health.rawValue,
+            "health_reason": healthReason,
             "since": since,
             "calls": calls,
             "failed": failed,
@@ -273,13 +298,23 @@ extension Cluster {
             uniquingKeysWith: max
         )
 
+        let stores = Dictionary(
+            uniqueKeysWithValues: serverAgents.map(\.identity.datacenter).unique.map { ($0, newestStore(of: $0)) }
+        )
+
         return instances.all.filter(\.exists).map {
-            InstanceState(
+            let datacenter = agents[$0.agent].identity.datacenter
+            let health = health(of: $0, in: stores[datacenter]??.catalog)
+            return InstanceState(
                 name: $0.name,
                 service: $0.settings.service,
                 address: $0.location,
                 agent: agents[$0.agent].name,
+                datacenter: datacenter,
                 process: $0.start == nil ? .init(rawValue: links[$0.machine].rawValue) ?? .dead : .starting,
+                listenError: $0.listenError ?? "",
+                health: health.status,
+                healthReason: health.reason,
                 since: $0.since,
                 calls: $0.calls.count,
                 failed: journal.failures[$0.number] ?? 0,
@@ -394,17 +429,8 @@ extension Cluster {
 
     /// Returns true if a query for healthy instances would return this one.
     func isListedHealthy(_ instance: Instance) -> Bool {
-        let agent = agents[instance.agent].identity
-        let node = agent.nodeName
-        guard let catalog = leader(of: agent.datacenter)?.server?.store.catalog,
-            catalog.service(instance.name, onNode: node) != nil
-        else {
-            return false
-        }
-
-        let checks =
-            catalog.checks(ofService: instance.name, onNode: node) + catalog.checks(ofService: "", onNode: node)
-        return checks.allSatisfy { $0.value.status == .passing }
+        let leader = leader(of: agents[instance.agent].identity.datacenter)
+        return health(of: instance, in: leader?.server?.store.catalog).status == .passing
     }
 
     func phase(of instance: Instance) -> AgentPhase {

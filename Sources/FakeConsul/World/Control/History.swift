@@ -24,8 +24,10 @@ final class History {
     private(set) var locks = IntervalLog()
 
     private var latest: [Int: State] = [:]
-    /// The index of the last change to services and checks that this history knows.
-    private var catalogIndex: UInt64 = 0
+    /// The index of the last change to each datacenter's services and checks that this history knows.
+    private var catalogIndexes: [String: UInt64] = [:]
+    /// The instances that are not running, but that Consul still lists as healthy, by agent.
+    private var staleInstances: [Int: Set<Int>] = [:]
     /// The version of each datacenter's locks that this history knows.
     private var lockVersions: [String: Int] = [:]
     /// The IDs of the locks that each datacenter's clients hold.
@@ -55,9 +57,12 @@ final class History {
             }
         case .became(let agent, _, _), .process(let agent, _):
             recordState(of: cluster.agents[agent], in: cluster)
-        case .applied(let agent, _, _), .restored(let agent, _):
+        case .applied(let agent, let index, _):
             recordLocks(of: cluster.agents[agent], at: cluster.now)
-            recordCatalog(of: cluster.agents[agent], in: cluster)
+            recordCatalog(of: cluster.agents[agent], after: index, in: cluster)
+        case .restored(let agent, _):
+            recordLocks(of: cluster.agents[agent], at: cluster.now)
+            recordCatalog(of: cluster.agents[agent], after: nil, in: cluster)
         case .fault(let fault, let isOver):
             linksChangedAt = cluster.now
             if isOver {
@@ -105,6 +110,14 @@ final class History {
             return
         }
 
+        if isListed, phase != .running {
+            staleInstances[instance.agent, default: []].insert(instance.number)
+        } else if staleInstances[instance.agent]?.remove(instance.number) != nil,
+            staleInstances[instance.agent]?.isEmpty == true
+        {
+            staleInstances[instance.agent] = nil
+        }
+
         add(
             State(
                 agent: instance.number,
@@ -117,18 +130,27 @@ final class History {
     }
 
     /// Records when the leader's catalog stops listing dead instances.
-    private func recordCatalog(of agent: Agent, in cluster: Cluster) {
-        guard !cluster.instances.isEmpty,
-            agent.isLeader,
-            let indexes = agent.server?.store.catalog.indexes,
-            max(indexes.services, indexes.checks) != catalogIndex
-        else {
-            return
-        }
+    ///
+    /// - Parameter index: the entry that the agent has applied; nil if it has restored a snapshot.
+    private func recordCatalog(of agent: Agent, after index: LogIndex?, in cluster: Cluster) {
+        guard !staleInstances.isEmpty, agent.isLeader, let server = agent.server else { return }
 
-        catalogIndex = max(indexes.services, indexes.checks)
-        for instance in cluster.instances.all where cluster.links[instance.machine] != .running {
-            recordState(of: instance, in: cluster)
+        let newest = max(server.store.catalog.indexes.services, server.store.catalog.indexes.checks)
+        guard catalogIndexes.updateValue(newest, forKey: agent.identity.datacenter) != newest else { return }
+
+        // Most entries affect a single node, so the instances on other nodes need no lookup.
+        let node: String? =
+            switch index.flatMap({ server.raft.log[$0] })?.kind {
+            case .command(.register(let command))?: command.node.name
+            case .command(.deregister(let command))?: command.node
+            default: nil
+            }
+
+        let agents = node.map { cluster.agentsByNode[CatalogKey.of($0)] ?? [] } ?? Array(staleInstances.keys)
+        for number in agents.flatMap({ staleInstances[$0] ?? [] }).sorted() {
+            if let instance = cluster.instances[number] {
+                recordState(of: instance, in: cluster)
+            }
         }
     }
 

@@ -5,29 +5,35 @@ extension Cluster {
     /// Adds the configured instances, already running and registered.
     func begin(_ groups: [InstanceSettings], at addresses: InstanceAddressRange) {
         instances.useAddresses(addresses)
+        var hosts: [String: [Int]] = [:]
         for group in groups {
+            let agents = hosts[group.datacenter] ?? instanceHosts(in: group.datacenter)
+            hosts[group.datacenter] = agents
+
             for _ in 0..<group.count {
-                addInstance(of: group, isRunning: true)
+                addInstance(of: group, at: agents[instances.all.count % agents.count], isRunning: true)
             }
         }
     }
 
-    /// Adds an instance.
+    /// Returns the agents that register a datacenter's instances in turn: its client agents, or else its first server.
     ///
-    /// - Parameter agent: the agent that registers it. By default, these are the client agents in turn, or the first
-    ///   server if there are none.
+    /// - Parameter datacenter: empty for the first one.
+    func instanceHosts(in datacenter: String) -> [Int] {
+        let datacenter = datacenter.isEmpty ? agents[0].identity.datacenter : datacenter
+        let own = agents.filter { $0.identity.datacenter == datacenter }
+        let clients = own.filter { !$0.identity.isServer }
+        return clients.isEmpty ? [own.first?.number ?? 0] : clients.map(\.number)
+    }
+
+    /// Adds an instance with the next number of its service.
+    ///
+    /// - Parameter agent: the agent that registers it.
     @discardableResult
-    func addInstance(
-        of group: InstanceSettings,
-        at agent: Int? = nil,
-        isRunning: Bool = false
-    ) -> Instance {
-        let clients = agents.filter {
-            !$0.identity.isServer && $0.identity.datacenter == agents[0].identity.datacenter
-        }
-        let agent = agent ?? (clients.isEmpty ? 0 : clients[instances.all.count % clients.count].number)
-        let name = "\(group.service)-\(instances.of(group.service).count + 1)"
-        let instance = instances.add(group, name: name, agent: agent, now: now)
+    func addInstance(of settings: InstanceSettings, at agent: Int, isRunning: Bool = false) -> Instance {
+        let name = "\(settings.service)-\(instances.of(settings.service).count + 1)"
+        let instance = instances.add(settings, name: name, serviceID: name, agent: agent, now: now)
+        instance.tags = instances.deployedTags[group(of: instance)]
         links[instance.machine] = .dead
 
         if isRunning {
@@ -40,9 +46,39 @@ extension Cluster {
         return instance
     }
 
-    /// Starts or removes instances of a service until there are this many.
-    func scale(_ service: String, to count: Int) {
-        let all = instances.of(service)
+    // MARK: Scaling
+
+    func group(of instance: Instance) -> Instances.Group {
+        Instances.Group(service: instance.settings.service, datacenter: agents[instance.agent].identity.datacenter)
+    }
+
+    /// Returns the group that a `scale` fault names.
+    func group(named name: String) throws(FakeConsulError) -> Instances.Group {
+        let (service, datacenter) = try directory.scaledGroup(name)
+        return Instances.Group(service: service, datacenter: datacenter)
+    }
+
+    /// Returns a group's instances, including those that were removed by scaling down.
+    func members(of group: Instances.Group) -> [Instance] {
+        instances.of(group.service).filter { agents[$0.agent].identity.datacenter == group.datacenter }
+    }
+
+    /// Returns the settings for new instances: those of the group, or of the service in another datacenter.
+    private func settings(of group: Instances.Group) -> InstanceSettings {
+        (members(of: group).first ?? instances.of(group.service).first)?.settings ?? InstanceSettings(group.service)
+    }
+
+    /// Throws if the simulation has no room for this many instances of a group.
+    func checkCapacity(scaling group: Instances.Group, to count: Int) throws(FakeConsulError) {
+        let new = count - members(of: group).count
+        if new > 0, let shortage = instances.shortage(adding: new, like: settings(of: group)) {
+            throw FakeConsulError("count: " + shortage)
+        }
+    }
+
+    /// Starts or removes instances until there are this many. Those that could not listen try again.
+    func scale(_ group: Instances.Group, to count: Int) {
+        let all = members(of: group)
         let present = all.filter(\.exists)
         for instance in present.dropFirst(count) {
             deregister(instance)
@@ -50,30 +86,40 @@ extension Cluster {
             crash(instance)
         }
 
+        for instance in present.prefix(count) where instance.listenError != nil && !instance.faults.isDown {
+            start(instance)
+        }
+
         let missing = count - present.count
         for instance in all.filter({ !$0.exists }).prefix(max(0, missing)) {
             instances.move(instance)
+            instance.tags = instances.deployedTags[group]
             start(instance)
         }
 
         guard count > all.count else { return }
 
-        let settings = all.first?.settings ?? InstanceSettings(service)
+        let settings = settings(of: group)
+        let hosts = instanceHosts(in: group.datacenter)
         for _ in all.count..<count {
-            addInstance(of: settings)
+            addInstance(of: settings, at: hosts[instances.all.count % hosts.count])
         }
     }
+
+    // MARK: Processes
 
     /// Starts an instance's process. Like a real program, it registers immediately and starts serving a little later.
     func start(_ instance: Instance, within time: Duration? = nil) {
         guard links[instance.machine] == .dead, instance.start == nil else { return }
 
         instance.exists = true
+        instance.listenError = nil
         instance.start = machines.schedule(at: now + (time ?? instance.settings.startsIn)) { cluster in
             cluster.markReady(instance)
         }
         record(.process(agent: instance.number, .dead))
-        let isKnown = agents[instance.agent].local.state.service(instance.name) != nil
+        effects.append(.checkPort(instance: instance.number))
+        let isKnown = agents[instance.agent].local.state.service(instance.serviceID) != nil
 
         if !isKnown || !instance.isRegistered {
             register(instance)
@@ -91,13 +137,26 @@ extension Cluster {
         }
     }
 
+    /// Ends the process of an instance whose port is not available. The instance deregisters, because its callers could
+    /// reach another program at its address.
+    func failedToListen(_ instance: Instance, _ error: String) {
+        guard links[instance.machine] != .dead || instance.start != nil else { return }
+
+        let line = AgentLog.Line("agent", "instance failed to listen", ["instance": instance.name, "error": error])
+        log(.error, line, of: agents[instance.agent])
+        instance.listenError = error
+        deregister(instance)
+        crash(instance)
+    }
+
     /// Kills an instance's process, like `kill -9`. Its service stays registered.
     func crash(_ instance: Instance) {
-        if let start = instance.start.take() {
+        let start = instance.start.take()
+        if let start {
             machines.cancel(start)
         }
 
-        guard links[instance.machine] != .dead || !instance.exists else { return }
+        guard links[instance.machine] != .dead || start != nil || !instance.exists else { return }
 
         change(instance, to: .dead)
         machines.drop(instance.machine, in: self)
@@ -129,7 +188,7 @@ extension Cluster {
         let agent = agents[instance.agent]
         if links[agent.machine] == .running, !agent.local.isLocked {
             withLocal(of: agent) { local in
-                for check in local.state.checks(ofService: instance.name) {
+                for check in local.state.checks(ofService: instance.serviceID) {
                     // Other kinds of checks reject the update.
                     try? local.updateTTL(check: check.id, status: .passing, output: "", at: now)
                 }
@@ -161,44 +220,57 @@ extension Cluster {
         instance.isRegistered = true
         withAgent(of: instance) { cluster, agent in
             // The instance may have been deregistered while the agent was down.
-            guard instance.isRegistered,
-                var definition = try? instance.settings.registration(
-                    id: instance.name,
-                    address: instance.address,
-                    port: instance.port,
-                    tags: instance.tags
-                )
-            else {
-                return
-            }
+            guard instance.isRegistered else { return }
 
-            for index in definition.checks.indices where definition.checks[index].status.isEmpty {
-                definition.checks[index].status = status
-            }
-
-            var registration = ServiceRegistration(
-                service: definition.nodeService,
-                checks: definition.checks,
-                token: definition.token
-            )
-
-            registration.centralConfig = cluster.centralConfig(for: registration.service, at: agent)
-            cluster.withLocal(of: agent) { local in
-                do throws(ConsulError) {
-                    try local.add(registration, at: cluster.now)
-                } catch {
-                    local.log(
-                        .warn,
-                        "failed to register instance",
-                        ["service": instance.name, "error": error.message]
-                    )
+            do throws(ConsulError) {
+                var registration = try cluster.registration(of: instance, at: agent)
+                for index in registration.checks.indices where registration.checks[index].status.isEmpty {
+                    registration.checks[index].status = status
                 }
+
+                try cluster.withLocal(of: agent) { (local) throws(ConsulError) in
+                    try local.add(registration, at: cluster.now)
+                }
+                instance.registrationError = nil
+                instance.ttl = registration.checks.map(\.ttl).filter { $0 > .zero }.min()
+            } catch {
+                let values: KeyValuePairs = ["service": instance.serviceID, "error": error.message]
+                cluster.withLocal(of: agent) { $0.log(.warn, "failed to register instance", values) }
+                instance.registrationError = error.message
             }
 
             cluster.syncOnce(for: instance)
-            instance.ttl = definition.checks.map(\.ttl).filter { $0 > .zero }.min()
             cluster.reportHealth(of: instance)
         }
+    }
+
+    /// Returns the service and the checks that an instance registers.
+    private func registration(of instance: Instance, at agent: Agent) throws(ConsulError) -> ServiceRegistration {
+        let definition: ServiceDefinition
+        do throws(JSONError) {
+            definition = try instance.settings.registration(
+                id: instance.serviceID,
+                address: instance.address,
+                port: instance.port,
+                tags: instance.tags
+            )
+        } catch {
+            throw .badRequest("invalid service definition: \(error)")
+        }
+
+        var registration = ServiceRegistration(
+            service: definition.nodeService,
+            checks: definition.checks,
+            token: registrationToken(configured: definition.token, at: agent)
+        )
+
+        registration.centralConfig = centralConfig(for: registration.service, at: agent)
+        return registration
+    }
+
+    /// Returns the token with which an instance registers: the configured one, or else one that has all permissions.
+    private func registrationToken(configured token: String, at agent: Agent) -> String {
+        token.isEmpty && agent.configuration.acl.isEnabled ? simulationToken : token
     }
 
     func deregister(_ instance: Instance, then proceed: @escaping (Cluster) -> Void = { _ in }) {
@@ -206,7 +278,7 @@ extension Cluster {
         withAgent(of: instance) { cluster, agent in
             // While the agent was down, the instance may have started again.
             if !instance.isRegistered {
-                cluster.withLocal(of: agent) { $0.remove(service: instance.name) }
+                cluster.withLocal(of: agent) { $0.remove(service: instance.serviceID) }
                 cluster.syncOnce(for: instance)
             }
             proceed(cluster)

@@ -33,6 +33,17 @@ final class InstanceDeployment {
     }
 
     func begin(in cluster: Cluster) {
+        for instance in waiting {
+            instance.deploymentBlocker = nil
+        }
+
+        // The tags of a canary, which is only a part of its group, don't apply to instances that are added later.
+        for (group, chosen) in Dictionary(grouping: waiting, by: cluster.group(of:)) where !plan.tags.isEmpty {
+            if chosen.count == cluster.members(of: group).count(where: \.exists) {
+                cluster.instances.deployedTags[group] = plan.tags
+            }
+        }
+
         for _ in 0..<min(plan.parallel, remaining) {
             stopNext(in: cluster)
         }
@@ -45,7 +56,9 @@ final class InstanceDeployment {
         let location = instance.location
         guard plan.deregisters else { return replace(instance, at: location, in: cluster) }
 
+        instance.deploymentBlocker = agentProblem(of: instance, in: cluster)
         cluster.deregister(instance) { [self] cluster in
+            instance.deploymentBlocker = "\(instance.name), which is draining"
             cluster.machines.schedule(at: cluster.now + plan.drain) { [self] in replace(instance, at: location, in: $0)
             }
         }
@@ -91,16 +104,28 @@ final class InstanceDeployment {
 
     /// Returns why an instance is not healthy, or nil if it is.
     private func blockingReason(to instance: Instance, in cluster: Cluster) -> String? {
+        if let error = instance.listenError {
+            return "\(instance.name), which failed to listen: \(error)"
+        }
         if cluster.links[instance.machine] != .running {
-            return "\(instance.name), which is not responding"
+            return "\(instance.name), which is \(instance.start == nil ? "not responding" : "starting")"
+        }
+        if let problem = agentProblem(of: instance, in: cluster) {
+            return problem
         }
 
         let state = cluster.agents[instance.agent].local.state
-        if state.service(instance.name) == nil {
+        if state.service(instance.serviceID) == nil {
             return "\(instance.name), which is not registered"
         }
 
-        let failing = state.checks(ofService: instance.name).first { $0.status != .passing }
+        let failing = state.checks(ofService: instance.serviceID).first { $0.status != .passing }
         return failing.map { "\(instance.name), whose check \($0.id) is \($0.status.name)" }
+    }
+
+    private func agentProblem(of instance: Instance, in cluster: Cluster) -> String? {
+        let agent = cluster.agents[instance.agent]
+        let condition = cluster.links[agent.machine]
+        return condition == .running ? nil : "\(instance.name), whose agent \(agent.name) is \(condition.rawValue)"
     }
 }

@@ -265,9 +265,10 @@ extension World {
         (processes[process] ?? []).map { cluster.agents[$0] }
     }
 
-    /// Returns the addresses of a service's instances, as `host:port`.
-    package func instanceLocations(of service: String) -> [String] {
-        cluster.instances.of(service).map(\.location)
+    /// Returns the addresses of configured instances, as `host:port`.
+    package func instanceLocations(of settings: InstanceSettings) -> [String] {
+        let datacenter = settings.datacenter.isEmpty ? cluster.agents[0].identity.datacenter : settings.datacenter
+        return cluster.members(of: Instances.Group(service: settings.service, datacenter: datacenter)).map(\.location)
     }
 
     /// Returns true if a client's request is only waiting for RPCs between agents that are about to arrive.

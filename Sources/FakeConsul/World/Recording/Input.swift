@@ -36,6 +36,8 @@ package indirect enum Input {
     case checkpoint(Checkpoint?)
     /// A client called an instance's address and could not connect.
     case missedCall(String, client: String)
+    /// Service instances can't listen at their addresses.
+    case listenFailed([ListenFailure])
     /// The shell took the pending effects. The delays of wire rules start here.
     case effectsTaken
     /// The recording ends here, for this reason.
@@ -60,6 +62,16 @@ package indirect enum Input {
         write(&json)
         let request = Request(method: method, target: target, headers: [], body: json.bytes)
         return request.map { .request($0, RequestID(slot: -1, serial: 0), agent: nil) }
+    }
+}
+
+/// The reason why a service instance can't listen.
+package struct ListenFailure: BinaryRecord {
+    var instance = 0
+    var error = ""
+
+    mutating func fields(_ io: inout some BinaryFields) {
+        io(&instance, &error)
     }
 }
 
@@ -116,6 +128,8 @@ extension Input: BinaryCodable {
             writer.enumCase(22, saved)
         case .processTerminating(let process):
             writer.enumCase(23, process)
+        case .listenFailed(let failures):
+            writer.enumCase(24, failures)
         }
     }
 
@@ -184,6 +198,8 @@ extension Input: BinaryCodable {
             self = .checkpoint(try reader.value())
         case 23:
             self = .processTerminating(process: try reader.value())
+        case 24:
+            self = .listenFailed(try reader.value())
         case let kind:
             throw reader.decodingError("unknown input type \(kind)")
         }

@@ -39,7 +39,7 @@ struct TokenMask {
             input
         case .dns, .resolverAnswer, .probe, .command, .relay, .hangUp, .effectCompleted, .heartbeats, .file,
             .processExited, .processHung,
-            .processLeaving, .processTerminating, .missedCall, .effectsTaken, .end:
+            .processLeaving, .processTerminating, .missedCall, .listenFailed, .effectsTaken, .end:
             input
         }
     }

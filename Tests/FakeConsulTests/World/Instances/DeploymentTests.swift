@@ -19,22 +19,62 @@ struct DeploymentTests {
 
         try world.inject(.scale("web", to: 3))
         expect(world.wait { world.healthy("web").count == 3 })
-        expectNotEqual(world.address("web-3"), "127.64.0.3:8080")
+        expectNotEqual(world.address("web-3"), "127.64.0.3:7380")
     }
 
     @Test func scale_makesNewServices_butNoMisspeltOnes() throws {
         let world = try InstanceTests.world()
         expectEqual(
             world.errorMessage(.scale("wbe", to: 2)),
-            #"service: unknown service "wbe"; did you mean web?"#
+            #"service: unknown service "wbe"; did you mean web? To add a service, use the create option"#
         )
         expectEqual(
             world.errorMessage(.scale("s1", to: 2)),
             #"service: "s1" is not a valid service name, or is already in use"#
         )
 
-        try world.inject(.scale("orders", to: 2))
+        expect(world.errorMessage(.scale("orders", to: 2)) ?? "", contains: "unknown service")
+        try world.inject(.scale("orders", to: 2, creates: true))
         expect(world.wait { world.healthy("orders").count == 2 })
+
+        try world.inject(.scale("orders", to: 0))
+        expectNil(world.errorMessage(.scale("orders", to: 1)))
+        expectEqual(
+            world.errorMessage(.scale("web", to: 50_000)),
+            "count: a simulation can have at most 50000 instances, not 50002, including those that were removed"
+        )
+    }
+
+    @Test func scale_keepsTheTagsOfADeployment_butNotOfACanary() throws {
+        let world = try InstanceTests.world()
+        try world.inject(.scale("web", to: 2))
+        for (selector, tag) in [("web", "v2"), ("web-1", "canary")] as [(AgentSelector, String)] {
+            try world.inject(.deploy(selector, .init(tags: [tag])))
+            expect(world.wait(.seconds(120)) { world.cluster.faults.active.isEmpty })
+        }
+
+        try world.inject(.scale("web", to: 4))
+        expectEqual(world.cluster.instances.all.map(\.tags), [["canary"], ["v2"], ["v2"], ["v2"]])
+    }
+
+    @Test func instance_thatIsScaledAway_staysAway_whenItsCrashEnds() throws {
+        let world = try InstanceTests.world()
+        let crash = try world.inject(.crash("web-3"))
+        try world.inject(.scale("web", to: 2))
+        world.undo(crash)
+        expectEqual(world.cluster.instanceStates.map(\.name), ["web-1", "web-2"])
+    }
+
+    @Test(arguments: [true, false])
+    func deployment_saysThatItWaitsForAnAgent(deregisters: Bool) throws {
+        let world = try InstanceTests.world()
+        let crash = try world.inject(.crash("c1"))
+        try world.inject(.deploy("web", .init(deregisters: deregisters)))
+        world.advance(by: .seconds(30))
+        expectEqual(world.cluster.state.faults.last?.waitsFor, "web-1, whose agent c1 is dead")
+
+        world.undo(crash)
+        expect(world.wait(.seconds(120)) { world.cluster.faults.active.isEmpty })
     }
 
     @Test func deployment_replacesOneAfterTheOther_andNeverCallsFail() throws {
@@ -53,7 +93,7 @@ struct DeploymentTests {
         expectEqual(failures, 0)
 
         let places = world.cluster.instanceStates.map(\.address)
-        expectEqual(places, ["127.64.0.4:8080", "127.64.0.5:8080", "127.64.0.6:8080"])
+        expectEqual(places, ["127.64.0.4:7380", "127.64.0.5:7380", "127.64.0.6:7380"])
 
         let tags = try world.json("GET", "/v1/catalog/service/web", at: "s1").elements.map { $0.list("ServiceTags") }
         expectEqual(tags, [[.string("v2")], [.string("v2")], [.string("v2")]])
@@ -94,8 +134,8 @@ struct DeploymentTests {
         expect(world.wait { world.healthy("web").count == 3 })
 
         world.advance(by: .seconds(60))
-        expectEqual(world.address("web-1"), "127.64.0.4:8080")
-        expectEqual(world.address("web-2"), "127.64.0.2:8080")
+        expectEqual(world.address("web-1"), "127.64.0.4:7380")
+        expectEqual(world.address("web-2"), "127.64.0.2:7380")
     }
 
     @Test func instance_thatIsScaledAway_isNotDeployed() throws {

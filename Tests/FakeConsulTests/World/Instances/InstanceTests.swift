@@ -19,7 +19,7 @@ struct InstanceTests {
         let found = try world.json("GET", "/v1/health/service/web?passing", at: "c1").elements
         expectEqual(found.map { $0["Service"]?.text("ID") ?? "" }.sorted(), ["web-1", "web-2", "web-3"])
         expectEqual(found.map { $0["Node"]?.text("Node") ?? "" }.sorted(), ["c1", "c1", "c2"])
-        expectEqual(world.address("web-2"), "127.64.0.2:8080")
+        expectEqual(world.address("web-2"), "127.64.0.2:7380")
     }
 
     @Test func services_canHaveABlockEach() throws {
@@ -39,13 +39,113 @@ struct InstanceTests {
         expectEqual(instances.map(\.count), [1, 2])
     }
 
+    @Test func count_canHaveAPort() throws {
+        let world = try Self.world(#""instance_counts":"web=1:9090,db=1","instances":{"web":{"port":90}}"#)
+        expectEqual(world.cluster.instanceStates.map(\.address), ["127.64.0.1:9090", "127.64.0.2:7380"])
+    }
+
+    @Test func instances_runInTheirDatacenter_whereSelectorsAndScalingFindThem() throws {
+        let settings = #""instance_counts":"web@dc2=2","instances":{"db":{"datacenter":"dc2"},"web":{"port":90}}"#
+        let world = try TestWorld(datacenters: "dc1=1,dc2=1+1", json: #"{"simulation":{\#(settings)}}"#)
+        let states = { world.cluster.instanceStates }
+        expect(world.wait { states().allSatisfy { $0.health == .passing } })
+        expectEqual(
+            states().map { "\($0.name) \($0.agent)" },
+            ["db-1 c1.dc2", "web-1 s1", "web-2 c1.dc2", "web-3 c1.dc2"]
+        )
+
+        let remote = try world.json("GET", "/v1/catalog/service/web?dc=dc2", at: "s1").elements
+        expectEqual(remote.map { $0.text("ServicePort") }, ["90", "90"])
+        expectEqual(
+            world.errorMessage(.scale("web", to: 1)),
+            "service: web runs in several datacenters; name one: web@dc1 or web@dc2"
+        )
+
+        try world.inject(.crash("web@dc2"))
+        try world.inject(.scale("web@dc1", to: 2))
+        try world.inject(.scale("db", to: 2))
+        expectEqual(states().map(\.process), [.running, .running, .dead, .dead, .starting, .starting])
+        expectEqual(states().suffix(2).map(\.datacenter), ["dc1", "dc2"])
+    }
+
+    private static let denyingACLs =
+        #""acl":{"enabled":true,"default_policy":"deny","tokens":{"initial_management":"root"}}"#
+
+    @Test func instances_registerAndDeregister_whenACLsDeny() throws {
+        let json = #"{\#(Self.denyingACLs),"simulation":{"instance_counts":"web=3"}}"#
+        let world = try TestWorld(servers: 1, clients: 1, json: json)
+        expect(world.wait(.seconds(1)) { world.healthy("web").count == 3 })
+
+        try world.inject(.scale("web", to: 1))
+        expect(world.wait(.seconds(1)) { world.healthy("web") == ["web-1"] })
+    }
+
+    @Test func health_saysWhyATokenCannotRegister() throws {
+        let json = #"{\#(Self.denyingACLs),"simulation":{"instances":{"web":{"token":"anonymous"}}}}"#
+        let world = try TestWorld(servers: 1, clients: 1, json: json)
+        world.advance(by: .seconds(5))
+        let state = world.cluster.instanceStates[0]
+        expectEqual(state.health, .notRegistered)
+        expect(state.healthReason, contains: "lacks permission 'service:write'")
+    }
+
+    @Test func health_followsTheCatalog_notTheProcess() throws {
+        let world = try Self.world()
+        let states = { world.cluster.instanceStates }
+        world.advance(by: .seconds(1))
+        try world.inject(.crash("web-1"))
+        expectEqual(states().map(\.health), [.passing, .passing, .passing])
+        expect(world.wait { states()[0].health == .critical })
+        expect(states()[0].healthReason, contains: "connection refused")
+
+        try world.inject(.leave("web-3"))
+        try world.inject(.crash("c2"))
+        expect(world.wait { states()[1].health == .critical })
+        expect(states()[1].healthReason, hasPrefix: "check serfHealth is critical")
+        expectEqual(states()[2].health, .notRegistered)
+        expectEqual(states()[2].healthReason, "it has deregistered")
+    }
+
+    @Test func instance_thatCannotListen_exitsAndDeregisters_alsoInAReplay() throws {
+        let recorded = try RecordedWorld(#"simulation { instance_counts = "web=2" }"#, seed: 1)
+        let world = recorded.world
+        let failure = ListenFailure(instance: Instance.first, error: "address already in use")
+        world.change { $0.report(.listenFailed([failure])) }
+        world.advance(by: .seconds(30))
+        recorded.send("GET", "/v1/status/leader")
+
+        let state = world.cluster.instanceStates[0]
+        expectEqual(state.process, .dead)
+        expectEqual(state.listenError, "address already in use")
+        expectEqual(state.health, .notRegistered)
+
+        let replay = try Replay(Recording(recorded.bytes))
+        while try replay.step() {}
+        expectNil(replay.difference)
+        expectEqual(replay.world.cluster.instanceStates, world.cluster.instanceStates)
+    }
+
+    @Test func addresses_sufficeForTheMostInstances_unlessTheyShareOne() {
+        let settings = InstanceSettings("web")
+        let instances = Instances()
+        expectNil(instances.shortage(adding: InstanceSettings.maxInstances, like: settings))
+        expectGreaterThan(InstanceAddressRange.size / 256 * 254, InstanceSettings.maxInstances)
+
+        instances.useAddresses(InstanceAddressRange(block: 0x7f00_0001, port: 16_001))
+        expectNil(instances.shortage(adding: 3_900, like: settings))
+        expectEqual(
+            instances.shortage(adding: 3_901, like: settings),
+            "all instances share the address 127.0.0.1, where a simulation has ports for 3900 instances, not 3901"
+        )
+    }
+
     @Test func instance_saysWhoItIs() throws {
         let world = try Self.world()
         let response = try require(world.call("web-2"))
         expectEqual(response.status, .ok)
         expectEqual(
             response.text,
-            #"{"instance":"web-2","service":"web","address":"127.64.0.2:8080"}"# + "\n"
+            #"{"instance":"web-2","service":"web","address":"127.64.0.2:7380"}"# + "\n"
         )
     }
 
@@ -180,11 +280,11 @@ struct InstanceTests {
         _ = world.call("web-1")
         try world.inject(.crash("web-2"))
         world.advance(by: .seconds(3))
-        world.change { $0.recordMissedCall("127.64.0.2:8080", by: "10.0.0.9:1234") }
+        world.change { $0.recordMissedCall("127.64.0.2:7380", by: "10.0.0.9:1234") }
         let entries = world.world.journalReader.entries(JournalMatch(RequestMatch(agent: "web")))
         expectEqual(entries.map(\.agent), ["web-1", "web-2"])
         expectEqual(entries.map(\.method), ["GET", "TCP"])
-        expectEqual(entries[1].explanation, "nothing is listening at 127.64.0.2:8080")
+        expectEqual(entries[1].explanation, "nothing is listening at 127.64.0.2:7380")
         expectEqual(entries.map(\.isError), [false, true])
         expectEqual(world.cluster.instanceStates[1].diagnostic, "1 call after it died, over 3s")
     }
@@ -204,7 +304,7 @@ struct InstanceTests {
         let world = try Self.world()
         let state = { world.cluster.instanceStates[0] }
         let crash = try world.inject(.crash("web-1"))
-        world.change { $0.recordMissedCall("127.64.0.1:8080", by: "10.0.0.9:1234") }
+        world.change { $0.recordMissedCall("127.64.0.1:7380", by: "10.0.0.9:1234") }
         expectEqual(state().process, .dead)
 
         world.undo(crash)
@@ -233,8 +333,16 @@ struct InstanceTests {
     }
 
     @Test(arguments: [
-        (#""instance_counts":"web=0""#, "count must be from 1 to 4000, not 0"),
-        (#""instance_counts":"web""#, "such as web=5,db=2, not web"),
+        (#""instance_counts":"web=0""#, "count must be from 1 to 50000, not 0"),
+        (#""instance_counts":"web=30000,db=30000""#, "the total must be at most 50000, not 60000"),
+        (#""instance_counts":"web=1:0""#, "port must be from 1 to 65535, not 0"),
+        (#""instance_counts":"web=1:http""#, "not web=1:http"),
+        (#""instance_counts":"=1""#, "expected a name such as web or web@dc2"),
+        (#""instance_counts":"web@dc2=1""#, #"unknown datacenter "dc2"; the datacenters are dc1"#),
+        (#""instance_counts":"web=1,web@dc1=1""#, "duplicate count for web@dc1"),
+        (#""instances":{"web":{},"web@dc1":{}}"#, "web is defined twice"),
+        (#""instances":{"web":{"address":"127.0.0.1","count":40000}}"#, "not enough ports above 7380"),
+        (#""instance_counts":"web""#, "such as web=5:9090,db=2, not web"),
         (#""instance_counts":"web=2,web=3""#, "duplicate count for web"),
         (#""instance_counts":"all=2""#, "the name is a reserved selector"),
         (#""instance_counts":"c2=2""#, "the name is already used by an agent"),

@@ -97,6 +97,7 @@ struct SimDocumentEndpointTests {
         "groups": #"[["s1"]]"#,
         "from": #"["s1"]"#,
         "waits": "false",
+        "create": "true",
         "down": #""1s""#,
     ]) { $1 }
 

@@ -112,10 +112,26 @@ extension Cluster {
         self.write(
             command(for: write, of: agent),
             from: agent,
-            as: write.token
+            as: token(for: write, of: agent)
         ) { cluster, result in
+            if case .service(let id) = write.target {
+                cluster.instances.instance(withServiceID: id, at: agent.number)?.registrationError = result.errorMessage
+            }
             cluster.schedule(.wrote(write, cluster.outcome(result, of: write, from: agent)), to: agent)
         }
+    }
+
+    /// Returns the token for a write. Consul deregisters with the agent's token, which may lack the permission, so the
+    /// simulation's own registrations are removed with the token that added them.
+    private func token(for write: LocalWrite, of agent: Agent) -> String {
+        let original: String? =
+            switch write.target {
+            case .removedService(let id): agent.local.state.services[id]?.token
+            case .removedCheck(let id): agent.local.state.checks[id]?.token
+            case .node, .service, .check: nil
+            }
+
+        return original == simulationToken ? simulationToken : write.token
     }
 
     /// Converts the result of a write to the outcome that `LocalAgent` expects.
@@ -156,6 +172,17 @@ extension Cluster {
                     checks: write.checks
                 )
             )
+        }
+    }
+}
+
+extension Result<CommandResult, ConsulError> {
+    /// The reason why a write failed; nil if it succeeded.
+    fileprivate var errorMessage: String? {
+        switch self {
+        case .success(.rejected(let message)): message
+        case .success: nil
+        case .failure(let error): error.message
         }
     }
 }

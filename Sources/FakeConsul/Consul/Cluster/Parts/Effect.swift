@@ -39,6 +39,8 @@ package indirect enum Effect {
     /// The process, faults or network of a service instance have changed: stall or release its connections. Nil means
     /// that the network has changed for all instances.
     case adjustConnections(instance: Int?)
+    /// A service instance is starting. If it won't be able to listen, report that as `Input.listenFailed`.
+    case checkPort(instance: Int)
     /// Execute the command after all other effects, then send the response that the closure builds from its result.
     case control(RequestID, ControlCommand, (Result<ClockState, FakeConsulError>) -> Response)
     /// The agent has left its cluster, or could not join one: exit its process with this status.
@@ -58,15 +60,30 @@ package indirect enum Effect {
 /// The effects for the shell to perform, in order. The shell takes them after each input.
 final class EffectQueue {
     private var effects: [Effect] = []
+    /// True if a service instance needs its port. Time should not advance before the shell has checked it.
+    private(set) var hasPortCheck = false
 
     var isEmpty: Bool { effects.isEmpty }
 
     func append(_ effect: Effect) {
+        switch effect {
+        case .checkPort, .acceptConnections(Instance.first...): hasPortCheck = true
+        default: break
+        }
         effects.append(effect)
     }
 
     func takeAll() -> [Effect] {
-        effects.takeAll()
+        hasPortCheck = false
+        return effects.takeAll()
+    }
+
+    /// Returns the latest response to a request that has not been taken yet.
+    func lastResponse(to request: RequestID) -> Response? {
+        for case .respond(request, let response) in effects.reversed() {
+            return response
+        }
+        return nil
     }
 }
 

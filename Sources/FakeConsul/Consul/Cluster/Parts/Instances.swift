@@ -9,7 +9,10 @@ final class Instance {
     static let first = 1 << 20
 
     let number: Int
+    /// The name in selectors, which is unique in the simulation.
     let name: String
+    /// The ID of the instance's registration, which is only unique at its agent.
+    let serviceID: String
     let settings: InstanceSettings
     /// The number of the agent that has the instance's registration.
     let agent: Int
@@ -22,6 +25,10 @@ final class Instance {
     var exists = true
     /// False once the instance has started to deregister, even if its agent hasn't responded yet.
     var isRegistered = false
+    /// The reason why the last process exited without listening; nil if it did not, or another one has started since.
+    var listenError: String?
+    /// The reason why the agent or the servers rejected the last registration; nil if they accepted it.
+    var registrationError: String?
     /// The instance that a deployment is waiting for, and the reason; nil if no deployment is waiting.
     var deploymentBlocker: String?
     /// The event at which the starting process becomes ready; nil if no process is starting.
@@ -42,6 +49,7 @@ final class Instance {
         number: Int,
         of settings: InstanceSettings,
         name: String,
+        serviceID: String,
         agent: Int,
         at location: (IPAddress, Int),
         now: Instant
@@ -49,6 +57,7 @@ final class Instance {
         self.number = number
         self.settings = settings
         self.name = name
+        self.serviceID = serviceID
         self.agent = agent
         (address, port) = location
         since = now
@@ -81,14 +90,32 @@ struct CallCount {
 
 /// All instances, and the addresses that they can have.
 final class Instances {
+    /// The instances of one service in one datacenter, which are scaled together.
+    struct Group: Hashable {
+        let service: String
+        let datacenter: String
+    }
+
+    private struct Registration: Hashable {
+        let agent: Int
+        let serviceID: String
+    }
+
     private(set) var all: [Instance] = []
+    private var byName: [String: Instance] = [:]
+    private var byService: [String: [Instance]] = [:]
+    private var byRegistration: [Registration: Instance] = [:]
     /// The instances by address, as `ip:port`. Former addresses are kept until another instance reuses them.
     private var byLocation: [String: Instance] = [:]
     /// The ports of services whose instances each have their own address.
     private(set) var ports: Set<Int> = []
-    /// The number of addresses allocated so far: one counter for each service with a configured address, and one for
-    /// all others.
+    /// The number of instances with each configured address. Nil stands for the simulation's own addresses.
+    private var counts: [IPAddress?: Int] = [:]
+    /// The number of addresses allocated so far: one counter for each configured address and port, and one for all
+    /// others.
     private var allocationCounts: [String: Int] = [:]
+    /// The tags of each group's latest deployment. Instances that are added later get them, too.
+    var deployedTags: [Group: [String]] = [:]
     private(set) var addressRange = InstanceAddressRange()
     /// The agents that are about to sync, because instances have registered or deregistered.
     private var changedAgents: Set<Int> = []
@@ -107,12 +134,29 @@ final class Instances {
         byLocation[location]
     }
 
-    func named(_ name: String) -> Instance? {
-        all.first { $0.name == name }
+    func instance(withServiceID id: String, at agent: Int) -> Instance? {
+        byRegistration.isEmpty ? nil : byRegistration[Registration(agent: agent, serviceID: id)]
     }
 
+    func named(_ name: String) -> Instance? {
+        byName[name]
+    }
+
+    /// Returns a service's instances in all datacenters, including those that were removed by scaling down.
     func of(_ service: String) -> [Instance] {
-        all.filter { $0.settings.service == service }
+        byService[service] ?? []
+    }
+
+    /// Returns why there is no room for more instances with these settings, or nil if there is.
+    func shortage(adding count: Int, like settings: InstanceSettings) -> String? {
+        let total = all.count + count
+        if total > InstanceSettings.maxInstances {
+            let removed = all.contains { !$0.exists } ? ", including those that were removed" : ""
+            return "a simulation can have at most \(InstanceSettings.maxInstances) instances, not \(total)\(removed)"
+        }
+
+        let sharing = counts[settings.address, default: 0] + count
+        return settings.address == nil ? addressRange.shortage(for: sharing) : settings.portShortage(for: sharing)
     }
 
     /// Sets the addresses for the instances that are added from now on.
@@ -129,18 +173,24 @@ final class Instances {
         changedAgents.remove(instance.agent)
     }
 
-    /// Adds an instance with the lowest free number of its service. It has no process yet.
-    func add(_ settings: InstanceSettings, name: String, agent: Int, now: Instant) -> Instance {
+    /// Adds an instance, which has no process yet.
+    func add(_ settings: InstanceSettings, name: String, serviceID: String, agent: Int, now: Instant) -> Instance {
+        counts[settings.address, default: 0] += 1
         let instance = Instance(
             number: Instance.first + all.count,
             of: settings,
             name: name,
+            serviceID: serviceID,
             agent: agent,
             at: allocateAddress(for: settings),
             now: now
         )
 
         all.append(instance)
+        byName[name] = instance
+        byService[settings.service, default: []].append(instance)
+        byRegistration[Registration(agent: agent, serviceID: serviceID)] = instance
+
         if settings.address == nil {
             ports.insert(settings.port)
         }
@@ -157,11 +207,13 @@ final class Instances {
     }
 
     private func allocateAddress(for settings: InstanceSettings) -> (IPAddress, Int) {
-        let group = settings.address == nil ? "" : settings.service
+        let counter = settings.address?.description(port: settings.port) ?? ""
+        let count = counts[settings.address, default: 0]
         var attempt = 0
         while true {
-            let endpoint = addressRange.endpoint(allocationCounts[group, default: 0], attempt: attempt, for: settings)
-            allocationCounts[group, default: 0] += 1
+            let number = allocationCounts[counter, default: 0]
+            let endpoint = addressRange.endpoint(number, of: count, attempt: attempt, for: settings)
+            allocationCounts[counter] = number + 1
             attempt += 1
             let location = endpoint.0.description(port: endpoint.1)
 
@@ -179,14 +231,29 @@ struct InstanceAddressRange: Equatable, Sendable {
     /// The first port, if they share an address. Otherwise zero.
     var port = 0
 
-    static let size = 1 << 13
+    static let size = 1 << 16
+    /// The number of ports if all instances share an address. The last one is the next simulation's lock.
+    static let portCount = 4_000
+    /// The number of these ports that stay free for the new instances of deployments.
+    private static let sparePorts = 100
 
     /// False if no simulation can have these addresses, which can happen in a corrupt recording.
     var isValid: Bool { block <= UInt64(UInt32.max) - UInt64(Self.size) && (0...65_535).contains(port) }
 
-    /// - Parameter attempt: the number of consecutive addresses that were already taken.
+    /// Returns why this many instances don't fit, or nil if they do.
+    fileprivate func shortage(for count: Int) -> String? {
+        let limit = Self.portCount - Self.sparePorts
+        guard port > 0, count > limit else { return nil }
+        return "all instances share the address \(IPAddress(v4: UInt32(block))), where a simulation has ports for "
+            + "\(limit) instances, not \(count)"
+    }
+
+    /// - Parameters:
+    ///   - count: the number of instances that take their addresses from the same range.
+    ///   - attempt: the number of consecutive addresses that were already taken.
     fileprivate func endpoint(
         _ number: Int,
+        of count: Int,
         attempt: Int,
         for settings: InstanceSettings
     ) -> (IPAddress, Int) {
@@ -195,12 +262,11 @@ struct InstanceAddressRange: Equatable, Sendable {
             (address, (first - 1 + (attempt < range ? number % range : attempt)) % 65_535 + 1)
         }
         if let address = settings.address {
-            return shared(address, settings.port, settings.portRangeSize)
+            return shared(address, settings.port, InstanceSettings.portCount(for: count))
         }
 
-        // The last of these ports is used as the next simulation's lock.
         if port > 0 {
-            return shared(IPAddress(v4: UInt32(block)), port, InstanceSettings.maxInstances - 1)
+            return shared(IPAddress(v4: UInt32(block)), port, max(Self.portCount, count + Self.sparePorts) - 1)
         }
 
         // Skip addresses that end in .0 or .255.

@@ -158,7 +158,7 @@ extension Cluster {
         membership.topologyChanged(at: agent, join: joins.begin)
         linkQualitiesChanged()
 
-        if !instances.isEmpty {
+        if agent == nil, !instances.isEmpty {
             effects.append(.adjustConnections(instance: nil))
         }
     }

@@ -3,8 +3,11 @@
 /// The simulated instances of a service: `simulation { instances "web" { count = 5 } }`.
 package struct InstanceSettings: Sendable, Equatable {
     package var service = ""
+    /// The datacenter in which the instances run; empty for the first one.
+    package var datacenter = ""
     var count = 1
-    var port = 8080
+    /// The default is a rare port, so that the instances don't compete with the program under test.
+    var port = 7380
     /// The address that all instances share, each with its own port. Nil if each has its own address.
     var address: IPAddress?
     /// The `host:port` that the instances forward connections to; empty if they respond themselves.
@@ -18,15 +21,27 @@ package struct InstanceSettings: Sendable, Equatable {
     /// The service definition that is registered with agents. `{address}` is a placeholder for the instance's address.
     var definition = JSONValue.null
 
-    static let maxInstances = 4_000
-    /// The size of the port range for instances that share an address, with headroom for a deployment's new instances.
-    var portRangeSize: Int { count * 2 + 100 }
+    static let maxInstances = AgentDirectory.maxInstances
+
+    /// The selector for these instances: `web`, or `web@dc2` outside the first datacenter.
+    package var label: String { datacenter.isEmpty ? service : service + "@" + datacenter }
+
+    /// Returns the size of the port range for instances that share an address, with headroom for deployments.
+    static func portCount(for instances: Int) -> Int {
+        instances * 2 + 100
+    }
+
+    /// Returns why this many instances can't share the configured address, or nil if they can.
+    func portShortage(for instances: Int) -> String? {
+        guard let address, port + Self.portCount(for: instances) > 65_535 else { return nil }
+        return "there are not enough ports above \(port) for \(counted(instances, "instance")) at \(address)"
+    }
 
     static let stanza = Stanza {
         [
             Stanza.service.fields.filter { !["name", "id"].contains($0.name) },
             .ints("count", "status"),
-            .strings("forward", "starts_in", "body", "delay"),
+            .strings("datacenter", "forward", "starts_in", "body", "delay"),
         ]
     }
 
@@ -52,91 +67,114 @@ package struct InstanceSettings: Sendable, Equatable {
 }
 
 extension AgentConfiguration.Simulation {
-    /// Reads the `instances` stanzas, and the counts in `instance_counts`, such as `web=5,db=2`.
+    /// Reads the `instances` stanzas, and the counts in `instance_counts`, such as `web=5:9090,db=2,db@dc2=1`.
     mutating func readInstances(
         _ root: StanzaReader,
         _ definitions: inout DefinitionReader
     ) throws(FormatError) {
         let stanza = root.tree.table("simulation")
+        let first = root.tree.string("datacenter")?.lowercased() ?? AgentConfiguration.Identity().datacenter
         var groups: [InstanceSettings] = []
+        // The position of each group, by its label and by the name of its stanza.
+        var positions: [String: Int] = [:]
+
         for (name, tree) in stanza.recordMap("instances") {
-            groups.append(try InstanceSettings(name, tree, root.report, &definitions))
+            let group = try InstanceSettings(name, tree, firstDatacenter: first, root.report, &definitions)
+            try reject(if: positions[group.label] != nil, "instances: \(group.label) is defined twice")
+            positions[name] = groups.count
+            positions[group.label] = groups.count
+            groups.append(group)
         }
 
-        var counted: Set<String> = []
+        let configured = groups
+        var counted: Set<Int> = []
         for part in stanza.string("instance_counts")?.split(separator: ",") ?? [] {
-            let sides = part.split(separator: "=", omittingEmptySubsequences: false).map { String($0) }
-            guard sides.count == 2, !sides[0].isEmpty, let count = Int(sides[1]) else {
-                throw FormatError("instances: expected service=count pairs, such as web=5,db=2, not \(part)")
-            }
-
-            try reject(
-                if: !counted.insert(sides[0]).inserted,
-                "instances: duplicate count for \(sides[0])"
+            let (name, count, port) = try Self.instanceCount(part)
+            var group = try InstanceSettings(
+                name,
+                ConfigurationTree(),
+                firstDatacenter: first,
+                root.report,
+                &definitions
             )
 
-            if !groups.contains(where: { $0.service == sides[0] }) {
-                groups.append(
-                    try InstanceSettings(
-                        sides[0],
-                        ConfigurationTree(),
-                        root.report,
-                        &definitions
-                    )
-                )
+            let position = positions[name] ?? positions[group.label] ?? groups.count
+            try reject(if: !counted.insert(position).inserted, "instances: duplicate count for \(name)")
+
+            if position == groups.count {
+                // `web@dc2=2` has the settings of the stanza `web`.
+                if let known = positions[group.service], known < configured.count {
+                    let datacenter = group.datacenter
+                    group = configured[known]
+                    group.datacenter = datacenter
+                }
+
+                positions[group.label] = position
+                groups.append(group)
             }
 
-            for index in groups.indices where groups[index].service == sides[0] {
-                groups[index].count = count
-            }
+            groups[position].count = count
+            groups[position].port = port ?? groups[position].port
         }
 
+        let maximum = InstanceSettings.maxInstances
         for group in groups {
-            let maximum = InstanceSettings.maxInstances
+            let name = "instances \(GoQuote.quote(group.label)): "
             try reject(
                 if: !(1...maximum).contains(group.count),
-                "instances \(GoQuote.quote(group.service)): count must be from 1 to \(maximum), not \(group.count)"
+                name + "count must be from 1 to \(maximum), not \(group.count)"
             )
+
+            try reject(
+                if: !(1...65_535).contains(group.port),
+                name + "port must be from 1 to 65535, not \(group.port)"
+            )
+
+            if let shortage = group.portShortage(for: group.count) {
+                throw FormatError(name + shortage)
+            }
         }
 
         let total = groups.reduce(0) { $0 + $1.count }
-        for group in groups where group.address != nil {
-            try reject(
-                if: group.port + group.portRangeSize > 65_535,
-                "instances \(GoQuote.quote(group.service)): there are not enough ports above \(group.port)"
+        try reject(if: total > maximum, "instances: the total must be at most \(maximum), not \(total)")
+        instances = groups
+    }
+
+    /// Parses `web=5` or `web=5:9090`.
+    private static func instanceCount(_ text: Substring) throws(FormatError) -> (String, count: Int, port: Int?) {
+        let sides = text.split(separator: "=", omittingEmptySubsequences: false)
+        let parts = sides.last?.split(separator: ":", omittingEmptySubsequences: false) ?? []
+        let numbers = parts.compactMap { Int($0) }
+        guard sides.count == 2, numbers.count == parts.count, (1...2).contains(numbers.count) else {
+            throw FormatError(
+                "instances: expected service=count or service=count:port, such as web=5:9090,db=2, not \(text)"
             )
         }
 
-        try reject(
-            if: total > InstanceSettings.maxInstances,
-            "instances: the total must be at most 4000, not \(total)"
-        )
-
-        instances = groups
+        return (String(sides[0]), numbers[0], numbers.dropFirst().first)
     }
 }
 
 extension AgentConfiguration {
-    /// Rejects services that have the name of an agent or an instance, because faults select all of these by name.
+    /// Rejects unknown datacenters. Also rejects services that have the name of an agent or an instance, because faults
+    /// select all of these by name.
     func checkInstances() throws(FormatError) {
-        let datacenter = simulation.isCluster ? simulation.shape?.datacenters.first : nil
-        let agents =
-            datacenter.map { own in (0..<own.servers).map { "s\($0 + 1)" } + (0..<own.clients).map { "c\($0 + 1)" } }
-            ?? [identity.nodeName]
+        let shape = simulation.isCluster ? simulation.shape : nil
+        let datacenters = shape?.datacenters.map(\.name) ?? [identity.datacenter]
+        let services = Set(simulation.instances.map(\.service))
 
         for group in simulation.instances {
-            let parts = group.service.split(separator: "-")
-            let isInstance = simulation.instances.contains {
-                $0.service == parts.dropLast().joined(separator: "-")
-            }
-            let owner =
-                agents.contains(group.service)
-                ? "an agent" : isInstance && Int(parts.last ?? "") != nil ? "an instance" : nil
+            let name = "instances \(GoQuote.quote(group.service)): "
+            try reject(
+                if: !group.datacenter.isEmpty && !datacenters.contains(group.datacenter),
+                name + "unknown datacenter \(GoQuote.quote(group.datacenter)); the datacenters are "
+                    + datacenters.joined(separator: ", ")
+            )
 
-            if let owner {
-                let name = GoQuote.quote(group.service)
-                throw FormatError("instances \(name): the name is already used by \(owner)")
-            }
+            let isAgent = shape?.hasAgent(group.service) ?? (group.service == identity.nodeName)
+            let isInstance = RequestMatch.service(of: group.service).map { services.contains(String($0)) } ?? false
+            try reject(if: isAgent, name + "the name is already used by an agent")
+            try reject(if: isInstance, name + "the name is already used by an instance")
         }
     }
 }
@@ -149,14 +187,26 @@ extension InstanceSettings {
         definition = definitions.service(completed(ConfigurationTree()))
     }
 
+    /// - Parameter label: the name of the service, optionally with a datacenter: `web@dc2`.
     fileprivate init(
-        _ service: String,
+        _ label: String,
         _ tree: ConfigurationTree,
+        firstDatacenter: String,
         _ report: ConfigurationReport,
         _ definitions: inout DefinitionReader
     ) throws(FormatError) {
-        self.service = service
-        let name = "instances \(GoQuote.quote(service)): "
+        let name = "instances \(GoQuote.quote(label)): "
+        let parts = label.split(separator: "@", omittingEmptySubsequences: false).map { String($0) }
+        try reject(if: parts.count > 2 || parts.contains(""), name + "expected a name such as web or web@dc2")
+        try reject(
+            if: parts.count == 2 && tree.has("datacenter"),
+            name + "datacenter cannot be combined with a datacenter in the name"
+        )
+
+        service = parts[0]
+        let chosen = (parts.dropFirst().first ?? tree.string("datacenter") ?? "").lowercased()
+        datacenter = chosen == firstDatacenter ? "" : chosen
+
         let reader = StanzaReader(tree, prefix: name, report: report)
         reader.read("count", into: &count)
         reader.read("port", into: &port)
@@ -167,7 +217,6 @@ extension InstanceSettings {
         reader.read("delay", into: &delay)
         let isTaken = AgentSelector.keywords.contains { $0.word == service }
         try reject(if: isTaken, name + "the name is a reserved selector")
-        try reject(if: !(1...65_535).contains(port), name + "port must be from 1 to 65535, not \(port)")
         try reject(
             if: !(200...599).contains(status),
             name + "status must be from 200 to 599, not \(status)"
@@ -201,7 +250,7 @@ extension InstanceSettings {
     /// Adds the service name, and a default check target and interval unless the stanza sets them.
     private func completed(_ tree: ConfigurationTree) -> ConfigurationTree {
         var service = tree
-        for key in ["count", "status", "forward", "body", "starts_in", "delay", "address", "port"] {
+        for key in ["count", "datacenter", "status", "forward", "body", "starts_in", "delay", "address", "port"] {
             service[key] = nil
         }
 

@@ -14,6 +14,10 @@ package enum Platform {
     static let sendFlags = Int32(MSG_NOSIGNAL)
     /// True if a Unix socket can have a name outside the file system.
     static let hasAbstractSockets = true
+    /// True if a socket with `SO_REUSEADDR` can bind to a port on which another one listens at the wildcard address.
+    static let sharesPortsWithWildcard = false
+    /// The resource that limits the number of open files.
+    static let openFilesResource = Int32(RLIMIT_NOFILE.rawValue)
     /// The resources that limit the memory of a process, with their `ulimit` flags.
     static let memoryLimits = [(Int32(RLIMIT_AS.rawValue), "-v"), (Int32(RLIMIT_DATA.rawValue), "-d")]
 

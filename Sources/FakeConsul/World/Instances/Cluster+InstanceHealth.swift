@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: MIT
+
+/// Consul's view of service instances, which can differ from the state of their processes.
+extension Cluster {
+    /// The maximum length of the part of a check's output that a reason quotes.
+    private static let maxOutputLength = 200
+
+    /// Returns an instance's health in the catalog, and the reason if something is wrong.
+    ///
+    /// - Parameter catalog: the catalog of the instance's datacenter; nil if it has no servers.
+    func health(of instance: Instance, in catalog: Catalog?) -> (status: InstanceState.Health, reason: String) {
+        let node = agents[instance.agent].identity.nodeName
+        guard let catalog, let listed = catalog.service(instance.serviceID, onNode: node)?.value.service else {
+            return (.notRegistered, reasonForAbsence(of: instance))
+        }
+
+        let checks =
+            catalog.checks(ofService: "", onNode: node) + catalog.checks(ofService: instance.serviceID, onNode: node)
+        let failing = checks.map(\.value).filter { $0.status != .passing }
+        guard let worst = failing.first(where: { $0.status != .warning }) ?? failing.first else {
+            let hasMoved = listed.port != instance.port || listed.address != instance.address.description
+            return (.passing, hasMoved ? "Consul lists it at \(listed.address.withPort(listed.port))" : "")
+        }
+
+        let output = worst.output.prefix(Self.maxOutputLength).prefix { !$0.isNewline }
+        let reason = "check \(worst.id) is \(worst.status.name)" + (output.isEmpty ? "" : ": \(output)")
+        return (worst.status == .warning ? .warning : .critical, reason)
+    }
+
+    private func reasonForAbsence(of instance: Instance) -> String {
+        let agent = agents[instance.agent]
+        if !instance.isRegistered {
+            return instance.listenError == nil ? "it has deregistered" : "it failed to listen"
+        }
+        if links[agent.machine] != .running {
+            return "its agent \(agent.name) is \(links[agent.machine].rawValue)"
+        }
+        if let error = instance.registrationError {
+            return "its registration failed: \(error)"
+        }
+        if agent.local.state.service(instance.serviceID) == nil {
+            return "its agent \(agent.name) no longer has its registration"
+        }
+
+        return "its agent \(agent.name) has not synced it to the catalog yet"
+    }
+}
