@@ -7,74 +7,166 @@ extension Scenario {
     /// Creates a scenario from everything in a recording that changed the cluster: faults and write requests.
     ///
     /// It omits reads, failed requests, and requests with IDs that Consul generated, because those differ in another
-    /// run. Simulated clients can replace them.
+    /// run. Simulated clients can replace them. It also omits the steps that fail when the scenario is run, and lists
+    /// them in the summary.
+    ///
+    /// - Throws: `FakeConsulError` if the recording is corrupt, or no scenario can express it.
     package init(_ recording: Recording) throws(FakeConsulError) {
         var recorded = RecordedSteps(agents: try recording.agents())
         let replay = try Replay(recording)
         while try replay.step() {}
 
-        for (request, isDone) in zip(recording.requests, replay.successes) where isDone {
-            recorded.add(request)
+        for (position, request) in recording.requests.enumerated() where replay.successes[position] {
+            recorded.add(request, createdID: replay.createdIDs[position] ?? "")
         }
 
         let datacenters = recorded.datacenters
         let release = try recording.release()
+        let first = datacenters.first ?? ("dc1", 1, 0, "")
+        let isSimple =
+            datacenters.count <= 1 && first.name == "dc1" && Self.serverRange.contains(first.servers)
+            && Self.clientRange.contains(first.clients)
+
         self.init(
             "Recorded with seed \(recording.seed).",
-            servers: datacenters[0].servers,
-            clients: datacenters[0].clients,
-            datacenters: datacenters.count == 1 ? "" : datacenters.map(\.text).joined(separator: ","),
+            servers: isSimple ? first.servers : 3,
+            clients: isSimple ? first.clients : 0,
+            datacenters: isSimple ? "" : datacenters.map(\.text).joined(separator: ","),
             consulVersion: release == .defaultRelease ? nil : release,
-            configuration: Self.portable(recording.settings),
+            configuration: Self.portable(recording.settings, nodeName: recorded.nodeName),
             token: try recording.managementToken()
-        ) {
-            for step in recorded.steps {
-                step
-            }
+        ) {}
+
+        steps = recorded.steps
+        do throws(FakeConsulError) {
+            // `scenario run` uses seed 1 by default.
+            try rehearse(seeds: [1, recording.seed].unique)
+        } catch {
+            throw FakeConsulError("the recording cannot be converted to a scenario: \(error)")
         }
-        expectations = derivedExpectations(seed: recording.seed)
     }
 
-    /// Runs the scenario to measure its longest time without a leader. The limit has a margin, because elections can
-    /// take longer with another seed.
-    private func derivedExpectations(seed: UInt64) -> [Expect] {
-        var draft = self
-        draft.expectations = [Expect("leader elected", within: Self.durationRange.upperBound)]
-        guard let run = try? draft.run(seed: seed),
-            run.passed,
-            let longest = run.checks.first?.longest
-        else {
-            return []
+    /// The maximum number of rehearsals. Omitting a step can make a later one fail.
+    private static let maxRehearsals = 20
+    private static let maxListedOmissions = 5
+
+    /// Runs the scenario as its file would run, omits the steps that fail, and derives the expectations.
+    private mutating func rehearse(seeds: [UInt64]) throws(FakeConsulError) {
+        var omissions = omit(try invalidSteps())
+        for _ in 0..<Self.maxRehearsals {
+            var draft = try Scenario(parsing: text)
+            draft.expectations = [Expect("leader elected", within: Self.durationRange.upperBound)]
+            var failures: [Int: String] = [:]
+            var runs: [ScenarioRun] = []
+
+            for seed in seeds where failures.isEmpty {
+                let testbed = try draft.makeTestbed(seed: seed, isObserved: false)
+                runs.append(try draft.run(on: testbed) { failures[$0] = $1 })
+            }
+
+            guard failures.isEmpty else {
+                omissions += omit(failures)
+                continue
+            }
+
+            if let aborted = runs.first(where: { $0.outcome == .aborted }) {
+                throw FakeConsulError(aborted.failures.joined())
+            }
+
+            // The limit has a margin, because elections can take longer with another seed.
+            if runs.allSatisfy(\.passed), let longest = runs.compactMap({ $0.checks.first?.longest }).max() {
+                let limit = Duration.seconds(10 + 2 * (longest.nanoseconds / 1_000_000_000))
+                expectations = [Expect("leader elected", within: limit)]
+            }
+
+            if !omissions.isEmpty {
+                summary += " Omitted \(counted(omissions.count, "step")) that failed in a trial run: "
+                summary += omissions.prefix(Self.maxListedOmissions).joined(separator: "; ")
+            }
+
+            return
         }
 
-        return [
-            Expect("leader elected", within: .seconds(10 + 2 * (longest.nanoseconds / 1_000_000_000)))
-        ]
+        throw FakeConsulError("its steps fail differently in every run")
+    }
+
+    /// Returns the errors of the steps that a scenario file would reject, by position.
+    private func invalidSteps() throws(FakeConsulError) -> [Int: String] {
+        let testbed = try makeTestbed(seed: 1, isObserved: false)
+        defer { testbed.cancelTimers() }
+
+        var errors: [Int: String] = [:]
+        for (position, step) in steps.enumerated() {
+            do throws(FakeConsulError) {
+                _ = try Step(step.json, at: "")
+                try ResolvedScenario.check(step.action, at: "", on: testbed)
+            } catch {
+                errors[position] = error.reason
+            }
+        }
+
+        return errors
+    }
+
+    /// Removes steps, and those that heal them. Returns a description of each.
+    private mutating func omit(_ errors: [Int: String]) -> [String] {
+        let names = Set(errors.keys.map { steps[$0].name })
+        let descriptions = errors.sorted { $0.key < $1.key }.map { position, error in
+            let step = steps[position]
+            let line = error.unicodeScalars.prefix(200).prefix { $0.value >= 0x20 }
+            return "\(step.action.kindName) at \(GoDuration.format(step.at ?? .zero)) (\(String(line)))"
+        }
+
+        steps = steps.indices.filter { errors[$0] == nil }.map { steps[$0] }
+        steps.removeAll { $0.action.healedStep.map(names.contains) ?? false }
+        return descriptions
     }
 
     /// Returns the settings that also make sense on another machine.
-    private static func portable(_ settings: JSONValue) -> String {
-        guard case .object(let members) = settings else { return "" }
-        var rest = members.filter { !nonPortableSettings.contains($0.name) }
-        if let releases = settings["simulation"]?["agent_versions"] {
-            rest.append(("simulation", .object([("agent_versions", releases)])))
+    private static func portable(_ settings: JSONValue, nodeName: String?) -> String {
+        var rest = settings.members.filter { !nonPortableSettings.contains($0.name) }
+        if let nodeName {
+            rest.append(("node_name", .string(nodeName)))
         }
+
+        let simulation = settings["simulation"]?.members.filter {
+            ["agent_versions", "instances", "instance_counts"].contains($0.name)
+        }
+        if let simulation, !simulation.isEmpty {
+            rest.append(("simulation", .object(simulation)))
+        }
+
         return rest.isEmpty ? "" : JSONValue.object(rest).compact
     }
 
     /// The settings that are specific to a process, or that the scenario sets itself.
     private static let nonPortableSettings: Set<String> = [
-        "addresses", "advertise_addr", "bind_addr", "bootstrap", "bootstrap_expect", "client_addr", "data_dir",
-        "datacenter", "log_file", "log_level", "node_id", "node_name", "pid_file", "ports", "retry_join", "server",
-        "simulation", "start_join", "tls",
+        "addresses", "advertise_addr", "auto_config", "auto_encrypt", "bind_addr", "bootstrap", "bootstrap_expect",
+        "client_addr", "data_dir", "datacenter", "log_file", "log_level", "node_id", "node_name", "pid_file", "ports",
+        "retry_join", "retry_join_wan", "server", "simulation", "start_join", "start_join_wan", "tls",
     ]
+}
+
+extension Action {
+    fileprivate var healedStep: String? {
+        if case .heal(let name) = self {
+            name
+        } else {
+            nil
+        }
+    }
 }
 
 private struct RecordedSteps {
     let agents: [Testbed.Agent]
+    /// The names that the agents have in the scenario. Those of separate processes were named after their nodes.
+    private var names: [String: String] = [:]
     private var allSteps: [Step] = []
     private var start: Duration?
-    private var faults = 0
+    /// The steps that have not been healed yet, each with the path that ends it, such as `faults/f1`.
+    private var active: [(collection: Substring, id: String, step: String)] = []
+    /// The names that steps have, or must not have.
+    private var stepNames: Set<String> = ["", Action.everything]
     /// The latest step for each kind of heartbeat, with the times of its first and last heartbeat.
     private var heartbeats: [String: (step: Int, first: Duration, last: Duration)] = [:]
     /// Everything that clients have sent, used to recognize the IDs that they chose themselves.
@@ -82,18 +174,24 @@ private struct RecordedSteps {
 
     init(agents: [Testbed.Agent]) {
         self.agents = agents
+        guard nodeName == nil else { return }
+
+        var counts: [String: Int] = [:]
+        for agent in agents {
+            let letter = agent.isServer ? "s" : "c"
+            let suffix = agent.datacenter == agents[0].datacenter ? "" : "." + agent.datacenter
+            let number = counts[letter + suffix, default: 0] + 1
+            counts[letter + suffix] = number
+            names[agent.name] = "\(letter)\(number)\(suffix)"
+        }
     }
+
+    /// The name of a single server, which keeps it in the scenario.
+    var nodeName: String? { agents.count == 1 && agents[0].isServer ? agents[0].name : nil }
 
     /// The steps. A step keeps its name only if another step heals it.
     var steps: [Step] {
-        let healed = allSteps.compactMap {
-            if case .heal(let name) = $0.action {
-                name
-            } else {
-                nil
-            }
-        }
-
+        let healed = Set(allSteps.compactMap(\.action.healedStep))
         return allSteps.map { step in
             var step = step
             if !healed.contains(step.name) {
@@ -107,7 +205,7 @@ private struct RecordedSteps {
 
     var datacenters: [Datacenter] {
         agents.map(\.datacenter).unique.map { name in
-            let servers = agents.count { $0.datacenter == name && $0.isServer }
+            let servers = max(1, agents.count { $0.datacenter == name && $0.isServer })
             let clients = agents.count { $0.datacenter == name && !$0.isServer }
             return (name, servers, clients, "\(name)=\(servers)+\(clients)")
         }
@@ -126,38 +224,90 @@ private struct RecordedSteps {
         allSteps.append(Step(named: name, at: at, action, for: duration))
     }
 
-    mutating func add(_ request: Recording.Request) {
+    /// - Parameter createdID: the ID of the fault or wire rule that the request has created.
+    mutating func add(_ request: Recording.Request, createdID: String) {
         guard request.method != "GET", request.method != "HEAD" else { return }
+        guard request.agent == nil else { return addWrite(request, request.target.split(separator: "/")) }
 
-        let parts = request.target.split(separator: "/", omittingEmptySubsequences: true)
-        guard request.agent == nil else { return addWrite(request, parts) }
+        let parts = request.target.prefix { $0 != "?" }.split(separator: "/", maxSplits: 3)
         guard parts.count > 2, parts[0] == "sim" else { return }
 
         if request.method == "DELETE" {
-            let name = parts.count > 3 ? String(parts[3]) : Action.everything
-            if name == Action.everything || allSteps.contains(where: { $0.name == name }) {
-                add(.heal(name), at: request.time)
-            }
-            return
+            let id = parts.count > 3 ? PercentEncoding.decodePath(parts[3].utf8).flatMap(Self.text) : nil
+            return heal(parts[2], id, at: request.time)
         }
 
+        let body = renamingAgents(in: JSONValue.reading(request.body) ?? .null)
         switch parts[2] {
         case "faults":
-            guard let injection = try? Injection(body: request.body) else { return }
-            faults += 1
-            add(.fault(injection.fault), at: request.time, named: "f\(faults)", for: injection.lifetime)
+            guard let injection = try? Injection(body: body.json) else { return }
+            let name = nameStep(parts[2], createdID)
+            add(.fault(injection.fault), at: request.time, named: name, for: injection.lifetime)
         case "failures":
-            let name = JSONValue.reading(request.body)?.text("name") ?? ""
-            if let failure = FailureMode.named(name) {
-                add(.fail(failure), at: request.time, named: failure.name)
+            if let failure = FailureMode.named(body.text("name")) {
+                add(.fail(failure), at: request.time, named: nameStep(parts[2], failure.name))
             }
         case "wire":
-            if let rule = try? WireRule(json: request.body) {
-                add(.wire(rule), at: request.time, named: rule.id)
+            if let rule = try? WireRule(json: body.json) {
+                add(.wire(rule), at: request.time, named: nameStep(parts[2], createdID))
             }
         default:
             break
         }
+    }
+
+    /// Returns a unique name for the step that starts a fault, a failure or a wire rule.
+    private mutating func nameStep(_ collection: Substring, _ id: String) -> String {
+        var name = id
+        while !stepNames.insert(name).inserted {
+            name += "-\(allSteps.count + 1)"
+        }
+
+        active.append((collection, id, name))
+        return name
+    }
+
+    /// Adds the steps that end one fault, failure or wire rule, or all of a collection if `id` is nil.
+    private mutating func heal(_ collection: Substring, _ id: String?, at time: Duration) {
+        if collection == "faults", id == nil {
+            active = []
+            return add(.heal(Action.everything), at: time)
+        }
+
+        let ended = active.filter { $0.collection == collection && $0.id == id ?? $0.id }.map(\.step)
+        active.removeAll { ended.contains($0.step) }
+        for name in ended {
+            add(.heal(name), at: time)
+        }
+    }
+
+    /// Replaces the agents' names in the selectors of a fault or a wire rule.
+    private func renamingAgents(in value: JSONValue, isSelector: Bool = false) -> JSONValue {
+        switch value {
+        case .object(let members):
+            let fields = ["selector", "from", "to", "groups", "agent"]
+            return .object(
+                members.map { ($0.name, renamingAgents(in: $0.value, isSelector: fields.contains($0.name))) }
+            )
+        case .array(let elements):
+            return .array(elements.map { renamingAgents(in: $0, isSelector: isSelector) })
+        case .string(let text) where isSelector:
+            return (try? AgentSelector(text)).map { .string(renamed($0).description) } ?? value
+        default:
+            return value
+        }
+    }
+
+    private func renamed(_ selector: AgentSelector) -> AgentSelector {
+        var selector = selector
+        switch selector.role {
+        case .named(let name): selector.role = .named(names[name] ?? name)
+        case .machine(let name): selector.role = .machine(names[name] ?? name)
+        case .several(let selectors): selector.role = .several(selectors.map(renamed))
+        default: break
+        }
+
+        return selector
     }
 
     private mutating func addWrite(_ request: Recording.Request, _ parts: [Substring]) {
@@ -170,7 +320,9 @@ private struct RecordedSteps {
         }
 
         sent += request.target + body
-        if let key = Self.key(of: request.target) {
+
+        // A step would delete all keys under a name that ends in a slash.
+        if let key = Self.key(of: request.target), request.method != "DELETE" || !key.hasSuffix("/") {
             return add(
                 request.method == "DELETE" ? .delete(key) : .put(key, value: body),
                 at: request.time
@@ -178,7 +330,7 @@ private struct RecordedSteps {
         }
 
         let isLocal = agents.count > 1 && parts.count > 1 && parts[1] == "agent"
-        let to = isLocal ? try? AgentSelector(agents[agent].name) : nil
+        let to = isLocal ? renamed(.named(agents[agent].name)) : nil
         let line = "\(request.method) \(request.target)"
         let isHeartbeat = parts.count == 5 && parts[1...2] == ["agent", "check"] && parts[3] != "deregister"
 

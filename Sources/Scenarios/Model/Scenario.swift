@@ -90,8 +90,8 @@ extension Scenario: CodecRepresentable {
             "scenario",
             "A scenario",
             .text("summary", else: "", "A description in a sentence or two."),
-            .integer("servers", in: 1...9, else: 3, "The number of servers."),
-            .integer("clients", in: 0...10_000, else: 0, "The number of client agents."),
+            .integer("servers", in: serverRange, else: 3, "The number of servers."),
+            .integer("clients", in: clientRange, else: 0, "The number of client agents."),
             .text(
                 "datacenters",
                 else: "",
@@ -213,6 +213,8 @@ extension Scenario: CodecRepresentable {
         return config.changing(["simulation", "instances"]) { _ in .object(groups) }.compact
     }
 
+    static let serverRange = 1...9
+    static let clientRange = 0...10_000
     static let durationRange = Duration.seconds(1)...Duration.seconds(604_800)
 }
 

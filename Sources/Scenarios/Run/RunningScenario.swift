@@ -29,6 +29,8 @@ package final class RunningScenario {
     private lazy var actions = ActionRunner(self)
     /// Decides which faults to inject, if the scenario runs inside `simulate`.
     private let faultFilter: FaultFilter?
+    /// If set, receives the steps that can't be executed, and the run continues without them.
+    var onStepFailure: ((_ step: Int, _ errorMessage: String) -> Void)?
     /// True if a step never ran, or a load never started.
     private(set) var isIncomplete = false
 
@@ -239,7 +241,9 @@ package final class RunningScenario {
         electionsBefore[number] = electionsBefore[number] ?? timeline.elections
         perform(step.action, at: .step(number), for: step.duration) { [self] errorMessage in
             if let errorMessage {
-                return end(with: (.aborted, "step \(number + 1): \(errorMessage)"))
+                guard let onStepFailure else { return end(with: (.aborted, "step \(number + 1): \(errorMessage)")) }
+                onStepFailure(number, errorMessage)
+                return end(of: number)
             }
 
             let isLast = times == 1

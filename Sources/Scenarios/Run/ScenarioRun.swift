@@ -143,13 +143,18 @@ extension Scenario {
         return try run(on: makeTestbed(seed: seed, recording: target, isObserved: target != nil))
     }
 
-    func run(on testbed: Testbed) throws(FakeConsulError) -> ScenarioRun {
+    /// - Parameter onStepFailure: receives the steps that can't be executed; nil to abort the run at the first one.
+    func run(
+        on testbed: Testbed,
+        onStepFailure: ((_ step: Int, _ errorMessage: String) -> Void)? = nil
+    ) throws(FakeConsulError) -> ScenarioRun {
         var (run, isOver): (ScenarioRun?, Bool) = (nil, false)
         let running = try start(on: testbed) {
             run = $0
             isOver = true
         }
 
+        running.onStepFailure = onStepFailure
         _ = testbed.advance(within: Self.durationRange.upperBound * 2) { isOver }
         testbed.endRecording()
         testbed.cancelTimers()

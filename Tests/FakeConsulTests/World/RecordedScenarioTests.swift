@@ -89,11 +89,105 @@ struct RecordedScenarioTests {
         expect(scenario.text, contains: "leader elected")
     }
 
-    @Test func anyRecording_becomesAScenario_thatCanBeRead() throws {
-        recorded.runRandomActions(400, seed: 5)
-        let scenario = try Scenario(Recording(recorded.bytes))
-        let read = try Scenario(parsing: scenario.text)
-        expectEqual(read.steps.count, scenario.steps.count)
-        expectGreaterThan(scenario.steps.count, 50)
+    /// Returns the scenario of a recording, as its file is read.
+    private func scenario(of recorded: RecordedWorld) throws -> Scenario {
+        try Scenario(parsing: Scenario(Recording(recorded.bytes)).text)
+    }
+
+    @Test func scenario_keepsInstances_andTheNamesOfTheNodeAndTheDatacenter() throws {
+        let settings = """
+            node_name = "laptop"  datacenter = "east"
+            simulation { instance_counts = "web=2"  instances "db" { tags = ["a"]  check { ttl = "5s" } } }
+            """
+        let recorded = try RecordedWorld(settings, seed: 2)
+        for fault in [
+            #"{"kind":"scale","service":"web","count":3}"#,
+            #"{"kind":"scale","service":"cache","count":1,"create":true}"#,
+            #"{"kind":"crash","selector":"web-3,db@east,cache-1","for":"5s"}"#,
+            #"{"kind":"pause","selector":"laptop","for":"1s"}"#,
+        ] {
+            expectEqual(recorded.send("POST", "/sim/v1/faults", fault)?.status, .ok, fault)
+        }
+
+        let scenario = try scenario(of: recorded)
+        expectEqual(scenario.steps.count, 4, scenario.text)
+
+        let run = try scenario.run()
+        expectEqual(run.outcome, .passed, "\(run)")
+        expectEqual(run.instances.map(\.name), ["db-1", "web-1", "web-2", "web-3", "cache-1"])
+    }
+
+    @Test func steps_healWhatTheRecordingUndid() throws {
+        let rule = #"{"match":{"path":"/v1/kv/*"},"action":{"delay":{"fixed":"300ms"}}}"#
+        recorded.send("POST", "/sim/v1/failures", #"{"name":"no-leader"}"#)
+        let slow = recorded.send("POST", "/sim/v1/faults", #"{"kind":"slow","selector":"s1","latency":"1ms"}"#)
+        let id = try require(JSONValue.reading(slow?.body ?? [])).text("id")
+        expectEqual(id, "f2")
+
+        recorded.send("POST", "/sim/v1/wire", rule)
+        recorded.send("DELETE", "/sim/v1/wire")
+        recorded.send("DELETE", "/sim/v1/failures")
+        recorded.send("DELETE", "/sim/v1/faults/f2")
+
+        let steps = try scenario(of: recorded).steps
+        expectEqual(steps.prefix(3).map(\.name), ["no-leader", "f2", "rule-1"])
+        expectEqual(steps.dropFirst(3).map { $0.json.text("heal") }, ["rule-1", "no-leader", "f2"])
+    }
+
+    @Test func step_thatFailsInTheScenario_isOmitted_andListed() throws {
+        let session = try require(JSONValue.reading(recorded.send("PUT", "/v1/session/create")?.body ?? []))
+        let lock = #"[{"KV":{"Verb":"lock","Key":"a","Session":"\#(session.text("ID"))"}}]"#
+        expectEqual(recorded.send("PUT", "/v1/txn", lock)?.status, .ok)
+        recorded.send("PUT", "/v1/kv/b", "1")
+
+        let scenario = try scenario(of: recorded)
+        expectEqual(scenario.steps.map(\.action.kindName), ["put"])
+        expect(scenario.summary, contains: "Omitted 1 step that failed in a trial run: request at 1s")
+    }
+
+    private static let clusters = [
+        #"node_name = "laptop"  simulation { instance_counts = "web=2,db=1" }"#,
+        #"simulation { servers = 3  clients = 2  instance_counts = "web=3" }"#,
+        #"simulation { datacenters = "east=1+1,dc2=1"  instances "web" { datacenter = "dc2" } }"#,
+        """
+        acl { enabled = true  default_policy = "allow"  tokens { initial_management = "root" } }
+        simulation { servers = 1  clients = 1 }
+        """,
+    ]
+
+    private static let faults = [
+        #""crash""#, #""crash","for":"10s""#, #""pause""#, #""resume""#, #""leave","for":"20s""#, #""restart""#,
+        #""restart","graceful":true"#, #""restart","wipe_data":true"#, #""gray","error":"broken","for":"5s""#,
+        #""deploy","tags":["v2"]"#, #""upgrade","to":"2.0""#,
+    ]
+
+    private static let selectors = [
+        "leader", "follower", "client", "laptop", "s1", "machine:c1", "all@dc2", "web", "web-1", "web-4", "web@dc2",
+        "db",
+    ]
+
+    @Test(arguments: Effort.seeds(4))
+    func anyRecording_becomesAScenario_thatRuns(seed: UInt64) throws {
+        let recorded = try RecordedWorld(Self.clusters[Int(seed % 4)], seed: seed)
+        var random = SeededRandom(seed: seed)
+        for round in 0..<12 as Range<UInt64> {
+            let kind = try require(random.pick(from: Self.faults))
+            let selector = try require(random.pick(from: Self.selectors))
+            let service = try require(random.pick(from: ["web", "db", "web@dc2"]))
+            let failure = try require(random.pick(from: FailureMode.all)).name
+            let scale = #"{"kind":"scale","service":"\#(service)","count":\#(random.below(5)),"create":true}"#
+
+            recorded.send("POST", "/sim/v1/faults", scale)
+            recorded.send("POST", "/sim/v1/faults", #"{"kind":\#(kind),"selector":"\#(selector)"}"#)
+            recorded.runRandomActions(8, seed: seed * 100 + round)
+            recorded.send("POST", "/sim/v1/failures", #"{"name":"\#(failure)"}"#)
+            recorded.send("DELETE", "/sim/v1/faults/f\(random.below(2 * round + 1) + 1)")
+            recorded.send("DELETE", "/sim/v1/" + (try require(random.pick(from: ["faults", "failures", "wire"]))))
+        }
+
+        let scenario = try scenario(of: recorded)
+        let run = try scenario.run()
+        expectNotEqual(run.outcome, .aborted, "\(run)\n\(scenario.text)")
+        expectGreaterThan(scenario.steps.count, 20, scenario.text)
     }
 }

@@ -17,6 +17,8 @@ package final class Replay {
     package private(set) var requestCount = 0
     /// For each request of `Recording.requests`: true if it has been successful so far.
     package private(set) var successes: [Bool] = []
+    /// The IDs of the faults and wire rules that requests of `Recording.requests` have created, by position.
+    package private(set) var createdIDs: [Int: String] = [:]
     private var open: [RequestID: Int] = [:]
     /// The first point at which the trace differs from the recorded one; nil if they match.
     package private(set) var difference: String?
@@ -134,11 +136,17 @@ package final class Replay {
         }
 
         switch input {
-        case .request(_, let id, _):
+        case .request(_, let id, let agent):
             requestCount += 1
             open[id] = successes.count
             successes.append(false)
             try world.apply(input)
+
+            // The calls of the Swift API all have the same ID, so their responses can't wait until effects are taken.
+            if agent == nil, let response = world.cluster.effects.lastResponse(to: id) {
+                createdIDs[successes.count - 1] = JSONValue.reading(response.body)?["id"]?.text
+                recordResponse(id, response)
+            }
         case .dns:
             requestCount += 1
             try world.apply(input)
