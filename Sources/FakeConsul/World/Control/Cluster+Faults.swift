@@ -30,6 +30,12 @@ extension Cluster {
         return directory
     }
 
+    /// Returns the group that a `scale` fault names.
+    func group(named name: String) throws(FakeConsulError) -> Instances.Group {
+        let (service, datacenter) = try directory.scaledGroup(name)
+        return Instances.Group(service: service, datacenter: datacenter)
+    }
+
     /// Returns the leader of a datacenter. If several servers think that they lead, the latest term decides.
     func leader(of datacenter: String) -> Agent? {
         let leaders = serverAgents.filter {

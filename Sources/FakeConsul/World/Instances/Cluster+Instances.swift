@@ -52,12 +52,6 @@ extension Cluster {
         Instances.Group(service: instance.settings.service, datacenter: agents[instance.agent].identity.datacenter)
     }
 
-    /// Returns the group that a `scale` fault names.
-    func group(named name: String) throws(FakeConsulError) -> Instances.Group {
-        let (service, datacenter) = try directory.scaledGroup(name)
-        return Instances.Group(service: service, datacenter: datacenter)
-    }
-
     /// Returns a group's instances, including those that were removed by scaling down.
     func members(of group: Instances.Group) -> [Instance] {
         instances.of(group.service).filter { agents[$0.agent].identity.datacenter == group.datacenter }
@@ -268,7 +262,7 @@ extension Cluster {
         return registration
     }
 
-    /// Returns the token with which an instance registers: the configured one, or else one that has all permissions.
+    /// Returns an instance's registration token. Without a configured token, it gets one with all permissions.
     private func registrationToken(configured token: String, at agent: Agent) -> String {
         token.isEmpty && agent.configuration.acl.isEnabled ? simulationToken : token
     }
