@@ -92,13 +92,14 @@ const steps = [
   ...actions.map((json) => snippetsForRule({ action: JSON.parse(json) })),
 ].map((snippets) => snippets.Scenario);
 
+const cluster = `
+servers = 3
+clients = 2
+config { node_meta { rack = "r2" } }
+instances "web" { count = 3 }`;
+
 const files = steps.map((_, i) => `${i}.hcl`);
-files.forEach((file, i) =>
-  writeFileSync(
-    join(folder, file),
-    `servers = 3\nclients = 2\ninstances "web" { count = 3 }\n${steps[i]}\n`,
-  ),
-);
+files.forEach((file, i) => writeFileSync(join(folder, file), `${cluster}\n${steps[i]}\n`));
 
 const validation = spawnSync(resolve(process.argv[2]), ["scenario", "validate", ...files], {
   cwd: folder,

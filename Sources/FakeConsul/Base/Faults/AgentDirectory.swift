@@ -11,6 +11,8 @@ struct AgentDirectory: Sendable {
         var isLeader: Bool
         /// True if the agent has a process, even a frozen one.
         var isRunning: Bool
+        /// The agent's `node_meta`.
+        var meta: [String: String] = [:]
     }
 
     /// A simulated service instance.
@@ -33,12 +35,7 @@ struct AgentDirectory: Sendable {
 
     var datacenters: [String] { members.map(\.datacenter).unique }
 
-    var summary: String {
-        let names = members.prefix(20)
-            .map { $0.isLeader ? "\($0.name) (leader)" : $0.name }
-            .joined(separator: ", ")
-        return members.count > 20 ? "\(names) and \(members.count - 20) more" : names
-    }
+    var summary: String { abbreviated(members) { $0.isLeader ? "\($0.name) (leader)" : $0.name } }
 
     var noLeaderError: FakeConsulError { FakeConsulError("there is no leader yet; the agents are \(summary)") }
 
@@ -71,8 +68,17 @@ struct AgentDirectory: Sendable {
     }
 
     func names(of agents: [Int]) -> String {
-        let names = agents.prefix(20).map(name).joined(separator: ", ")
-        return agents.count > 20 ? "\(names) and \(agents.count - 20) more" : names
+        abbreviated(agents, name: name)
+    }
+
+    /// Describes the node metadata for a selector that matches nothing: the key's values, or else all keys.
+    fileprivate func knownMetadata(for key: String, in datacenter: String?) -> String {
+        let metadata = members.filter { $0.datacenter == datacenter ?? $0.datacenter }.map(\.meta)
+        let values = Set(metadata.compactMap { $0[key] }).sorted()
+        guard values.isEmpty else { return "the values of \(key) are \(abbreviated(values) { $0 })" }
+
+        let keys = Set(metadata.flatMap(\.keys)).sorted()
+        return keys.isEmpty ? "no agent has node metadata" : "the metadata keys are \(abbreviated(keys) { $0 })"
     }
 }
 
@@ -119,6 +125,11 @@ struct SelectorResolver {
 
         if selector.role == .leader {
             throw directory.noLeaderError
+        }
+
+        if case .meta(let key, _) = selector.role {
+            let known = directory.knownMetadata(for: key, in: selector.datacenter)
+            throw FakeConsulError("no agent matches \(GoQuote.quote(selector.description)); \(known)")
         }
 
         if case .named(let name) = selector.role {
@@ -177,13 +188,22 @@ struct SelectorResolver {
         case .several:
             return []
         case .machine(let name):
-            let agents = members(.named(name), in: datacenter, isNamed: isNamed)
-            return agents + directory.instances.filter { includesInstances && agents.contains($0.agent) }.map(\.number)
+            return machines(of: members(.named(name), in: datacenter, isNamed: isNamed))
+        case .meta(let key, let value):
+            return machines(of: here.filter { directory.members[$0].meta[key] == value })
         case .named(let name):
             // The agent `s1.dc2` also matches `s1@dc2`.
             let names = isNamed ? [name, "\(name).\(datacenter)"] : [name]
             return here.filter { names.contains(directory.members[$0].name) }
         }
+    }
+
+    /// Returns the agents, and the service instances on their machines if the fault applies to them.
+    private func machines(of agents: [Int]) -> [Int] {
+        guard includesInstances else { return agents }
+
+        let selected = Set(agents)
+        return agents + directory.instances.filter { selected.contains($0.agent) }.map(\.number)
     }
 
     private mutating func pickOne(

@@ -7,6 +7,7 @@
 ///     .leader              // "leader"
 ///     .followers.in("dc2") // "followers@dc2"
 ///     .named("s1.dc2")     // "s1.dc2"
+///     .meta("rack", "r2")  // "meta:rack=r2"
 ///     ["s1", .clients]     // "s1,clients"
 public struct AgentSelector: Hashable, Sendable {
     /// The agents to choose within a datacenter.
@@ -34,6 +35,8 @@ public struct AgentSelector: Hashable, Sendable {
         case named(String)
         /// The agent with this name, and the service instances on its machine: `machine:c1`.
         case machine(String)
+        /// The agents whose node metadata has this pair, and the service instances on their machines: `meta:rack=r2`.
+        case meta(key: String, value: String)
         /// All agents of several selectors.
         case several([AgentSelector])
     }
@@ -78,6 +81,11 @@ public struct AgentSelector: Hashable, Sendable {
         AgentSelector(.machine(agent))
     }
 
+    /// Selects the agents whose node metadata has this pair, and the service instances on their machines.
+    public static func meta(_ key: String, _ value: String) -> AgentSelector {
+        AgentSelector(.meta(key: key, value: value))
+    }
+
     /// Returns the same selector, limited to one datacenter.
     public func `in`(_ datacenter: String) -> AgentSelector {
         if case .several(let selectors) = role {
@@ -87,6 +95,7 @@ public struct AgentSelector: Hashable, Sendable {
     }
 
     private static let machinePrefix = "machine:"
+    private static let metaPrefix = "meta:"
 
     static let keywords: [(word: String, role: Role)] = [
         ("leader", .leader),
@@ -106,7 +115,7 @@ extension AgentSelector: CustomStringConvertible, ExpressibleByStringLiteral, Ex
 
     /// Parses the text form: a role or an agent's name, optionally with `@` and a datacenter. Commas separate several.
     ///
-    /// - Throws: `FakeConsulError` if a name or a datacenter is empty.
+    /// - Throws: `FakeConsulError` if a name or a datacenter is empty, or if `meta:` is not followed by `KEY=VALUE`.
     public init(_ text: String) throws(FakeConsulError) {
         guard text.utf8.count <= Self.maxLength else {
             throw FakeConsulError("a selector must be at most \(Self.maxLength) bytes long")
@@ -125,6 +134,14 @@ extension AgentSelector: CustomStringConvertible, ExpressibleByStringLiteral, Ex
         guard !name.isEmpty else { throw FakeConsulError("a selector must not be empty") }
         guard datacenter != "" else {
             throw FakeConsulError("\(GoQuote.quote(text)) needs a datacenter after the @")
+        }
+
+        if name.hasPrefix(Self.metaPrefix) {
+            guard let (key, value) = String(name.dropFirst(Self.metaPrefix.count)).cut(at: "="), !key.isEmpty else {
+                throw FakeConsulError("\(GoQuote.quote(text)) must have the form meta:KEY=VALUE")
+            }
+            role = .meta(key: key, value: value)
+            return
         }
 
         let isMachine = name.hasPrefix(Self.machinePrefix)
@@ -159,6 +176,9 @@ extension AgentSelector: CustomStringConvertible, ExpressibleByStringLiteral, Ex
         }
         if case .machine(let name) = role {
             text = Self.machinePrefix + name
+        }
+        if case .meta(let key, let value) = role {
+            text = "\(Self.metaPrefix)\(key)=\(value)"
         }
 
         return datacenter.map { text + "@" + $0 } ?? text

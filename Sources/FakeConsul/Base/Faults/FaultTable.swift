@@ -116,9 +116,7 @@ final class FaultTable {
     func release(_ agent: Int, from matches: (Fault) -> Bool) -> [ActiveFault] {
         var ended: [ActiveFault] = []
         for index in active.indices where matches(active[index].fault) {
-            guard active[index].agents.contains(agent) else { continue }
-            active[index].agents.removeAll { $0 == agent }
-            if active[index].agents.isEmpty {
+            if active[index].release(agent), active[index].agents.isEmpty {
                 ended.append(active[index])
             }
         }
@@ -141,7 +139,7 @@ final class FaultTable {
     }
 
     func state(of agent: Int) -> AgentFaults {
-        AgentFaults(active.filter { $0.agents.contains(agent) }.map(\.fault))
+        AgentFaults(active.filter { $0.affects(agent) }.map(\.fault))
     }
 
     /// Returns how far the agent's clock is ahead. The errors of several faults add up.
@@ -165,7 +163,7 @@ final class FaultTable {
         if active.isEmpty {
             return []
         }
-        return active.filter { $0.agents.contains(agent) }.map { ($0.since, $0.fault) }
+        return active.filter { $0.affects(agent) }.map { ($0.since, $0.fault) }
     }
 }
 
@@ -226,7 +224,9 @@ struct ActiveFault: Sendable {
     let since: Instant
     let until: Instant?
     /// The numbers of the affected agents, in order. For network faults, these are the selected agents.
-    var agents: [Int]
+    private(set) var agents: [Int]
+    /// The same numbers, for lookups. A fault can affect thousands of machines.
+    private var affected: Set<Int>
     /// The links that are cut, slow or lose messages.
     var links: LinkSet?
     var expiry: EventID?
@@ -235,4 +235,25 @@ struct ActiveFault: Sendable {
     var advisories: [String] = []
 
     var fault: Fault { injection.fault }
+
+    init(id: FaultID, injection: Injection, since: Instant, until: Instant?, agents: [Int], links: LinkSet? = nil) {
+        self.id = id
+        self.injection = injection
+        self.since = since
+        self.until = until
+        self.agents = agents
+        self.links = links
+        affected = Set(agents)
+    }
+
+    func affects(_ agent: Int) -> Bool {
+        affected.contains(agent)
+    }
+
+    /// Removes an agent from the fault. Returns false if the fault doesn't affect it.
+    fileprivate mutating func release(_ agent: Int) -> Bool {
+        guard affected.remove(agent) != nil, let index = agents.firstIndex(of: agent) else { return false }
+        agents.remove(at: index)
+        return true
+    }
 }

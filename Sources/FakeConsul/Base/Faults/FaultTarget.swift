@@ -92,16 +92,17 @@ extension Fault {
         _ resolver: inout SelectorResolver
     ) throws(FakeConsulError) -> FaultTarget {
         var result: [[Int]] = []
+        var grouped: Set<Int> = []
         for group in groups {
             let agents = try resolver.agents(group)
-            for agent in agents where result.contains(where: { $0.contains(agent) }) {
+            for agent in agents where !grouped.insert(agent).inserted {
                 throw FakeConsulError("groups: \(resolver.directory.name(of: agent)) is in two groups")
             }
             result.append(agents)
         }
 
-        let named = result.flatMap { $0 }.sorted()
-        let rest = resolver.directory.network(of: named).filter { [named = Set(named)] in !named.contains($0) }
+        let named = grouped.sorted()
+        let rest = resolver.directory.network(of: named).filter { !grouped.contains($0) }
         if !rest.isEmpty {
             result.append(rest)
         }
@@ -121,7 +122,7 @@ extension Fault {
     ) throws(FakeConsulError) -> FaultTarget {
         let sources = try resolver.agents(from)
         let targets = try resolver.agents(to)
-        for agent in sources where targets.contains(agent) {
+        if let agent = Set(sources).intersection(targets).min() {
             throw FakeConsulError("from and to: \(resolver.directory.name(of: agent)) is in both")
         }
 

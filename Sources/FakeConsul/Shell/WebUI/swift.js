@@ -23,8 +23,15 @@ function selector(names) {
     const [name, datacenter] = part.split("@");
     const known = roles.includes(name);
     const [, machine] = name.split("machine:");
-    const agent = machine ? `.machine(${stringLiteral(machine)})` : stringLiteral(name);
-    const agents = known ? `.${name}` : agent;
+    const [, key, value] = name.match(/^meta:(.+?)=(.*)/) ?? [];
+    if (!known && !machine && !key) {
+      return stringLiteral(part);
+    }
+
+    const machines = key
+      ? `.meta(${stringLiteral(key)}, ${stringLiteral(value)})`
+      : `.machine(${stringLiteral(machine)})`;
+    const agents = known ? `.${name}` : machines;
     return datacenter
       ? `${known ? "AgentSelector" : ""}${agents}.in(${stringLiteral(datacenter)})`
       : agents;

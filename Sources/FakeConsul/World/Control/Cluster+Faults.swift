@@ -12,7 +12,8 @@ extension Cluster {
                     datacenter: agent.identity.datacenter,
                     isServer: agent.identity.isServer,
                     isLeader: leaders.contains(agent.number),
-                    isRunning: links[agent.machine] != .dead
+                    isRunning: links[agent.machine] != .dead,
+                    meta: agent.identity.nodeMeta
                 )
             }
         )
@@ -42,6 +43,15 @@ extension Cluster {
             $0.identity.datacenter == datacenter && $0.isLeader && links[$0.machine] != .dead
         }
         return leaders.max { ($0.server?.raft.term ?? 0) < ($1.server?.raft.term ?? 0) }
+    }
+
+    /// Returns true if the agent is a voter for the server of its datacenter that has the longest log.
+    func hasVote(_ agent: Agent) -> Bool {
+        guard agent.identity.isServer else { return false }
+
+        let servers = serverAgents.filter { $0.identity.datacenter == agent.identity.datacenter }.compactMap(\.server)
+        let latest = servers.max { $0.raft.log.lastIndex < $1.raft.log.lastIndex }
+        return latest?.raft.membership.latest.hasVote(ServerID(agent.identity.nodeID)) ?? false
     }
 
     /// Returns the state store of the datacenter's server that has applied the most entries.
@@ -416,7 +426,7 @@ extension Cluster {
 
     private func checkProcesses(of numbers: [Int], for fault: Fault) throws(FakeConsulError) {
         if case .resume = fault, !numbers.contains(where: { links[MachineID($0)] == .frozen }) {
-            let names = numbers.map(name).joined(separator: ", ")
+            let names = abbreviated(numbers, name: name)
             throw FakeConsulError("nothing to resume: \(names) \(numbers.count == 1 ? "is" : "are") not paused")
         }
 

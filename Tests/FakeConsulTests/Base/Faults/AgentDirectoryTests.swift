@@ -111,6 +111,24 @@ struct AgentDirectoryTests {
         #expect(throws: FakeConsulError.self) { try names(.clients.in("dc2")) }
     }
 
+    @Test func metadataError_listsTheValuesOrTheKeys() {
+        var members = [Self.member("s1"), Self.member("c1"), Self.member("s1.dc2", in: "dc2")]
+        members[0].meta = ["rack": "r2", "zone": "a"]
+        members[1].meta = ["rack": "r1"]
+        let hints = [
+            ("meta:rack=r3", "the values of rack are r1, r2"),
+            ("meta:row=1", "the metadata keys are rack, zone"),
+            ("meta:rack=r1@dc2", "no agent has node metadata"),
+        ]
+
+        for (text, hint) in hints {
+            var resolver = SelectorResolver(at: AgentDirectory(members: members), random: SeededRandom(seed: 1))
+            #expect { try resolver.agents(AgentSelector(text)) } throws: {
+                "\($0)" == "no agent matches \"\(text)\"; \(hint)"
+            }
+        }
+    }
+
     @Test func minority_isRejected_withFewerThanTwoServers() {
         for members in [[Self.member("s1", leads: true)], [Self.member("c1")]] {
             var resolver = SelectorResolver(at: AgentDirectory(members: members), random: SeededRandom(seed: 1))

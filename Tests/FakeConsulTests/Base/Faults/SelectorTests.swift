@@ -18,13 +18,16 @@ struct SelectorTests {
         ("servers", .servers),
         ("clients", .clients),
         ("s1@dc2", .named("s1").in("dc2")),
+        ("meta:rack=r2", .meta("rack", "r2")),
+        ("meta:label=a=b@dc2", .meta("label", "a=b").in("dc2")),
+        ("meta:rack=", .meta("rack", "")),
     ])
     func text_isReadAndWritten(_ text: String, _ selector: AgentSelector) throws {
         try expectEqual(AgentSelector(text), selector)
         expectEqual(selector.description, text)
     }
 
-    @Test(arguments: ["", "@dc1", "leader@"])
+    @Test(arguments: ["", "@dc1", "leader@", "meta:", "meta:rack", "meta:=r2"])
     func text_isRejected_whenTheNameIsEmpty(_ text: String) {
         #expect(throws: FakeConsulError.self) { try AgentSelector(text) }
     }

@@ -257,6 +257,20 @@ struct InstanceTests {
         expectEqual(["web-1", "web-2", "web-3"].filter { world.call($0) == nil }, ["web-1", "web-3"])
     }
 
+    @Test func metadata_selectsMachines_orOnlyTheirAgents() throws {
+        let world = try Self.world(clients: 3)
+        for (agent, rack) in zip(world.cluster.agents, ["r1", "r2", "r1", "r2"]) {
+            agent.identity.nodeMeta = ["rack": rack]
+        }
+
+        try world.inject(.dns("meta:rack=r2", .empty))
+        try world.inject(.partition([["meta:rack=r2"]]))
+        try world.inject(.crash("meta:rack=r2"))
+        let machines = ["c1", "c3", "web-1", "web-3"]
+        expectEqual(world.cluster.state.faults.map(\.agents), [["c1", "c3"], machines, machines])
+        expect(world.wait { world.healthy("web") == ["web-2"] })
+    }
+
     @Test func agentsRestart_bringsItsInstancesBack() throws {
         let world = try Self.world()
         try world.inject(.restart("c1"))
