@@ -28,6 +28,22 @@ HOSTILE = [
 ]
 
 
+# Gives agents and instances the names that they have in a copy of a cloud datacenter.
+USE_HOST_NAMES = r"""
+const parse = JSON.parse;
+JSON.parse = text => parse(text
+  .replace(/"web-(\d+)"/g, '"c$1/web"')
+  .replace(/"([sc])(\d+)(?=["/])/g, (_, role, number) =>
+    `"ip-10-20-${role === "s" ? 10 : 30}-${number}.eu-west-1.compute.internal`));
+"""
+
+FIND_OVERFLOWING_LABELS = """
+return [...document.querySelectorAll("#cluster .node")]
+  .filter(node => node.querySelector("text").getBBox().width > node.children[1].getBBox().width)
+  .map(node => node.ariaLabel);
+"""
+
+
 def check(description, condition, *details):
     if not condition:
         sys.exit("web UI: check failed: %s %s" % (description, details))
@@ -113,6 +129,17 @@ def kill_instance(browser, cluster):
     browser.find(".instances button.running", "web-2")
     browser.click("button", "Scale web to 4")
     browser.find(".instances button.running", "web-4")
+
+
+def check_failed_calls_come_first(browser):
+    """The lane of the failed calls must be visible without scrolling."""
+    browser.find("#cluster [role=option]", "web", " failed")
+    bottom = browser.run(
+        """const lanes = [...document.querySelectorAll("#cluster [role=option]")];
+        const lane = lanes.find(lane => /^web\\s.* failed/.test(lane.ariaLabel));
+        return lane.getBoundingClientRect().bottom + scrollY"""
+    )
+    check("the failed calls are in the window", bottom <= browser.run("return innerHeight"), bottom)
 
 
 def select_past_time(browser):
@@ -307,6 +334,34 @@ def find_among_many(browser, cluster):
     )
 
 
+def watch_upgrade(browser, cluster):
+    """An upgrade is not a fault. The clock is paused, so its first server stays down."""
+    browser.open("http://%s/" % cluster.sim_addr)
+    browser.find(".node", "leader", "Consul 1.22.0")
+    cluster.sim("upgrade", "servers", "-to", "2.0", "-down", "5m")
+    cluster.sim("advance", "1m")
+    browser.find(".planned li", "upgrade of s1, s2, and s3")
+    browser.find("h2", "No active faults")
+    browser.find(".node.down", "Consul 2.0.0", "non-voter")
+    browser.find(".status li", "is not a voter")
+    browser.find(".status li", "Consul 2.0.0")
+    browser.click(".planned button", "Stop")
+    browser.wait("the upgrade to stop", lambda: "No active faults" in cluster.sim("faults"))
+
+
+def show_host_names(browser, cluster):
+    browser.devtools("Page.addScriptToEvaluateOnNewDocument", source=USE_HOST_NAMES)
+    browser.open("http://%s/?hosts" % cluster.sim_addr)
+    browser.click(".node", "ip-10-20-30-2.eu-west-1.compute.internal")
+    browser.find("h2", "Inject a fault into ip-10-20-30-2.eu-west-1.compute.internal")
+    browser.find("#cluster [role=option]", "ip-10-20-30-2/web")
+
+    overflowing = browser.run(FIND_OVERFLOWING_LABELS)
+    check("the names fit into the map's boxes", not overflowing, overflowing)
+    widths = browser.run("return [document.documentElement.scrollWidth, innerWidth]")
+    check("the names fit into the window", widths[0] <= widths[1], widths)
+
+
 if not IS_INSTALLED:
     print("web UI: skipped, Chromium or chromedriver is not installed")
     sys.exit()
@@ -330,6 +385,7 @@ with tempfile.TemporaryDirectory() as folder, Browser() as browser:
         inject_and_heal(browser, cluster)
         copy_command(browser, cluster)
         kill_instance(browser, cluster)
+        check_failed_calls_come_first(browser)
         select_past_time(browser)
         use_fault_form(browser, cluster)
         edit_key(browser, cluster)
@@ -344,5 +400,12 @@ with tempfile.TemporaryDirectory() as folder, Browser() as browser:
             find_among_many(browser, large)
             check_console(browser)
             browser.open("about:blank")
+
+    flags = ["-sim-clients", "8", "-sim-instances", "web=3", "-sim-consul-version", "1.22"]
+    with Cluster(sys.argv[1], "-dev", "-sim-paused", *flags) as paused:
+        watch_upgrade(browser, paused)
+        show_host_names(browser, paused)
+        check_console(browser)
+        browser.open("about:blank")
 
 print("web UI: passed")

@@ -139,21 +139,25 @@ extension Subcommand {
     private static func status(_ cluster: JSONValue) -> [String] {
         var rows = [
             [
-                "Agent", "DC", "Role", "Process", "Raft", "Term", "Leader", "Last", "Commit", "Applied", "HTTP",
+                "Agent", "DC", "Role", "Version", "Process", "Raft", "Voter", "Term", "Leader", "Last", "Commit",
+                "Applied", "HTTP",
             ]
         ]
 
         for agent in cluster.list("agents") {
             let raft = agent["raft"]
             let leader = raft?.text("leader") ?? ""
+            let vote = agent["voter"] == .bool(true) ? "yes" : "no"
             rows.append(
                 [
                     agent["name"],
                     agent["datacenter"],
                     agent["role"],
+                    agent["consul_version"],
                     agent["process"],
                 ].map { $0?.text ?? "" } + [
                     raft?["state"]?.text ?? "-",
+                    agent.text("role") == "server" ? vote : "-",
                     raft?["term"]?.text ?? "-",
                     leader.isEmpty ? "-" : leader,
                 ] + ["last_index", "commit_index", "applied_index"].map { raft?[$0]?.text ?? "-" } + [
@@ -170,8 +174,9 @@ extension Subcommand {
                     group.text("agents"),
                     group.text("datacenter"),
                     group.count("count", of: "client"),
+                    group.text("consul_version"),
                     group.text("process"),
-                ] + Array(repeating: "-", count: 6) + [http.isEmpty ? "none: sim listen \(first)" : http + " ..."]
+                ] + Array(repeating: "-", count: 7) + [http.isEmpty ? "none: sim listen \(first)" : http + " ..."]
             )
         }
 
@@ -182,17 +187,23 @@ extension Subcommand {
             lines.append("Timing: raft_multiplier " + multipliers.joined(separator: " and "))
         }
 
-        let releases = Dictionary(grouping: cluster.list("agents")) { $0.text("consul_version") }
-        for (release, agents) in releases.sorted(by: { $0.key < $1.key }) where releases.count > 1 {
-            lines.append("Consul \(release): " + agents.map { $0.text("name") }.joined(separator: ", "))
-        }
-
         lines += serviceLines(cluster.list("instances"))
-        for link in cluster.list("links") {
-            lines.append(self.link(link))
+
+        let links = cluster.list("links")
+        lines += links.prefix(maxLinks).map(link)
+        if links.count > maxLinks {
+            lines.append("More links are affected: add -json to list them")
         }
 
-        return lines + cluster.list("faults").map { "Fault " + fault($0) }
+        return lines + cluster.list("faults").map { (isPlanned($0) ? "In progress: " : "Fault ") + fault($0) }
+    }
+
+    /// The largest number of links to list. Isolating one rack cuts hundreds.
+    private static let maxLinks = 20
+
+    /// Returns true for a deployment or an upgrade.
+    private static func isPlanned(_ fault: JSONValue) -> Bool {
+        ["deploy", "upgrade"].contains(fault.text("kind"))
     }
 
     private static func link(_ link: JSONValue) -> String {
@@ -459,17 +470,12 @@ extension Subcommand {
         return (help.arguments, details)
     }
 
-    /// The largest number of agents to name in a line about a fault.
-    private static let maxNames = 20
-
     static func fault(_ value: JSONValue) -> String {
         if value.text("kind") == "scale" {
             return "\(value.text("service")): \(value.count("count", of: "instance"))"
         }
 
-        let names = value.list("agents").map(\.text)
-        let others = names.count - maxNames
-        let agents = names.prefix(maxNames).joined(separator: ", ") + (others > 0 ? " and \(others) more" : "")
+        let agents = abbreviated(value.list("agents"), name: \.text)
         let until = value["until"].map { " until \($0.text)" } ?? ""
         let name = "\(value.text("id")) \(value.text("kind"))"
         let wait = value["waits_for"].map { ", waiting for \($0.text)" } ?? ""
@@ -478,7 +484,7 @@ extension Subcommand {
 
     /// Describes a fault that was undone. A deployment or an upgrade only stops; it is not rolled back.
     private static func undone(_ value: JSONValue) -> String {
-        (["deploy", "upgrade"].contains(value.text("kind")) ? "Stopped: " : "Undone: ") + fault(value)
+        (isPlanned(value) ? "Stopped: " : "Undone: ") + fault(value)
     }
 }
 

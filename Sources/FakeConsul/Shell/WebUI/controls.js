@@ -1,6 +1,6 @@
 import { add, clean } from "./dom.js";
 import { time } from "./format.js";
-import { machinesOf } from "./lanes.js";
+import { isPlanned, machinesOf } from "./lanes.js";
 import { addForm, button, field, put, putCommand, setText, writeList } from "./parts.js";
 import { addObject, schemaNamed, useSchemas } from "./schema.js";
 import { callAPI } from "./simulation.js";
@@ -71,10 +71,10 @@ const linkFaults = ([a, b]) => ({
   "Drop messages": [{ kind: "lose", selector: a, to: b, ratio: 0.2 }],
 });
 
-// Returns the active faults. The faults of a named failure form one item, because they end
-// together.
-function activeFaults(run) {
-  const groups = Map.groupBy(faultsAt(run, run.seconds), ({ id, failure }) => failure ?? id);
+// Returns the list items for active faults. The faults of a named failure form one item, because
+// they end together.
+function itemsFor(active) {
+  const groups = Map.groupBy(active, ({ id, failure }) => failure ?? id);
   return [...groups.values()].map((faults) => {
     const [{ id, failure, from, until }] = faults;
     const names = [...new Set(faults.map(nameOfFault))].join(", ");
@@ -86,6 +86,21 @@ function activeFaults(run) {
           path: `failures/${encodeURIComponent(failure)}`,
         }
       : { from, until, text: names, path: id };
+  });
+}
+
+// Lists active faults, each with a button that ends it.
+function showActive(list, items, run, verb) {
+  writeList(list, items, (element, { text, path, until }) => {
+    if (!element.firstChild) {
+      put(element, "span", text);
+      add(element, "span", { class: "muted" });
+      button(element, verb, () => callAPI("DELETE", path)).ariaLabel = clean(`${verb} ${text}`);
+    }
+
+    if (until) {
+      setText(element.children[1], `ends in ${time(Math.max(0, until - run.seconds), 0)}`);
+    }
   });
 }
 
@@ -143,6 +158,10 @@ export class Controls {
     this.faults = add(activeSection, "ul");
     this.healButton = button(activeSection, "Heal all faults", () => callAPI("DELETE", "faults"));
 
+    const plannedSection = add(parent, "section", { class: "planned" });
+    add(plannedSection, "h2", {}, "In progress");
+    this.planned = add(plannedSection, "ul");
+
     const selected = add(parent, "section");
     this.selected = add(selected, "h2");
     this.address = add(selected, "code");
@@ -161,20 +180,14 @@ export class Controls {
       machinesOf(run).flatMap(({ name, service }) => (service ? [service, name] : [name])),
     );
 
-    const faults = activeFaults(run);
+    const active = faultsAt(run, run.seconds);
+    const faults = itemsFor(active.filter((fault) => !isPlanned(fault)));
+    const planned = itemsFor(active.filter(isPlanned));
     setText(this.title, faults.length ? "Active faults" : "No active faults");
     this.healButton.hidden = faults.length < 2;
-    writeList(this.faults, faults, (element, { text, path, until }) => {
-      if (!element.firstChild) {
-        put(element, "span", text);
-        add(element, "span", { class: "muted" });
-        button(element, "Undo", () => callAPI("DELETE", path)).ariaLabel = clean(`Undo ${text}`);
-      }
-
-      if (until) {
-        setText(element.children[1], `ends in ${time(Math.max(0, until - run.seconds), 0)}`);
-      }
-    });
+    showActive(this.faults, faults, run, "Undo");
+    this.planned.parentNode.hidden = !planned.length;
+    showActive(this.planned, planned, run, "Stop");
 
     this.#showActions(run, selected);
   }

@@ -15,6 +15,14 @@ const english = new Intl.NumberFormat("en");
 export const number = (value) => english.format(value);
 export const count = (value, noun) => `${number(value)} ${noun}${value === 1 ? "" : "s"}`;
 
+// Removes the domain from a long name of an agent or instance: ip-10-0-0-1.eu-west-1.compute.internal/web
+// becomes ip-10-0-0-1/web.
+export const shortName = (name) =>
+  name.length > 24 ? name.replace(/^([^./]+)\.[a-z][^/]*/i, "$1") : name;
+
+// Truncates a name at its start, because the names in a cluster tend to differ at their ends.
+export const tail = (name, length) => (name.length > length ? `…${name.slice(1 - length)}` : name);
+
 // Returns the flag for an address, or nothing if it is the command's default address.
 export const addressFlag = (flag, address, port) =>
   ["127.0.0.1", "localhost", "0.0.0.0"].includes(address.replace(`:${port}`, ""))

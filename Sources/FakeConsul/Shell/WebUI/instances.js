@@ -1,5 +1,5 @@
 import { add, clean } from "./dom.js";
-import { count, number } from "./format.js";
+import { count, number, shortName } from "./format.js";
 import { sum } from "./lanes.js";
 import { setText, writeList } from "./parts.js";
 import { callsAt, faultsAt, instancesAt } from "./status.js";
@@ -27,7 +27,7 @@ function arrange(all) {
   const special = all.filter((item) => isGrouped && item.isSpecial);
   const agents = [
     ...Map.groupBy(
-      all.filter((item) => !special.includes(item)),
+      all.filter((item) => !(isGrouped && item.isSpecial)),
       (item) => item.agent,
     ),
   ];
@@ -91,7 +91,7 @@ export function showInstances(parent, run, at, selected, onselect) {
     }
 
     if (!element.firstChild) {
-      add(element, "h3", {}, clean(text));
+      add(element, "h3", { class: text.length > 3 ? "long" : "" }, clean(shortName(text)));
       add(element, "ul");
     }
 
@@ -115,7 +115,9 @@ function fill(item, { text, kind, agent, http, size, ...tile }, selected, onsele
   }
 
   button.ariaPressed = selected === text;
-  button.title = http ? clean(`http://${http}, registered at ${agent}`) : "";
-  setText(button.firstChild, clean(size ? `${text} ×${size}` : text, 60));
+  button.title = http ? clean(`${text}: http://${http}, registered at ${agent}`) : "";
+  // The name of an instance can start with that of its node.
+  const label = text.startsWith(`${agent}/`) ? text.slice(agent.length + 1) : text;
+  setText(button.firstChild, clean(size ? `${text} ×${size}` : label, 60));
   setText(button.lastChild, describe({ kind, ...tile }));
 }

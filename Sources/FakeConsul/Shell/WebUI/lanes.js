@@ -1,5 +1,5 @@
 import { clean } from "./dom.js";
-import { number, plain, time } from "./format.js";
+import { number, plain, shortName, time } from "./format.js";
 
 // A lane shows either spans or the requests of loads. A span is {from, to, kind, label, more}; a
 // span with a mark is a point in time. A lane's key is stable while the run continues.
@@ -14,12 +14,13 @@ export const hasContent = (lane) => lane.loads || lane.spans.length;
 // Older runs have no instances.
 export const machinesOf = ({ agents, instances = [] }) => [...agents, ...instances];
 
+// The user's own calls and requests come before the agents, whose lanes can fill the window.
 export function lanesOf(run) {
   return [
     ...scenarioLanes(run),
-    ...agentLanes(run),
     ...callLanes(run),
     ...requestLanes(run),
+    ...agentLanes(run),
     ...lockLanes(run),
   ];
 }
@@ -79,11 +80,15 @@ export const endingsOf = ({ faults, healed_at: healed }) =>
       ),
     );
 
+// The kinds of faults that are planned operations, with their names.
+export const operations = { deploy: "deployment", upgrade: "upgrade" };
+export const isPlanned = ({ what }) => Object.hasOwn(operations, what);
+
 export const faultsOf = ({ faults, seconds }) =>
   faults.map(({ what, detail, agents, from, to }) => ({
     ...during(from, to, seconds),
     kind: "fault",
-    label: agents.join(", ") || detail || what,
+    label: agents.slice(0, 50).map(shortName).join(", ") || detail || what,
     more: what,
     agents,
   }));
@@ -92,10 +97,11 @@ function scenarioLanes(run) {
   const steps = stepsOf(run);
   const failed = failedExpectationsOf(run);
   const faults = faultsOf(run);
+  const name = run.faults.some(isPlanned) ? "Faults and operations" : "Faults";
   return [
     ...(steps.length ? [title("Steps", steps)] : []),
     ...(failed.length ? [title("Failed", failed)] : []),
-    ...(faults.length ? [title("Faults", healingOf(run))] : []),
+    ...(faults.length ? [title(name, healingOf(run))] : []),
     ...rowsOf("fault", faults),
   ];
 }
@@ -231,7 +237,7 @@ function agentLanes(run) {
     const isClient = role !== "server";
     const lanes = agents.map((agent) => ({
       key: `agent ${datacenter} ${agent.name}`,
-      name: agent.name,
+      name: shortName(agent.name),
       agent,
       height: isClient ? 20 : 32,
       spans: statesOf(agent, run.seconds),
@@ -269,23 +275,23 @@ const laneOf = (key, name, loads, what = "") => ({
   loads,
 });
 
-// With more than 12 lanes, those with errors or stale data take priority, and the rest share one
-// lane.
-function loadLanes(name, lanes) {
+// Lanes with errors or stale data come first. If there are more than 12, the last ones share a lane.
+function loadLanes(name, all) {
+  const hasProblems = ({ loads }) =>
+    loads.some((load) => load.errors || load.slots.some((slot) => slot[4]));
+  const lanes = [...all.filter(hasProblems), ...all.filter((lane) => !hasProblems(lane))];
   if (lanes.length <= 12) {
     return withTitle(name, lanes);
   }
 
-  const hasProblems = (load) => load.errors || load.slots.some((slot) => slot[4]);
-  const shown = mostImportant(lanes, 11, ({ loads }) => (loads.some(hasProblems) ? 1 : 0));
-  const others = lanes.filter((lane) => !shown.includes(lane));
+  const others = lanes.slice(11);
   const rest = laneOf(
     `other ${name}`,
     `${others.length} others`,
     others.flatMap((lane) => lane.loads),
   );
 
-  return [title(name), ...shown, rest];
+  return [title(name), ...lanes.slice(0, 11), rest];
 }
 
 const requestLanes = ({ loads }) =>

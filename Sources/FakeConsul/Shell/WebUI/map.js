@@ -1,6 +1,7 @@
 import { add, addSVG, clean } from "./dom.js";
-import { count, number } from "./format.js";
+import { count, number, shortName, tail } from "./format.js";
 import { showInstances } from "./instances.js";
+import { isPlanned, maxOf } from "./lanes.js";
 import { field, setText } from "./parts.js";
 import { faultsAt, linksAt, stateAt } from "./status.js";
 
@@ -25,6 +26,14 @@ const faultLabels = {
   dns: "DNS failing",
 };
 
+// The approximate width of a character in a label.
+const characterWidth = 7;
+
+// Agents are drawn by datacenter, so their labels omit it.
+const labelOf = ({ label, name, datacenter }) =>
+  label ??
+  shortName(name.endsWith(`.${datacenter}`) ? name.slice(0, -datacenter.length - 1) : name);
+
 // Updates only what differs, to preserve focus and hover state.
 function set(element, attributes, text) {
   for (const name in attributes) {
@@ -47,7 +56,10 @@ function describePair(links, a, b) {
     return forward;
   }
 
-  return [forward && `to ${b}: ${forward}`, backward && `to ${a}: ${backward}`]
+  return [
+    forward && `to ${shortName(b)}: ${forward}`,
+    backward && `to ${shortName(a)}: ${backward}`,
+  ]
     .filter(Boolean)
     .join("; ");
 }
@@ -101,7 +113,7 @@ export class ClusterMap {
     this.shown = [run, at, selected];
 
     const links = linksAt(run, at);
-    const faults = faultsAt(run, at);
+    const faults = faultsAt(run, at).filter((fault) => !isPlanned(fault));
     const isNow = at >= run.seconds;
     const agents = groupAgents(run, at, faults, selected, this.search.value);
     const drawn = agents.map((agent) => agent.label ?? agent.name).join();
@@ -112,7 +124,7 @@ export class ClusterMap {
     this.#agents = run.agents;
     this.#drawn = drawn;
     this.search.parentNode.hidden = agents === run.agents;
-    for (const { agent, group, name, role, detail } of this.nodes) {
+    for (const { agent, group, role, version, detail } of this.nodes) {
       const { kind, term } = stateAt(agent, at);
       const ownFaults = [
         ...new Set(
@@ -121,18 +133,24 @@ export class ClusterMap {
       ];
 
       const behind = isNow && agent.behind ? [`${agent.behind} behind`] : [];
-      const details = [...(kind === "leader" ? [`term ${term}`] : []), ...behind];
+      const vote = isNow && agent.isNonVoter ? ["non-voter"] : [];
+      const details = [...(kind === "leader" ? [`term ${term}`] : []), ...vote, ...behind];
+      const release = (isNow && !agent.label && agent.release) || "";
       const isSelected = selected.length === 1 && selected[0] === agent.name;
       set(group, {
         class: `node ${kind}${isSelected ? " selected" : ""}${ownFaults.length ? " hit" : ""}`,
-        "aria-label": clean([agent.name, kind, ...details, ...ownFaults].join(", ")),
+        "aria-label": clean(
+          [agent.name, kind, release && `Consul ${release}`, ...details, ...ownFaults]
+            .filter(Boolean)
+            .join(", "),
+        ),
         "aria-pressed": String(isSelected),
       });
 
       set(group.firstChild, {}, group.getAttribute("aria-label"));
-      set(name, {}, clean(agent.label ?? agent.name.replace(`.${agent.datacenter}`, ""), 16));
       if (role) {
         set(role, {}, kind);
+        set(version, {}, release);
       }
 
       const labels = ownFaults
@@ -194,7 +212,7 @@ export class ClusterMap {
   }
 
   #drawDatacenter(figure, servers, clients) {
-    const radius = servers.length > 3 ? 30 : 36;
+    const radius = servers.length > 5 ? 30 : 36;
     const ring = servers.length > 1 ? { x: 104, y: 80 } : { x: 0, y: 0 };
     const positions = servers.map((_, i) => {
       const angle = (i / servers.length - 0.25) * 2 * Math.PI;
@@ -204,9 +222,13 @@ export class ClusterMap {
       };
     });
 
-    const columns = clients.some((client) => client.label) ? 3 : clients.length > 24 ? 10 : 6;
+    const longest = maxOf(clients, (client) => labelOf(client).length);
+    const fitting = Math.max(4, Math.floor(width / (longest * characterWidth + 8)));
+    const columns = clients.some((client) => client.label)
+      ? 3
+      : Math.min(fitting, clients.length > 24 ? 10 : 6);
     const size = width / columns;
-    const height = columns > 6 ? 20 : 28;
+    const height = clients.length > 24 ? 20 : 28;
     const top = Math.max(...positions.map((position) => position.y)) + radius + 26;
     const box = `0 0 ${width} ${top + Math.ceil(clients.length / columns) * height}`;
     const svg = addSVG(figure, { viewBox: box, role: "toolbar", "aria-label": "Agents and links" });
@@ -280,16 +302,19 @@ export class ClusterMap {
   #drawServer(svg, agent, { x, y }, r) {
     const group = this.#button(svg, [agent]);
     add(group, "circle", { cx: x, cy: y, r });
-    const name = add(group, "text", { class: "name", x, y: y - 1 });
-    const role = add(group, "text", { x, y: y + 14 });
+    const label = tail(clean(labelOf(agent)), Math.floor((2 * r - 10) / characterWidth));
+    add(group, "text", { class: label.length > 5 ? "" : "name", x, y: y - 7 }, label);
+    const role = add(group, "text", { x, y: y + 7 });
+    const version = add(group, "text", { class: "version", x, y: y + 20 });
     const detail = add(group, "text", { class: "detail", x, y: y + r + 15 });
-    this.nodes.push({ agent, group, name, role, detail });
+    this.nodes.push({ agent, group, role, version, detail });
   }
 
   #drawClient(svg, agent, box) {
     const group = this.#button(svg, [agent]);
     add(group, "rect", box);
-    const name = add(group, "text", { x: box.x + box.width / 2, y: box.y + box.height / 2 + 4 });
-    this.nodes.push({ agent, group, name });
+    const label = tail(clean(labelOf(agent)), Math.floor(box.width / characterWidth));
+    add(group, "text", { x: box.x + box.width / 2, y: box.y + box.height / 2 + 4 }, label);
+    this.nodes.push({ agent, group });
   }
 }

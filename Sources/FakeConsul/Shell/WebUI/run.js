@@ -18,6 +18,8 @@ const newLoad = (client, name) => ({
 export class Run {
   // The instances by their numbers in the simulation.
   #numbers = new Map();
+  // The datacenter of each agent, by name.
+  #datacenters = new Map();
 
   // `retention` is the number of seconds of history to keep.
   constructor({ retention = 900 } = {}) {
@@ -26,7 +28,9 @@ export class Run {
 
   // Applies an update from the simulation. The first one has the full state; later ones are
   // incremental.
-  add({ seconds, start, agents, instances, states, faults, locks, servers, links, loads }) {
+  add(update) {
+    const { seconds, start, agents, instances, states, faults, locks, servers, links, loads } =
+      update;
     if (start) {
       this.#begin(start, agents);
     }
@@ -55,6 +59,14 @@ export class Run {
       ),
     );
 
+    this.agents.forEach((agent, number) => {
+      agent.isNonVoter = agent.role === "server" && !update.voters.includes(number);
+    });
+
+    for (const [number, release] of update.releases) {
+      this.agents[number].release = release;
+    }
+
     this.links.push(...links);
     for (const load of loads) {
       this.#addRequests(load);
@@ -67,6 +79,7 @@ export class Run {
     Object.assign(this, { start, faults: [], locks: [], links: [], loads: [], instances: [] });
     this.agents = agents.map((agent) => ({ ...agent, states: [], behind: 0 }));
     this.#numbers = new Map();
+    this.#datacenters = new Map(agents.map(({ name, datacenter }) => [name, datacenter]));
   }
 
   #instance(number) {
@@ -80,11 +93,10 @@ export class Run {
       return Object.assign(known, properties);
     }
 
-    const { datacenter } = this.agents.find((agent) => agent.name === at);
     const instance = {
       ...properties,
       role: "instance",
-      datacenter,
+      datacenter: this.#datacenters.get(at),
       states: [],
       calls: newLoad(name, name),
     };

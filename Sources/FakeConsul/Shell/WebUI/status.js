@@ -1,5 +1,6 @@
-import { count, number, time } from "./format.js";
+import { count, number, shortName, time } from "./format.js";
 import { byTime, faultsOf, leadersOf, machinesOf, maxOf, sum } from "./lanes.js";
+import { isPlanned, operations } from "./lanes.js";
 
 // Describes the state of a run at a given time, and its recent events.
 
@@ -44,15 +45,21 @@ export const faultsAt = (run, at) =>
 
 const list = (names) =>
   new Intl.ListFormat("en").format(
-    names.length > 6 ? [...names.slice(0, 5), `${names.length - 5} others`] : names,
+    (names.length > 4 ? [...names.slice(0, 3), `${number(names.length - 3)} others`] : names).map(
+      shortName,
+    ),
   );
 
-export const nameOfFault = ({ what, agents, detail }) =>
-  [what.replaceAll("_", " "), agents.length && `on ${list(agents)}`, detail && `(${detail})`]
+export function nameOfFault({ what, agents, detail }) {
+  const [name, preposition] = isPlanned({ what })
+    ? [operations[what], "of"]
+    : [what.replaceAll("_", " "), "on"];
+  return [name, agents.length && `${preposition} ${list(agents)}`, detail && `(${detail})`]
     .filter(Boolean)
     .join(" ");
+}
 
-// A status line is {kind: "good" | "bad", text, more}. Changing numbers go into `more`, so that
+// A status line is {kind: "good" | "bad" | "info", text, more}. Changing numbers go into `more`, so that
 // `text` is stable.
 const bad = (names, singular, plural, more = "") => ({
   kind: "bad",
@@ -76,7 +83,11 @@ function leadership(run, datacenter, at) {
 
   const [{ name, term }, ...others] = leaders;
   return [
-    { kind: "good", text: `${name} is the leader of ${datacenter}`, more: `term ${term}` },
+    {
+      kind: "good",
+      text: `${shortName(name)} is the leader of ${datacenter}`,
+      more: `term ${term}`,
+    },
     ...others.map(({ name, term }) => bad([name], "is a stale leader", "", `term ${term}`)),
   ];
 }
@@ -134,6 +145,25 @@ function lag(run, at) {
       "are lagging",
       `${upTo}${count(changes, "change")} behind`,
     ),
+  ];
+}
+
+// Returns the servers without a vote, and the agents of each release if there are several. Only the
+// present state is known.
+function upgrades(run, at) {
+  const agents = at < run.seconds ? [] : run.agents;
+  const namesOf = (agents) => agents.map((agent) => agent.name);
+  const nonVoters = namesOf(agents.filter((agent) => agent.isNonVoter));
+  const releases = [...Map.groupBy(agents, (agent) => agent.release)].sort(([a], [b]) =>
+    a.localeCompare(b),
+  );
+  return [
+    ...(nonVoters.length ? [bad(nonVoters, "is not a voter", "are not voters")] : []),
+    ...(releases.length > 1 ? releases : []).map(([release, agents]) => ({
+      kind: "info",
+      text: `Consul ${release}`,
+      more: `on ${list(namesOf(agents))}`,
+    })),
   ];
 }
 
@@ -229,10 +259,11 @@ export function statusLines(run, at) {
 
   return [
     ...datacenters.flatMap((datacenter) => leadership(run, datacenter, at)),
-    ...processes(run, at),
-    ...lag(run, at),
     ...results(run, at),
     ...stalledClients(run, at),
+    ...processes(run, at),
+    ...lag(run, at),
+    ...upgrades(run, at),
   ];
 }
 
@@ -243,9 +274,6 @@ const verbs = {
   running: "is running again",
 };
 
-// Faults that are planned operations.
-const operations = { deploy: "deployment", upgrade: "upgrade" };
-
 // Returns {from, text} for the last events before that time, the newest first.
 export function eventsBefore(run, at, limit) {
   const all = faultsOf(run).map((fault) => ({ ...fault, names: new Set(fault.agents) }));
@@ -255,7 +283,7 @@ export function eventsBefore(run, at, limit) {
     states.slice(1).flatMap(([from, kind, term], i) => {
       const [, old] = states[i];
       if (role === "instance" && kind === old && term) {
-        return [{ from, text: `Consul no longer lists ${name}` }];
+        return [{ from, text: `Consul no longer lists ${shortName(name)}` }];
       }
 
       // Skip changes of the term alone, and changes that a fault's own event already describes.
@@ -266,15 +294,11 @@ export function eventsBefore(run, at, limit) {
         return [];
       }
 
-      return [{ from, text: `${name} ${verbs[kind] ?? `is ${kind}`}` }];
+      return [{ from, text: `${shortName(name)} ${verbs[kind] ?? `is ${kind}`}` }];
     });
 
   const faults = all.flatMap(({ from, to, isOngoing, more, agents }) => {
-    const name =
-      more in operations && agents.length
-        ? `${operations[more]} of ${list(agents)}`
-        : nameOfFault({ what: more, agents });
-
+    const name = nameOfFault({ what: more, agents });
     if (to === from && !isOngoing) {
       return [{ from, text: `Fault: ${name}` }];
     }

@@ -7,6 +7,7 @@ package struct AgentGroup: Hashable, JSONConvertible, JSONWritable {
     package var count: Int
     package var datacenter: String
     var process: MachineCondition
+    var release: ConsulRelease
     /// The HTTP address of the first of them; empty if they do not listen.
     package var http: String
 
@@ -17,6 +18,7 @@ package struct AgentGroup: Hashable, JSONConvertible, JSONWritable {
             "datacenter": datacenter,
             "process": process.rawValue,
             "http": http,
+            "consul_version": release.description,
         ])
     }
 }
@@ -25,6 +27,7 @@ package struct AgentGroup: Hashable, JSONConvertible, JSONWritable {
 private struct GroupKey: Hashable {
     let datacenter: String
     let process: MachineCondition
+    let release: ConsulRelease
     let hasFault: Bool
     let listens: Bool
 }
@@ -46,6 +49,7 @@ extension Cluster {
             GroupKey(
                 datacenter: agent.identity.datacenter,
                 process: links[agent.machine],
+                release: agent.identity.release,
                 hasFault: faulted.contains(agent.number),
                 listens: !agent.identity.httpAddress.isEmpty
             )
@@ -63,6 +67,7 @@ extension Cluster {
                         count: members.count,
                         datacenter: key.datacenter,
                         process: key.process,
+                        release: key.release,
                         http: members[0].identity.httpAddress
                     )
                 )
@@ -99,6 +104,9 @@ extension Cluster {
         }
 
         let names = ranges.prefix(3).map { $0 === $1 ? $0.name : "\($0.name) to \($1.name)" }
-        return names.joined(separator: ", ") + (ranges.count > names.count ? " ..." : "")
+        let text = names.joined(separator: ", ") + (ranges.count > names.count ? " ..." : "")
+
+        // Ranges of host names would be too wide for a table.
+        return text.utf8.count > 60 && agents.count > 1 ? "\(agents[0].name) ..." : text
     }
 }

@@ -42,6 +42,8 @@ public struct AgentState: Hashable, Sendable, JSONConvertible, JSONWritable {
     public var isServer: Bool
     /// True if the agent leads its datacenter.
     public var isLeader: Bool
+    /// True if the agent is a voter in the latest Raft configuration of its datacenter, even while it is down.
+    public var isVoter: Bool
     /// The state of the agent's process.
     public var process: MachineCondition
     /// The Consul release that the agent behaves as.
@@ -68,6 +70,7 @@ public struct AgentState: Hashable, Sendable, JSONConvertible, JSONWritable {
                 "http": http,
                 "consul_version": consulVersion.description,
                 "raft_multiplier": raftMultiplier,
+                "voter": isVoter,
             ],
             raft.map { ["raft": $0] } ?? [:],
             ["members": members]
@@ -361,6 +364,7 @@ extension Cluster {
             datacenter: agent.identity.datacenter,
             isServer: agent.identity.isServer,
             isLeader: isLeader,
+            isVoter: hasVote(agent),
             process: links[agent.machine],
             consulVersion: agent.identity.release,
             raftMultiplier: agent.configuration.performance.raftMultiplier,

@@ -12,6 +12,8 @@ struct HistoryReader {
     private var isFirst = true
     /// The number of entries that each datacenter had committed at the last call.
     private var committed: [String: UInt64] = [:]
+    /// The release of each agent at the last call.
+    private var releases: [Int: ConsulRelease] = [:]
 
     init(from origin: Instant) {
         self.origin = origin
@@ -37,6 +39,8 @@ struct HistoryReader {
             write(history.faults.after(seenFaults), as: "faults", to: &json)
             write(history.locks.after(seenLocks), as: "locks", to: &json)
             write(positionsIn: cluster, to: &json)
+            json.member("voters", cluster.serverAgents.filter(cluster.hasVote).map(\.number))
+            write(releasesIn: cluster, to: &json)
             writeLinks(history, to: &json)
             json.array("loads") { json in loads.write(cluster.journal, to: &json) }
         }
@@ -125,6 +129,20 @@ struct HistoryReader {
                     }
                 }
             }
+        }
+    }
+
+    /// Writes `[agent, release]` for each agent that is new or has another release.
+    private mutating func write(releasesIn cluster: Cluster, to json: inout JSONWriter) {
+        let changed = cluster.agents.filter { releases[$0.number] != $0.identity.release }
+        json.array("releases") { json in
+            for agent in changed {
+                json.list(agent.number, agent.identity.release.description)
+            }
+        }
+
+        for agent in changed {
+            releases[agent.number] = agent.identity.release
         }
     }
 

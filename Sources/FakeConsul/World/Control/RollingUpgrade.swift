@@ -69,7 +69,7 @@ final class RollingUpgrade {
         }
 
         if !waits,
-            let server = peers(of: agent).first(where: { $0 !== agent && isRunning($0) && !hasVote($0) })
+            let server = peers(of: agent).first(where: { $0 !== agent && isRunning($0) && !cluster.hasVote($0) })
         {
             advise(
                 "\(server.name) is not a voter yet: check `operator raft list-peers` before upgrading the next server"
@@ -101,7 +101,7 @@ final class RollingUpgrade {
 
     private func replaceServer(_ agent: Agent) {
         if isRunning(agent), peers(of: agent).count > 1, cluster.faults[id] != nil {
-            let voters = peers(of: agent).filter(hasVote)
+            let voters = peers(of: agent).filter(cluster.hasVote)
             let rest = voters.count { $0 !== agent && isRunning($0) }
             if rest <= voters.count / 2 {
                 advise("Without \(agent.name), the servers have no quorum")
@@ -206,7 +206,7 @@ final class RollingUpgrade {
                 : "\(agent.name), which is not back in the catalog"
         }
 
-        if !hasVote(agent) {
+        if !cluster.hasVote(agent) {
             return "\(agent.name), which is not a voter yet (`operator raft list-peers`)"
         }
 
@@ -223,14 +223,6 @@ final class RollingUpgrade {
 
     private func peers(of agent: Agent) -> [Agent] {
         cluster.serverAgents.filter { $0.identity.datacenter == agent.identity.datacenter }
-    }
-
-    /// True if the server with the latest log counts the agent as a voter.
-    private func hasVote(_ agent: Agent) -> Bool {
-        let latest = peers(of: agent).compactMap(\.server).max {
-            $0.raft.log.lastIndex < $1.raft.log.lastIndex
-        }
-        return latest?.raft.membership.latest.hasVote(ServerID(agent.identity.nodeID)) ?? false
     }
 
     // MARK: Advice

@@ -34,6 +34,21 @@ struct HistoryTests {
         try expectEqual(history()["faults"]?.elements.isEmpty, true)
     }
 
+    @Test func upgradedServer_hasItsNewRelease_andIsAVoterOnlyAfterItsPromotion() throws {
+        let server = world.follower
+        let voters = { try history().list("voters").map(\.plain) }
+        try expectEqual(voters(), ["0", "1", "2"])
+
+        try world.inject(.upgrade(.named(server.name), to: .v2_0, down: .seconds(40)))
+        world.advance(by: .seconds(41))
+        expectEqual(world.cluster.state[server.name]?.isVoter, false)
+        try expectEqual(voters(), (0..<3).filter { $0 != server.number }.map(String.init))
+        try expectEqual(history().list("releases")[server.number].elements[1].text, "\(ConsulRelease.v2_0)")
+
+        expect(world.wait { world.cluster.faults.active.isEmpty })
+        expectEqual(world.cluster.state.agents.map(\.isVoter), [true, true, true, false])
+    }
+
     @Test func crash_endsWithAnotherLeader_andIsAFaultWithAnEnd() throws {
         let old = try require(world.leader)
         try world.inject(.crash(AgentSelector(old.name)), for: .seconds(30))

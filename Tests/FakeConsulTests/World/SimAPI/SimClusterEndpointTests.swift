@@ -46,6 +46,20 @@ struct SimClusterEndpointTests {
         try expect(cluster() == (["s1", "s2", "s3"], ["c1 to c50: 50 running", "c51 to c70: 20 dead"]))
     }
 
+    @Test func clientsWithDifferentReleases_haveALineEach() throws {
+        for agent in world.cluster.agents.suffix(20) {
+            agent.identity.release = .v2_0
+        }
+        try expectEqual(cluster().groups, ["c1 to c50: 50 running", "c51 to c70: 20 running"])
+    }
+
+    @Test func groupWithHostNames_namesOnlyItsFirstAgent() throws {
+        for agent in world.cluster.agents.suffix(70) {
+            agent.name += ".eu-west-1.compute.internal"
+        }
+        try expectEqual(cluster().groups, ["c1.eu-west-1.compute.internal ...: 70 running"])
+    }
+
     @Test func namedAgents_areListed() throws {
         try expect(cluster("?agents=c70,s2") == (["c70", "s2"], []))
         expectEqual(
