@@ -8,7 +8,7 @@ extension Subcommand {
     ///
     /// A group's subcommands are only included if the command line names the group, so that agents start faster.
     static func all(for words: [String]) -> [Subcommand] {
-        [agent, alerts, exam, keygen, replay, run, scenario, sim, upgrade, validate, version] + consul
+        [agent, alerts, exam, impact, keygen, replay, run, scenario, sim, upgrade, validate, version] + consul
             + (words.contains("sim") ? simulation : []) + (words.contains("scenario") ? scenarios : [])
             + (words.contains("alerts") ? alertCommands : [])
     }

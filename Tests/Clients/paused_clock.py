@@ -134,6 +134,7 @@ NOT_CLIENTS = [
     "alerts",
     "connect proxy",
     "exam",
+    "impact",
     "keygen",
     "replay",
     "resource",

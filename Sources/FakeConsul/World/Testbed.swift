@@ -313,6 +313,15 @@ extension Testbed {
         recording: RecordingTarget? = nil,
         isObserved: Bool = true
     ) throws(FakeConsulError) {
+        let loaded = try Self.configuration(configuration, simulation: simulation)
+        self.init(loaded, seed: seed, recording: recording, isObserved: isObserved)
+    }
+
+    /// Loads a configuration, from which any number of clusters can start.
+    package static func configuration(
+        _ configuration: String,
+        simulation: JSONValue
+    ) throws(FakeConsulError) -> AgentConfiguration {
         var settings: [String: ConfigurationTree.Value] = [:]
         if case .object(let members) = simulation {
             for (name, value) in members {
@@ -320,15 +329,23 @@ extension Testbed {
             }
         }
 
-        var settled: AgentConfiguration
         do throws(FormatError) {
-            settled = try .development(configuration, simulation: settings)
+            return try .development(configuration, simulation: settings)
         } catch {
             let isAboutShape = (try? AgentConfiguration.development("", simulation: settings)) == nil
             throw FakeConsulError(error.message, field: isAboutShape ? "datacenters" : "config")
         }
+    }
 
+    /// Starts a cluster from a loaded configuration.
+    package convenience init(
+        _ configuration: AgentConfiguration,
+        seed: UInt64,
+        recording: RecordingTarget? = nil,
+        isObserved: Bool = true
+    ) {
         // The agents' logs are never read here.
+        var settled = configuration
         settled.log.levelName = "ERROR"
         settled.isObserved = isObserved
         var plan = WorldPlan(settled, seed: seed)

@@ -226,6 +226,33 @@ struct CommandLineTests {
         expectEqual(outcome.errors, "")
     }
 
+    @Test func simStatus_showsReleasesAndVoters_andAnUpgradeIsNoFault() async throws {
+        let outcome = try await script(
+            #""$0" sim upgrade c1 -to 2.0 -json > /dev/null && "$0" sim status"#,
+            "-sim-clients=1",
+            "-sim-paused",
+            "-sim-consul-version=1.22"
+        )
+        let rows = outcome.output.split(separator: "\n").map { $0.split(separator: " ").joined(separator: " ") }
+        expect(rows.joined(separator: "\n"), contains: "\ns1 dc1 server 1.22.0 running leader yes ", "\(outcome)")
+        expect(rows.last ?? "", hasPrefix: "In progress: f1 upgrade on c1", "\(outcome)")
+    }
+
+    @Test func impact_failsUnlessEveryOutageIsAllowed() async throws {
+        let impact = ["impact", "-hcl", #"simulation { clients = 2  instance_counts = "web=2,db=1" }"#]
+        let failed = try await run(impact + ["-allow", "consul"])
+        expectEqual(failed.status, 1, "\(failed)")
+        expect(failed.output, contains: "Failed: 1 of 3 failures", "\(failed)")
+
+        let passed = try await run(impact + ["-allow", "consul,db", "-json"])
+        expectEqual(passed.status, 0, "\(passed)")
+        expect(passed.output, contains: #""passed": true"#, "\(passed)")
+
+        let invalid = try await run(impact + ["-allow", "consul,db", "-by", "rack"])
+        expectEqual(invalid.status, 1, "\(invalid)")
+        expect(invalid.errors, hasPrefix: #"no node has the metadata key "rack""#)
+    }
+
     /// The command gives each simulation two seconds to name its agents.
     @Test(.retried(ifSlowerThan: .seconds(2)))
     func sim_doesNotGuessBetweenSimulations() async throws {

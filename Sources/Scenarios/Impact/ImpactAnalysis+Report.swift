@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+
+extension ImpactAnalysis {
+    private static let maxRows = 25
+    private static let maxNames = 8
+
+    /// A header, a row for each of the worst failures, and a row for each key that summarizes its harmless failures.
+    package var table: [[String]] {
+        let hasDatacenters = nodes.contains { $0.datacenter != nodes[0].datacenter }
+        var rows = [["Failure", "Quorum", "Dead instances", "Still listed", "Services down"]]
+        for failure in harmfulFailures.prefix(Self.maxRows) {
+            let name = "\(failure.key)=\(failure.value)" + (hasDatacenters ? "@" + failure.datacenter : "")
+            rows.append(row(name, [failure]))
+        }
+
+        for key in keys {
+            let all = failures.filter { $0.key == key }
+            let harmless = all.filter { violations(of: $0).isEmpty }
+            if !harmless.isEmpty {
+                rows.append(row("\(key) (\(harmless.count) of \(all.count) harmless)", harmless))
+            }
+        }
+
+        return rows.map { $0.map(Self.printable) }
+    }
+
+    private var harmfulFailures: [Failure] { failures.filter { !violations(of: $0).isEmpty } }
+
+    /// Returns a row with the worst values of some failures.
+    private func row(_ name: String, _ failures: [Failure]) -> [String] {
+        let upTo = failures.count > 1 ? "up to " : ""
+        let dead = failures.map(\.deadInstances).max() ?? 0
+        let withQuorum = failures.filter(\.keepsQuorum)
+        var listed: [String] = []
+        if let time = withQuorum.compactMap(\.listedFor).max() {
+            listed.append(upTo + GoDuration.format(time))
+        }
+        if let count = withQuorum.map(\.stillListed).max(), count > 0 {
+            listed.append("\(count) forever")
+        }
+        if failures.contains(where: { !$0.keepsQuorum && $0.stillListed > 0 }) {
+            listed.append("until quorum returns")
+        }
+
+        let down = failures.flatMap(violations).filter { $0 != Self.consul }
+        return [
+            name,
+            withQuorum.count == failures.count ? "kept" : "lost",
+            dead > 0 ? "\(upTo)\(dead)" : "0",
+            listed.isEmpty ? "-" : listed.joined(separator: ", "),
+            down.isEmpty ? "-" : Self.list(down),
+        ]
+    }
+
+    /// The lines below the table: what the analysis leaves out, and the verdict.
+    package var notes: [String] {
+        var lines: [String] = []
+        let harmful = harmfulFailures
+        if harmful.count > Self.maxRows {
+            lines.append("Not shown: \(counted(harmful.count - Self.maxRows, "harmful failure")). -json lists all.")
+        }
+        if !unhealthyServices.isEmpty {
+            lines.append("No healthy instance to begin with: \(Self.list(unhealthyServices)).")
+        }
+
+        for key in keys where !nodes(without: key).isEmpty {
+            lines.append("Nodes without a \(key), which no \(key) failure includes: \(Self.list(nodes(without: key))).")
+        }
+
+        let down = Set(failures.flatMap { $0.servicesDown + ($0.keepsQuorum ? [] : [Self.consul]) })
+        let accepted = down.filter { allowed.contains($0.lowercased()) }.sorted()
+        if !accepted.isEmpty {
+            lines.append("Allowed to go down, and not shown: \(Self.list(accepted)).")
+        }
+
+        let needless = allowed.subtracting(down.map { $0.lowercased() }).sorted()
+        if !needless.isEmpty {
+            lines.append("Allowed to go down, but no failure takes them down: \(Self.list(needless)).")
+        }
+
+        lines.append("Times were measured with raft_multiplier \(raftMultiplier).")
+
+        let total = counted(failures.count, "failure")
+        lines.append(
+            harmful.isEmpty
+                ? "Passed: \(total) tested."
+                : "Failed: \(harmful.count) of \(total) would take a service down or lose the quorum."
+        )
+        return lines.map(Self.printable)
+    }
+
+    /// The whole report as JSON.
+    package var json: String {
+        let report: JSONValue = [
+            "passed": .bool(passed),
+            "raft_multiplier": .number(raftMultiplier),
+            "unhealthy_services": Self.array(unhealthyServices),
+            "nodes_without_key": .object(keys.filter { $0 != "node" }.map { ($0, Self.array(nodes(without: $0))) }),
+            "failures": .array(failures.map(value)),
+        ]
+        return report.prettyJSON
+    }
+
+    private func value(of failure: Failure) -> JSONValue {
+        [
+            "key": .string(failure.key),
+            "value": .string(failure.value),
+            "datacenter": .string(failure.datacenter),
+            "passed": .bool(violations(of: failure).isEmpty),
+            "nodes": Self.array(failure.nodes.map(\.name)),
+            "keeps_quorum": .bool(failure.keepsQuorum),
+            "services_down": Self.array(failure.servicesDown),
+            "dead_instances": .number(failure.deadInstances),
+            "still_listed": .number(failure.stillListed),
+            "listed_seconds": failure.listedFor.map(JSONValue.seconds) ?? .null,
+        ]
+    }
+
+    private func nodes(without key: String) -> [String] {
+        nodes.filter { $0.value(of: key) == nil }.map(\.name)
+    }
+
+    private static func array(_ texts: [String]) -> JSONValue {
+        .array(texts.map(JSONValue.string))
+    }
+
+    private static func list(_ names: [String]) -> String {
+        abbreviated(names, to: maxNames) { $0 }
+    }
+
+    /// Replaces control characters, so that names from a snapshot can't control the terminal.
+    private static func printable(_ text: String) -> String {
+        String(
+            String.UnicodeScalarView(text.unicodeScalars.map { $0.properties.generalCategory == .control ? "?" : $0 })
+        )
+    }
+}
