@@ -26,14 +26,15 @@ CALLS = {
     "no-timeout": ["waits for a silent instance"],
     "no-retry": ["tries no other instance"],
     "old-addresses": ["fails in deployments"],
+    "trusts-empty": ["stops calling healthy instances"],
 }
-ONLY_CALLS = [
-    "-only",
-    "baseline,dead-instance,returned-instance,silent-instance,refusing-instance,deployment",
-]
+ONLY_CALLS = "baseline,dead-instance,returned-instance,silent-instance,refusing-instance,deployment"
+# The good program shows that the other test cases cause no false alarms.
+TEST_CASES = {kind: "empty-list" if kind == "trusts-empty" else ONLY_CALLS for kind in CALLS}
 
 
-def hold(kind, folder, *flags):
+def hold(kind, folder):
+    flags = ["-only", TEST_CASES[kind]] if kind in TEST_CASES else []
     report = os.path.join(folder, kind + ".json")
     command = [BINARY, "exam", "-report", report, *flags, "--", sys.executable, PROGRAM, kind]
     return report, subprocess.Popen(
@@ -41,10 +42,10 @@ def hold(kind, folder, *flags):
     )
 
 
-def examine(programs, *flags):
+def examine(programs):
     """Examines the programs side by side."""
     with tempfile.TemporaryDirectory() as folder:
-        exams = {kind: hold(kind, folder, *flags) for kind in programs}
+        exams = {kind: hold(kind, folder) for kind in programs}
         for kind, (report, process) in exams.items():
             output = process.communicate()[0]
             with open(report) as file:
@@ -56,12 +57,17 @@ def examine(programs, *flags):
                     % (kind, findings, process.returncode, output)
                 )
             print(
-                "exam: the %s program has %d findings, after %d s"
-                % (kind, len(findings), found["seconds"]),
+                "exam: the %s program has %d findings, after %d s%s"
+                % (
+                    kind,
+                    len(findings),
+                    found["seconds"],
+                    " with repetitions" if found["reduced_jobs"] else "",
+                ),
                 flush=True,
             )
 
 
 for number in range(ROUNDS):
     examine(CONSUL)
-    examine(CALLS, *ONLY_CALLS)
+    examine(CALLS)

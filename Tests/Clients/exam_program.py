@@ -14,6 +14,9 @@ all its calls over one connection. The others each have one bug in their calls:
   no-timeout      waits forever for a response
   no-retry        does not try another instance
   old-addresses   looks up each instance's address once
+  trusts-empty    replaces its list with an empty one
+
+Each of them exits if its first lookup finds no instance.
 """
 
 import http.client
@@ -73,13 +76,15 @@ def follow(service):
 def update_instances(services):
     """Stores the latest list of instances. Ignores an empty list, which is usually an error."""
     global instances
-    if services:
+    if not services and not first_places:
+        os._exit(1)
+
+    if services or FLAW == "trusts-empty":
         new = {service["ID"]: (service["Address"], service["Port"]) for service in services}
         if FLAW == "keeps-dead":
             new = {**instances, **new}
-        if FLAW == "old-addresses":
-            new = {name: first_places.setdefault(name, place) for name, place in new.items()}
-        instances = new
+        old = {name: first_places.setdefault(name, place) for name, place in new.items()}
+        instances = old if FLAW == "old-addresses" else new
 
 
 first_places = {}

@@ -48,6 +48,8 @@ extension FakeConsul {
         var startsIsolated = false
         /// The datacenters of a scenario, such as `dc1=3+2,dc2=3`, because `KeyValuePairs` can only be literals.
         package var datacenterList: String?
+        /// The value of `simulation { from }`: the snapshot or topology file of a datacenter to copy.
+        package var source: String?
 
         /// Creates options. The defaults describe a single agent, like `consul agent -dev`.
         public init(
@@ -140,6 +142,7 @@ extension FakeConsul.Options {
         simulation["consul_version"] = consulVersion.map { .string($0.description) }
         simulation["cold_start"] = startsCold ? .bool(true) : nil
         simulation["paused"] = clock == .manual ? .bool(true) : nil
+        simulation["from"] = source.map { .string($0) }
         simulation["record"] = recordingFile.map { .string($0) }
 
         do throws(FormatError) {

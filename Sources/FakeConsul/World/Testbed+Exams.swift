@@ -29,38 +29,64 @@ extension Testbed {
         }
     }
 
-    /// The keys that sessions hold, in order.
-    package var lockedKeys: [String] {
-        cluster.newestStore(of: agents[0].datacenter)?.kv.pairs.filter { !$0.value.session.isEmpty }.map(\.key.text)
-            ?? []
+    /// Calls the closure before an agent handles a request or DNS query. While it returns false, the request waits.
+    package func holdRequests(until isReady: @escaping (_ method: String, _ path: String, _ query: String) -> Bool) {
+        driver.world.isReadyForRequest = isReady
     }
 
-    /// The names of the services that agents have, in order, without those of simulated instances.
-    package var registeredServices: [String] {
-        let own = cluster.agents.flatMap { agent in
-            agent.local.state.services.pairs.filter {
-                !$0.value.isDeleted && cluster.instances.instance(withServiceID: $0.key, at: agent.number) == nil
+    /// The token that programs get in `CONSUL_HTTP_TOKEN`; empty without ACLs.
+    package var managementToken: String {
+        let acl = cluster.agents[0].configuration.acl
+        return acl.isEnabled ? acl.tokens.initialManagement : ""
+    }
+
+    /// Returns the keys that sessions hold, in order.
+    package func lockedKeys(in datacenter: String) -> [String] {
+        cluster.newestStore(of: datacenter)?.kv.pairs.filter { !$0.value.session.isEmpty }.map(\.key.text) ?? []
+    }
+
+    /// Returns the services that are registered with an agent.
+    package func localServices(of agent: Int) -> [(id: String, name: String)] {
+        cluster.agents[agent].local.state.services.pairs.compactMap { pair in
+            pair.value.isDeleted ? nil : pair.value.service.map { ($0.id, $0.name) }
+        }
+    }
+
+    package var instanceCount: Int { cluster.instances.all.count }
+
+    /// Starts running instances of a service. They register with the leader, because few of an exam's faults affect it.
+    package func startInstances(_ count: Int, of service: String, tags: [String], in datacenter: String) {
+        let settings = InstanceSettings(service)
+        let agent = leader(of: datacenter) ?? 0
+        for _ in 0..<count {
+            let instance = cluster.addInstance(of: settings, at: agent, isRunning: true)
+            if !tags.isEmpty {
+                instance.tags = tags
+                cluster.register(instance, status: "passing")
             }
         }
-        return Set(own.compactMap { $0.value.service?.name }).sorted()
-    }
 
-    /// Starts three running instances of a service. They register with the leader, because few of an exam's faults
-    /// affect it.
-    package func startInstances(of service: String) {
-        let settings = InstanceSettings(service)
-        let agent = leader(of: agents[0].datacenter) ?? 0
-        for _ in 1...3 {
-            cluster.addInstance(of: settings, at: agent, isRunning: true)
-        }
+        // An agent that has just started delays its syncs by up to three seconds.
+        cluster.withLocal(of: cluster.agents[agent]) { $0.restartSync(after: .zero, at: now) }
         driver.perform()
     }
 
-    /// The names of the simulated instances of these services whose checks all pass.
-    package func healthyInstances(of services: [String]) -> Set<String> {
-        let datacenter = agents[0].datacenter
-        let catalog = cluster.newestStore(of: datacenter)?.catalog
-        let all = services.flatMap { cluster.members(of: Instances.Group(service: $0, datacenter: datacenter)) }
-        return Set(all.filter { cluster.health(of: $0, in: catalog).status == .passing }.map(\.name))
+    /// Returns true if the catalog has an instance of the service, whatever its health.
+    package func isInCatalog(_ service: String, in datacenter: String) -> Bool {
+        cluster.newestStore(of: datacenter)?.catalog.hasInstances(of: service) ?? false
+    }
+
+    /// Returns true if every running server has this many passing instances, so that even a stale read finds them.
+    package func allServersList(_ count: Int, of service: String, in datacenter: String) -> Bool {
+        cluster.serverAgents
+            .filter { $0.identity.datacenter == datacenter && cluster.links[$0.machine] == .running }
+            .allSatisfy { $0.server?.store.passingIDs(ofService: service).count ?? 0 >= count }
+    }
+
+    /// Returns the nodes and IDs of a service's instances whose checks all pass.
+    package func passingInstances(of service: String, in datacenter: String) -> [(node: String, id: String)] {
+        var watch = WatchSet()
+        let all = cluster.newestStore(of: datacenter)?.checkServiceNodes(service, watch: &watch).value ?? []
+        return all.filter(\.isPassing).map { ($0.record.value.node, $0.service.id) }
     }
 }

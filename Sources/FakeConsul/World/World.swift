@@ -28,6 +28,12 @@ package final class World {
     package var processes: [String: [Int]] = [:]
     /// The `launchedAt` of each of these processes when it last joined.
     var launchTimes: [String: Instant] = [:]
+    /// Called before an agent handles a request or DNS query, so that an exam can prepare the cluster for it. While
+    /// it returns false, the request waits. It is not recorded or replicated.
+    var isReadyForRequest: ((_ method: String, _ path: String, _ query: String) -> Bool)?
+
+    /// How often a waiting request calls `isReadyForRequest`.
+    private static let readinessInterval = Duration.milliseconds(2)
 
     static var routes: [Route] { (API.endpoints + ServiceMesh.endpoints).flatMap { $0.routes } }
     private static let router = Router(routes)
@@ -152,7 +158,7 @@ package final class World {
 
         switch input {
         case .dns(let packet, let id, let agent, let isTCP, let client):
-            dns.received(packet, id: id, at: cluster.agents[agent], isTCP: isTCP, client: client)
+            receivedDNS(packet, id: id, at: agent, isTCP: isTCP, client: client)
         case .resolverAnswer(let number, let answer):
             dns.exchangeCompleted(number, answer)
         case .probe(let id, let result):
@@ -178,6 +184,20 @@ package final class World {
         }
 
         cluster.settle()
+    }
+
+    private func receivedDNS(_ packet: [UInt8], id: RequestID, at agent: Int, isTCP: Bool, client: String) {
+        if let isReadyForRequest,
+            let question = try? DNSDecoder.decode(packet).questions.first,
+            !isReadyForRequest(HTTPMethod.dns.name, question.name.text, "")
+        {
+            cluster.schedule(after: Self.readinessInterval, owner: self) {
+                $0.receivedDNS(packet, id: id, at: agent, isTCP: isTCP, client: client)
+            }
+            return
+        }
+
+        dns.received(packet, id: id, at: cluster.agents[agent], isTCP: isTCP, client: client)
     }
 
     /// Applies an input from a recording or from the replicated log. Inputs that only control a replay are ignored.
@@ -286,6 +306,12 @@ package final class World {
     }
 
     private func handle(_ request: Request, id: RequestID, at agent: Agent) {
+        if isReadyForRequest?(request.method.name, request.rawPath, request.rawQuery) == false {
+            return cluster.received(id, at: agent, .stall(Self.readinessInterval)) { [weak self] in
+                self?.handle(request, id: id, at: agent)
+            }
+        }
+
         guard let gray = agent.faults.gray else { return api.received(request, id: id, at: agent) }
         cluster.received(id, at: agent, gray) { [weak self] in
             self?.api.received(request, id: id, at: agent)

@@ -11,7 +11,8 @@ import FakeConsul
 /// ```
 ///
 /// Each test case has its own simulation and starts its own instance of the program. The cases run concurrently, in
-/// real time: a default exam takes about two minutes.
+/// real time: a default exam takes about two minutes. If the machine is overloaded, the exam repeats the affected test
+/// cases and runs fewer at a time. If that doesn't help, their verdict is ``ExamReport/Verdict/inconclusive``.
 public struct Exam: Sendable {
     /// The program's name in reports.
     public var name: String
@@ -25,6 +26,8 @@ public struct Exam: Sendable {
     public var jobs = 30
     /// Consul configuration, in HCL or JSON, for all test cases.
     public var configuration = ""
+    /// A snapshot or topology file whose datacenter every test case runs on; nil for a generated cluster.
+    public var source: String?
     /// The Consul release that the agents simulate; nil for each test case's own.
     public var consulVersion: ConsulRelease?
     /// A shell command that runs before the program, to load the data that it needs into Consul.
@@ -70,31 +73,48 @@ public struct Exam: Sendable {
     public func run(
         progress: @escaping @Sendable (ExamReport.ExamCase) -> Void = { _ in }
     ) async throws -> ExamReport {
+        try await run(progress: progress) { _ in }
+    }
+
+    /// - Parameter jobsChanged: called when an overload lowers the number of test cases that run concurrently.
+    package func run(
+        progress: @escaping @Sendable (ExamReport.ExamCase) -> Void,
+        jobsChanged: (Int) -> Void
+    ) async throws -> ExamReport {
         let clock = ContinuousClock()
         let start = clock.now
-        let results = try await withThrowingTaskGroup(of: (Int, ExamReport.ExamCase).self) { group in
-            var results: [Int: ExamReport.ExamCase] = [:]
-            for (number, testCase) in testCases.enumerated() {
-                if number >= max(1, jobs), let (done, result) = try await group.next() {
-                    results[done] = result
+        var schedule = ExamSchedule(testCases: testCases.count, jobs: jobs)
+        var results = testCases.map { ExamReport.ExamCase($0, .overloaded) }
+
+        try await withThrowingTaskGroup(of: (ExamSchedule.Attempt, ExamReport.ExamCase).self) { group in
+            while true {
+                while !Task.isCancelled, let attempt = schedule.next() {
+                    group.addTask { (attempt, try await runTestCase(attempt.testCase)) }
                 }
 
-                group.addTask {
-                    let result = try await runTestCase(testCase, number)
+                guard let (attempt, result) = try await group.next() else { return }
+
+                let jobs = schedule.jobs
+                schedule.end(attempt, wasOverloaded: result.verdict == .inconclusive)
+                if schedule.jobs != jobs {
+                    jobsChanged(schedule.jobs)
+                }
+
+                if result.verdict != .inconclusive {
+                    results[attempt.testCase] = result
                     progress(result)
-                    return (number, result)
                 }
             }
-
-            for try await (done, result) in group {
-                results[done] = result
-            }
-
-            return testCases.indices.compactMap { results[$0] }
         }
 
         try Task.checkCancellation()
-        return ExamReport(program: name, testCases: results, duration: clock.now - start)
+        for testCase in schedule.waiting {
+            progress(results[testCase])
+        }
+
+        var report = ExamReport(program: name, testCases: results, duration: clock.now - start)
+        report.reducedJobs = schedule.hasRepeated ? schedule.jobs : nil
+        return report
     }
 
     /// Predicts the duration of `run` for a program that starts and recovers quickly.
@@ -111,17 +131,18 @@ public struct Exam: Sendable {
         return jobEnds[jobEnds.count - 1]
     }
 
-    private func runTestCase(_ testCase: Scenario, _ number: Int) async throws -> ExamReport.ExamCase {
-        let consul = try await FakeConsul.start(
-            FakeConsul.Options(
-                servers: testCase.servers,
-                clients: testCase.clients,
-                configuration: configuration,
-                seed: UInt64(number + 1),
-                consulVersion: consulVersion ?? testCase.consulVersion
-            )
+    private func runTestCase(_ number: Int) async throws -> ExamReport.ExamCase {
+        let testCase = testCases[number]
+        var options = FakeConsul.Options(
+            servers: testCase.servers,
+            clients: testCase.clients,
+            configuration: configuration,
+            seed: UInt64(number + 1),
+            consulVersion: consulVersion ?? testCase.consulVersion
         )
+        options.source = source
 
+        let consul = try await FakeConsul.start(options)
         let agent = consul.agents.first { !$0.isServer } ?? consul.agents[0]
         let isCancelled = Locked(false)
         let result: ExamReport.ExamCase? = await withTaskCancellationHandler {
@@ -132,27 +153,14 @@ public struct Exam: Sendable {
                 let environment = CaseEnvironment(
                     exam: self,
                     testCase: testCase.title,
+                    hasSteps: !testCase.steps.isEmpty,
                     agent: agent,
                     testbed: testbed,
                     launcher: launcher,
                     isCancelled: isCancelled
                 )
 
-                environment.prepare { errorMessage in
-                    let caseRun = ExamCaseRun(
-                        testCase,
-                        on: testbed,
-                        rules,
-                        environment.subject,
-                        finish: done
-                    )
-
-                    if let errorMessage {
-                        caseRun.fail(errorMessage)
-                    } else {
-                        caseRun.begin()
-                    }
-                }
+                ExamCaseRun(testCase, on: testbed, rules, environment.subject, finish: done).begin()
             }
         } onCancel: {
             isCancelled { $0 = true }
@@ -167,6 +175,7 @@ public struct Exam: Sendable {
     private struct CaseEnvironment {
         let exam: Exam
         let testCase: String
+        let hasSteps: Bool
         let agent: FakeConsul.AgentInfo
         let testbed: Testbed
         let launcher: ProgramLauncher
@@ -178,35 +187,21 @@ public struct Exam: Sendable {
 
         private var variables: [String] { ["EXAM_PORT=\(port)", "EXAM_CASE=\(testCase)"] }
 
-        /// Runs the setup command. The closure receives an error message if it fails.
-        func prepare(_ done: @escaping (String?) -> Void) {
-            if exam.setupCommand.isEmpty {
-                return done(nil)
-            }
-
-            var done: ((String?) -> Void)? = done
-            let command = ["/bin/sh", "-c", exam.setupCommand]
-            launcher.start(command, with: variables, limit: Self.setupTimeout) { status, output in
-                done.take()?(status == 0 ? nil : "the setup command exited with status \(status): \(output)")
-            }
-
-            func watch() {
-                if done == nil {
-                    return
-                }
-                if isCancelled({ $0 }) {
-                    done.take()?("the exam was interrupted")
-                }
-
-                testbed.after(.milliseconds(250), watch)
-            }
-
-            watch()
-        }
-
         var subject: ExamCaseRun.Subject {
             var subject = ExamCaseRun.Subject(baselineDuration: exam.baselineDuration)
             subject.isCancelled = { isCancelled { $0 } }
+
+            var meter = DelayMeter(virtualTime: testbed.now)
+            subject.measureDelay = { meter.measure(virtualTime: testbed.now, processes: launcher.processIDs) }
+
+            if !exam.setupCommand.isEmpty {
+                subject.setUp = { done in
+                    let command = ["/bin/sh", "-c", exam.setupCommand]
+                    launcher.start(command, with: variables, limit: Self.setupTimeout) { status, output in
+                        done(status == 0 ? nil : "the setup command exited with status \(status): \(output)")
+                    }
+                }
+            }
 
             switch exam.program {
             case .command(let command):
@@ -235,12 +230,11 @@ public struct Exam: Sendable {
                 }
             }
 
-            if !exam.stateCommand.isEmpty {
+            // Without faults the state doesn't matter, and querying it may cause requests that count as the program's.
+            if !exam.stateCommand.isEmpty, hasSteps {
                 subject.queryState = { completion in
                     let command = ["/bin/sh", "-c", exam.stateCommand]
-                    launcher.start(command, with: variables, limit: Self.stateTimeout) { status, output in
-                        completion(status == 0 ? output : "the state command exited with status \(status)")
-                    }
+                    launcher.start(command, with: variables, limit: Self.stateTimeout, onExit: completion)
                 }
             }
 
@@ -366,6 +360,7 @@ public struct ExamRule: Sendable {
         "forgets instances that return": \.instanceRecoveryDelay,
         "waits for a silent instance": \.longestCallWait,
         "tries no other instance": \.unretriedCallShare,
+        "stops calling healthy instances": \.needlessOutage,
         "fails in deployments": \.deploymentOutage,
     ]
 }

@@ -10,11 +10,15 @@ final class ExamCaseRun {
     struct Subject {
         /// The simulated clients that take the place of a program, with the services that they look up.
         var simulated: (load: Load, services: [String])?
+        /// Loads the program's data into Consul. The closure receives an error message if that fails.
+        var setUp: (_ done: @escaping (String?) -> Void) -> Void = { $0(nil) }
         /// Starts the program. If it exits by itself, the closure receives its exit status and the tail of its output.
         var start: (_ ended: @escaping (Int32, String) -> Void) -> Void = { _ in }
         var end: (_ done: @escaping () -> Void) -> Void = { $0() }
         /// Queries the program's state; nil if the exam has no state command.
-        var queryState: ((_ completion: @escaping (String) -> Void) -> Void)?
+        var queryState: ((_ completion: @escaping (_ status: Int32, _ output: String) -> Void) -> Void)?
+        /// Returns the time that was lost to a busy machine since the last call.
+        var measureDelay: () -> SchedulingDelay = { SchedulingDelay() }
         /// How long the program runs before the first fault.
         var baselineDuration = Duration.seconds(15)
         /// Returns true once the exam has been cancelled.
@@ -22,7 +26,7 @@ final class ExamCaseRun {
     }
 
     private enum Phase {
-        case starting, baseline, faults, recovery, finished
+        case setup, starting, baseline, faults, recovery, finished
     }
 
     private let testCase: Scenario
@@ -30,27 +34,31 @@ final class ExamCaseRun {
     private let rules: [ExamRule]
     private let subject: Subject
     private var finish: ((ExamReport.ExamCase) -> Void)?
+    /// The agent that the program uses: the first client agent, or else the first server.
+    private let agent: Int
+    private var datacenter: String { testbed.agents[agent].datacenter }
+    /// Created after the setup, whose services are not the program's.
+    private lazy var services = ServiceTracker(on: testbed, agent: agent)
 
-    private var phase = Phase.starting
+    private var phase = Phase.setup
     private var observed: Observations
-    private let startedAt: Instant
+    private var overload = OverloadDetector()
     private var running: RunningScenario?
     private var run: ScenarioRun?
     private var isQueryingState = false
-    /// The services that the program looks up, in the order of their first lookup.
-    private var services: [String] = []
+    private var hasStateCommandFailed = false
     /// The newest request before the program started.
-    private let lastRequest: UInt64
-    /// The services whose new instances the program has not looked up yet.
-    private var unseen: Set<String> = []
-    /// The newest request that `startMissingServices` has processed.
-    private var seenRequest: UInt64
+    private var lastRequest: UInt64
 
-    /// How long a program may take to send its first request.
+    /// How long a program may take to send its first request, or to reach a stable state after the baseline period.
     private static let startupTimeout = Duration.seconds(30)
+    /// The limit for the time by which a busy machine prolongs the startup, and again the baseline period.
+    private static let maxExtension = Duration.seconds(30)
     private static let interval = Duration.milliseconds(250)
     /// How long a program has to recover.
     private static let recovery = Duration.seconds(40)
+    /// The same for a lock holder, which may have to wait for its old session to expire and for the lock-delay.
+    private static let recoveryWithLock = Duration.seconds(90)
 
     init(
         _ testCase: Scenario,
@@ -64,17 +72,41 @@ final class ExamCaseRun {
         self.rules = rules
         self.subject = subject
         self.finish = finish
-        startedAt = testbed.now
+        agent = testbed.agents(for: nil)[0]
         lastRequest = testbed.newestRequest
-        seenRequest = testbed.newestRequest
         observed = Observations(start: testbed.now, end: testbed.now)
         testbed.setJournalCapacity(200_000)
     }
 
     func begin() {
+        if testCase.servers > 1, testbed.agents.count(where: \.isServer) == 1 {
+            return end(with: .skipped("the cluster has only one server"))
+        }
+
+        subject.setUp { [self] errorMessage in
+            if let errorMessage {
+                fail(errorMessage)
+            } else if phase == .setup {
+                startSubject()
+            }
+        }
+
+        sample()
+        watchMachine()
+    }
+
+    private func startSubject() {
+        enter(.starting, at: testbed.now)
+        lastRequest = testbed.newestRequest
+        recordResources()
+        testbed.holdRequests { [weak self] in self?.prepare(method: $0, path: $1, query: $2) ?? true }
+
         if let simulated = subject.simulated {
             phase = .baseline
-            simulated.services.forEach(testbed.startInstances)
+            for service in simulated.services {
+                services.startInstances(of: service)
+            }
+
             testbed.after(subject.baselineDuration) { [self] in skipIfNotApplicable() }
             var load = simulated.load
             load.at = testCase.programStartTime
@@ -85,11 +117,18 @@ final class ExamCaseRun {
         } else {
             start()
         }
+    }
 
-        sample()
+    /// Begins the startup or the baseline period.
+    private func enter(_ phase: Phase, at time: Instant) {
+        self.phase = phase
+        observed.start = time
+        overload.lostTime = .zero
     }
 
     private func start() {
+        guard phase != .finished else { return }
+
         subject.start { [self] status, output in
             observed.termination = (testbed.now, status, output)
             if phase == .starting || phase == .baseline {
@@ -106,49 +145,106 @@ final class ExamCaseRun {
 
     // MARK: Observation
 
+    /// Called before an agent handles a request. Returns false if the request has to wait.
+    private func prepare(method: String, path: String, query: String) -> Bool {
+        // A program that has lost its lock often releases it immediately, and the order of the two matters.
+        if method == "DELETE" || query.contains("release=") || path.hasPrefix("/v1/session/destroy/") {
+            recordResources()
+        }
+
+        guard phase == .starting || phase == .baseline || testCase.programStartTime != nil,
+            let lookup = Lookup(method: method, path: path, query: query)
+        else {
+            return true
+        }
+
+        return services.prepare(for: lookup)
+    }
+
     private func sample() {
         guard phase != .finished else { return }
 
         if subject.isCancelled() {
-            return fail("the exam was interrupted")
+            return end(with: .failed("the exam was interrupted"))
         }
 
-        recordResources()
-        sampleState()
-        startMissingServices()
-        recordHealth()
+        if phase != .setup {
+            recordResources()
+            recordHealth()
+            sampleState()
+        }
 
         if phase == .starting {
-            if let first = testbed.requests(after: lastRequest).first {
-                phase = .baseline
-                observed.start = first.at
-            } else if testbed.now - startedAt > max(Self.startupTimeout, subject.baselineDuration) {
-                let seconds = max(Self.startupTimeout, subject.baselineDuration).milliseconds / 1000
-                return fail("the program sent no request within \(seconds)s")
-            }
-        } else if phase == .baseline, subject.simulated == nil, isBaselineComplete {
-            skipIfNotApplicable()
-            if phase == .baseline {
-                startScenario(nil)
-            }
+            awaitFirstRequest()
+        } else if phase == .baseline, subject.simulated == nil {
+            awaitEndOfBaseline()
         }
 
         testbed.after(Self.interval) { [self] in sample() }
     }
 
-    /// True once the baseline period is over and the program has seen the instances that the exam added.
-    private var isBaselineComplete: Bool {
-        let time = testbed.now - observed.start
-        return time >= subject.baselineDuration
-            && (unseen.isEmpty || time >= subject.baselineDuration + Self.startupTimeout)
+    /// Ends the test case if the machine is overloaded during the faults or the recovery. Before, it can wait instead.
+    private func watchMachine() {
+        guard phase != .finished else { return }
+
+        overload.record(subject.measureDelay(), at: testbed.now)
+        if overload.isOverloaded, phase == .faults || phase == .recovery {
+            return end(with: .overloaded)
+        }
+
+        testbed.after(.seconds(1)) { [self] in watchMachine() }
+    }
+
+    /// The time since the startup or the baseline period began, without the time that was lost to a busy machine.
+    private var timeInPhase: Duration { testbed.now - observed.start - min(overload.lostTime, Self.maxExtension) }
+
+    private func awaitFirstRequest() {
+        if let first = testbed.requests(after: lastRequest).first {
+            return enter(.baseline, at: first.at)
+        }
+
+        let timeout = max(Self.startupTimeout, subject.baselineDuration)
+        guard timeInPhase > timeout else { return }
+
+        if overload.lostTime > Self.maxExtension {
+            end(with: .overloaded)
+        } else {
+            fail("the program sent no request within \(timeout.milliseconds / 1000)s")
+        }
+    }
+
+    private func awaitEndOfBaseline() {
+        let isSettled = stateProblem == nil && !overload.isOverloaded
+        guard timeInPhase >= subject.baselineDuration + (isSettled ? .zero : Self.startupTimeout) else { return }
+
+        if overload.isOverloaded {
+            return end(with: .overloaded)
+        }
+        if let stateProblem {
+            return fail(stateProblem)
+        }
+
+        skipIfNotApplicable()
+        if phase == .baseline {
+            startScenario(nil)
+        }
+    }
+
+    /// The reason why the program's current state can't be compared with its state during the faults; nil if it can.
+    private var stateProblem: String? {
+        guard subject.queryState != nil else { return nil }
+        guard let state = observed.states.last else { return "the state command has not finished" }
+
+        if hasStateCommandFailed {
+            return "\(state.text) before the first fault"
+        }
+
+        let isStable = testbed.now - state.at > Observations.minStableTime
+        return isStable ? nil : "the output of the state command keeps changing before the first fault"
     }
 
     private func recordResources() {
-        let found = Observations.Resources(
-            locks: testbed.lockedKeys,
-            services: testbed.registeredServices
-        )
-
+        let found = Observations.Resources(locks: testbed.lockedKeys(in: datacenter), services: services.registered)
         if found != observed.resources.last?.found {
             observed.resources.append((testbed.now, found))
         }
@@ -162,8 +258,9 @@ final class ExamCaseRun {
         guard !isQueryingState, let queryState = subject.queryState else { return }
 
         isQueryingState = true
-        queryState { [self] text in
-            recordState(text)
+        queryState { [self] status, output in
+            hasStateCommandFailed = status != 0
+            recordState(status == 0 ? output : "the state command exited with status \(status)")
             testbed.after(.seconds(1) - Self.interval) { [self] in isQueryingState = false }
         }
     }
@@ -175,30 +272,12 @@ final class ExamCaseRun {
         }
     }
 
-    /// Starts instances of each service that the program looks up and that does not exist.
-    private func startMissingServices() {
-        guard phase == .baseline || testCase.programStartTime != nil else { return }
-
-        let new = testbed.requests(after: seenRequest)
-        seenRequest = testbed.newestRequest
-        var added: Set<String> = []
-        for service in new.flatMap(\.lookedUp) where !added.contains(service) {
-            if services.contains(service) {
-                unseen.remove(service)
-                continue
-            }
-
-            services.append(service)
-            added.insert(service)
-            guard testbed.passing(service, in: testbed.agents[0].datacenter).isEmpty else { continue }
-
-            unseen.insert(service)
-            testbed.startInstances(of: service)
-        }
-    }
-
     private func recordHealth() {
-        let healthy = testbed.healthyInstances(of: services)
+        // While its agent is down, the program can't learn that the instances on the same node count as unhealthy.
+        guard ![.frozen, .down, .gone].contains(testbed.phase(of: agent).phase) else { return }
+
+        let healthy = services.healthyInstances
+        observed.serviceOfInstance = services.serviceOfInstance
         if healthy != observed.health.last?.instances {
             observed.health.append((testbed.now, healthy))
         }
@@ -206,21 +285,59 @@ final class ExamCaseRun {
 
     // MARK: The run
 
+    private var usage: FeatureUsage {
+        let calls = testbed.calls(after: lastRequest)
+        let called = Set(calls.map { observed.service(of: $0.agent) })
+        let healthy = Dictionary(grouping: observed.health.last?.instances ?? [], by: observed.service(of:))
+        let own = Set(services.registered)
+        return FeatureUsage(
+            requests: testbed.requests(after: lastRequest),
+            calledInstances: Set(calls.map(\.agent)),
+            services: services.lookedUp.map {
+                FeatureUsage.Service(
+                    name: $0,
+                    isCalled: called.contains($0),
+                    isRegistered: own.contains($0),
+                    healthyCount: healthy[$0]?.count ?? 0
+                )
+            },
+            showsState: subject.queryState != nil || subject.simulated != nil
+        )
+    }
+
     /// Skips the test case if it does not apply to the program.
     private func skipIfNotApplicable() {
-        guard phase == .baseline, let feature = testCase.requiredFeature else { return }
-
-        let showsState = subject.queryState != nil || subject.simulated != nil
-        let isUsed = feature.isUsed(
-            by: testbed.requests(after: lastRequest),
-            calls: testbed.calls(after: lastRequest),
-            services: services.count,
-            hasState: showsState && observed.health.last?.instances.isEmpty == false
-        )
-
-        if !isUsed {
-            skip(feature.skipReason)
+        if phase == .baseline, let reason = testCase.requiredFeature?.skipReason(for: usage) {
+            end(with: .skipped(reason))
         }
+    }
+
+    /// Returns the test case for this program and this cluster.
+    private func makeScenario() throws(FakeConsulError) -> Scenario {
+        let usage = usage
+        let names = subject.simulated?.services ?? usage.servicesByUse
+        let instances = names.first.map(services.instanceNames) ?? []
+        let healthy = instances.filter { observed.health.last?.instances.contains($0) ?? false }
+        var scenario = try testCase.substituting([
+            "{agent}": testbed.agents[agent].name,
+            "{service}": names.first,
+            "{other}": names.dropFirst().first ?? names.first,
+            "{instance}": healthy.first(where: usage.calledInstances.contains) ?? healthy.first ?? instances.first,
+        ])
+
+        if scenario.token.isEmpty {
+            scenario.token = testbed.managementToken
+        }
+
+        // The test case only lasts long enough to replace three instances one after the other.
+        for (index, step) in scenario.steps.enumerated() {
+            if case .fault(.deploy(let selector, var plan)) = step.action, selector == names.first.map({ .named($0) }) {
+                plan.parallel = max(plan.parallel, (instances.count + 2) / 3)
+                scenario.steps[index].action = .fault(.deploy(selector, plan))
+            }
+        }
+
+        return scenario
     }
 
     private func startScenario(_ load: Load?) {
@@ -229,7 +346,7 @@ final class ExamCaseRun {
         }
 
         do throws(FakeConsulError) {
-            var scenario = try testCase.substitutingServices(subject.simulated?.services ?? servicesByUse)
+            var scenario = try makeScenario()
             // Simulated clients stop when the run ends.
             let timing =
                 load == nil
@@ -240,7 +357,7 @@ final class ExamCaseRun {
             running = try scenario.start(
                 on: testbed,
                 timing: timing,
-                begin: { [self] in phase = .faults }
+                begin: { [self] in phase = phase == .baseline ? .faults : phase }
             ) { [self] run in
                 self.run = run
                 awaitRecovery()
@@ -250,24 +367,24 @@ final class ExamCaseRun {
         }
     }
 
-    /// The services that the program looks up: first those that it calls, then others with instances.
-    private var servicesByUse: [String] {
-        let called = Set(testbed.calls(after: lastRequest).map(\.service))
-        let started = Set(observed.health.last?.instances.map(JournalEntry.service) ?? [])
-        let ranks = services.map { called.contains($0) ? 0 : started.contains($0) ? 1 : 2 }
-        return (0...2).flatMap { rank in zip(services, ranks).filter { $0.1 == rank }.map(\.0) }
-    }
-
     /// Observes the program until it has recovered or the recovery timeout expires.
     private func awaitRecovery() {
         guard phase != .finished else { return }
 
+        if case (.aborted, let reason)? = run?.problem {
+            return fail(reason)
+        }
+
         phase = .recovery
         completeObservations()
-        let hasRecovered = observed.recovery.map { $0.value < .infinity } ?? true
+        let hasRecovered = [observed.recovery, observed.stateLossTime].allSatisfy { $0?.value != .infinity }
         let waited = observed.faultWindow.map { testbed.now - $0.upperBound } ?? .zero
+        // Simulated clients have stopped by now.
+        let mayAwaitLock = subject.simulated == nil && !observed.resourcesBeforeFaults.locks.isEmpty
 
-        if hasRecovered || waited >= Self.recovery || observed.termination != nil {
+        if hasRecovered || waited >= (mayAwaitLock ? Self.recoveryWithLock : Self.recovery)
+            || observed.termination != nil
+        {
             return conclude()
         }
 
@@ -301,6 +418,8 @@ final class ExamCaseRun {
             }
         }
 
+        let instanceSelectors = Set(observed.serviceOfInstance.keys).union(observed.serviceOfInstance.values)
+        observed.affectsInstances = run.timeline.faults.contains { !instanceSelectors.isDisjoint(with: $0.agents) }
         observed.faultWindow = first...last
         let during = steps.filter { $0.at >= first && $0.at < last }
         observed.instanceAddedAt =
@@ -340,93 +459,48 @@ final class ExamCaseRun {
             }
         }
 
-        end(
-            ExamReport.ExamCase(
-                name: testCase.title,
-                summary: run?.scenario.summary ?? testCase.summary,
-                ruleResults: ruleResults.worstFirst(by: \.verdict),
-                skipReason: nil,
-                failure: nil,
-                diagram: run?.diagram(of: observed) ?? .null,
-                raftMultiplier: run.flatMap { $0.agents.count > 1 ? $0.raftMultiplier : nil }
-            )
-        )
+        endUnlessOverloaded(with: .evaluated(ruleResults.worstFirst(by: \.verdict)))
     }
 
-    private func skip(_ reason: String) {
-        end(because: reason, failure: nil)
+    private func fail(_ reason: String) {
+        endUnlessOverloaded(with: .failed(reason))
     }
 
-    func fail(_ reason: String) {
-        end(because: nil, failure: reason)
+    private func endUnlessOverloaded(with outcome: ExamReport.ExamCase.Outcome) {
+        overload.record(subject.measureDelay(), at: testbed.now)
+        end(with: overload.isOverloaded ? .overloaded : outcome)
     }
 
-    private func end(because skipReason: String?, failure: String?) {
-        end(
-            ExamReport.ExamCase(
-                name: testCase.title,
-                summary: testCase.summary,
-                ruleResults: [],
-                skipReason: skipReason,
-                failure: failure,
-                diagram: .null
-            )
-        )
-    }
-
-    private func end(_ result: ExamReport.ExamCase) {
+    private func end(with outcome: ExamReport.ExamCase.Outcome) {
         phase = .finished
         guard let finish = finish.take() else { return }
+
+        var result = ExamReport.ExamCase(run?.scenario ?? testCase, outcome)
+        if result.wasEvaluated, let run {
+            result.diagram = run.diagram(of: observed)
+            result.raftMultiplier = run.agents.count > 1 ? run.raftMultiplier : nil
+        }
+
         subject.end { finish(result) }
-    }
-}
-
-extension JournalEntry {
-    /// The services that the request looks up; two example names if it lists all services.
-    fileprivate var lookedUp: [String] {
-        if method == "DNS" {
-            let parts = path.split(separator: ".")
-            guard let index = parts.firstIndex(of: "service"), index > 0 else { return [] }
-            // The form of RFC 2782: _web._tcp.service.consul.
-            let isRFC2782 = index > 1 && parts[index - 1].hasPrefix("_")
-            return [String(isRFC2782 ? parts[index - 2].dropFirst() : parts[index - 1])]
-        }
-
-        if path == "/v1/catalog/services" || path.hasPrefix("/v1/health/state/") {
-            return ["web", "api"]
-        }
-
-        let parts = path.split(separator: "/")
-        guard method == "GET",
-            parts.count == 4,
-            ["health", "catalog"].contains(parts[1]),
-            ["service", "connect"].contains(parts[2]),
-            let name = PercentEncoding.decodePath(Array(parts[3].utf8))
-        else {
-            return []
-        }
-
-        return [String(decoding: name, as: UTF8.self)]
     }
 }
 
 extension Scenario {
     /// The name in reports: the file name without directory and extension.
-    var title: String {
+    package var title: String {
         String((source.name.split(separator: "/").last ?? "unnamed").split(separator: ".").first ?? "unnamed")
     }
 
-    /// Returns the test case with service names substituted for `{service}` and `{other}`.
-    func substitutingServices(_ services: [String]) throws(FakeConsulError) -> Scenario {
-        let text = self.text
-        guard text.contains("{service}"), let first = services.first else { return self }
-
-        // The placeholders are inside HCL strings, so the names must be escaped.
-        let names = [first, services.dropFirst().first ?? first].map {
-            JSONValue.string($0).compact.dropFirst().dropLast()
+    /// Returns the test case with names in place of its placeholders. Those without a name remain.
+    fileprivate func substituting(_ names: KeyValuePairs<String, String?>) throws(FakeConsulError) -> Scenario {
+        let original = text
+        var text = original
+        for case (let placeholder, let name?) in names {
+            // The placeholders are inside HCL strings, so the names must be escaped.
+            text = text.replacing(placeholder, with: JSONValue.string(name).compact.dropFirst().dropLast())
         }
-        let named = text.replacing("{service}", with: names[0]).replacing("{other}", with: names[1])
-        return try Scenario(parsing: named, name: source.name)
+
+        return text == original ? self : try Scenario(parsing: text, name: source.name)
     }
 }
 

@@ -5,11 +5,13 @@ import FakeConsul
 /// The results of an exam, for each test case.
 public struct ExamReport: Sendable {
     /// The rating of a program, ordered from best to worst.
-    public enum Verdict: String, Sendable, Comparable {
+    public enum Verdict: String, Sendable, Comparable, CaseIterable {
         /// The measured value is within the rule's thresholds.
         case good
         /// The value is above ``ExamRule/weakThreshold``. The exam still passes.
         case weak
+        /// The machine was too busy to evaluate a test case, even when it was repeated alone. The exam fails.
+        case inconclusive
         /// The value is above ``ExamRule/badThreshold``. The exam fails.
         case bad
 
@@ -18,7 +20,7 @@ public struct ExamReport: Sendable {
             a.rank < b.rank
         }
 
-        private var rank: Int { self == .good ? 0 : self == .weak ? 1 : 2 }
+        private var rank: Int { Self.allCases.firstIndex(of: self) ?? 0 }
     }
 
     /// The result of one rule in one test case.
@@ -35,34 +37,60 @@ public struct ExamReport: Sendable {
 
     /// The result of one test case.
     public struct ExamCase: Sendable {
+        enum Outcome {
+            case evaluated([RuleResult])
+            case skipped(String)
+            case failed(String)
+            case overloaded
+        }
+
         /// The test case's name.
         public let name: String
         /// A one-sentence description of the test case.
         public let summary: String
         /// The results of the rules, worst first.
-        public let ruleResults: [RuleResult]
+        public private(set) var ruleResults: [RuleResult] = []
         /// The reason why the test case does not apply to the program; nil if it does.
-        public let skipReason: String?
+        public private(set) var skipReason: String?
         /// The reason why the test case could not run, for example because the program did not start; nil if it ran.
-        public let failure: String?
-        let diagram: JSONValue
+        public private(set) var failure: String?
+        private var wasOverloaded = false
+        var diagram = JSONValue.null
         /// The cluster's `raft_multiplier`; nil for a single agent, or if the test case did not run.
         var raftMultiplier: Int?
 
-        /// True if the test case ran and was not skipped.
-        public var wasEvaluated: Bool { skipReason == nil && failure == nil }
+        init(_ testCase: Scenario, _ outcome: Outcome) {
+            name = testCase.title
+            summary = testCase.summary
+            switch outcome {
+            case .evaluated(let results): ruleResults = results
+            case .skipped(let reason): skipReason = reason
+            case .failed(let reason): failure = reason
+            case .overloaded: wasOverloaded = true
+            }
+        }
 
-        /// The worst verdict of any rule.
-        public var verdict: Verdict { ruleResults.map(\.verdict).max() ?? .good }
+        /// True if the test case ran, and was neither skipped nor inconclusive.
+        public var wasEvaluated: Bool { skipReason == nil && failure == nil && !wasOverloaded }
+
+        /// The worst verdict of any rule, or `inconclusive` if the machine was overloaded.
+        public var verdict: Verdict { wasOverloaded ? .inconclusive : ruleResults.map(\.verdict).max() ?? .good }
+
+        /// False if the test case could not run, or its verdict is `inconclusive` or `bad`.
+        fileprivate var passed: Bool { verdict <= .weak && failure == nil }
 
         /// The program's behaviour in one line.
         public var message: String {
             if let reason = failure ?? skipReason {
                 return reason
             }
+            if wasOverloaded {
+                return "the machine was overloaded, even with one test case at a time"
+            }
+
             // Listing good results next to a bad one would be confusing.
             let message = ruleResults.filter { $0.verdict == verdict }.map(\.message).filter { !$0.isEmpty }
-            return message.isEmpty ? "unaffected" : message.joined(separator: "; ")
+            return message.isEmpty ? "no visible effect" : message.joined(separator: "; ")
         }
     }
 
@@ -82,6 +110,8 @@ public struct ExamReport: Sendable {
     public let testCases: [ExamCase]
     /// The time that the exam took.
     public let duration: Duration
+    /// The number of concurrent test cases to which an overload reduced the exam; nil if there was no overload.
+    public internal(set) var reducedJobs: Int?
 
     /// The rules that the program violates, worst first.
     public var findings: [Finding] {
@@ -99,8 +129,8 @@ public struct ExamReport: Sendable {
             .worstFirst(by: \.verdict)
     }
 
-    /// True if no test case failed to run and none has the verdict `bad`.
-    public var passed: Bool { !testCases.contains { $0.verdict == .bad || $0.failure != nil } }
+    /// True if no test case failed to run, and none has the verdict `inconclusive` or `bad`.
+    public var passed: Bool { testCases.allSatisfy(\.passed) }
 
     private var raftMultipliers: [Int] { testCases.compactMap(\.raftMultiplier) }
 
@@ -120,14 +150,15 @@ public struct ExamReport: Sendable {
     }
 
     /// Returns the test cases whose verdict is worse than in an earlier report, or that no longer apply to the program.
+    /// Test cases that were inconclusive or could not run are always included, because they may hide a regression.
     ///
     /// - Parameter baseline: an earlier report as JSON.
     public func regressions(since baseline: String) throws(FakeConsulError) -> [ExamCase] {
         let before = try Self.testCases(of: baseline)
         return testCases.filter { testCase in
             let known = before.first { $0["name"]?.text == testCase.name }?["verdict"]
-            let old = known.flatMap { Verdict(rawValue: $0.text) }
-            return testCase.wasEvaluated ? testCase.verdict > old ?? .weak : old != nil
+            let old = known.flatMap { Verdict(rawValue: $0.text) }.flatMap { $0 == .inconclusive ? nil : $0 }
+            return testCase.wasEvaluated ? testCase.verdict > old ?? .weak : old != nil || !testCase.passed
         }
     }
 }
@@ -150,18 +181,20 @@ extension ExamReport: CustomStringConvertible {
             "\(pad(testCase.name, to: width))  \(pad(testCase.verdict.rawValue, to: 4))  \(testCase.message)"
         }
 
-        for (title, reason) in [
-            ("Skipped", \ExamCase.skipReason),
-            ("Could not run", \ExamCase.failure),
-        ] {
-            let groups = Dictionary(
-                grouping: testCases.filter { $0[keyPath: reason] != nil },
-                by: \.message
-            )
+        let others = [
+            (title: "Skipped", testCases: testCases.filter { $0.skipReason != nil }),
+            (title: "Inconclusive", testCases: testCases.filter { $0.verdict == .inconclusive }),
+            (title: "Could not run", testCases: testCases.filter { $0.failure != nil }),
+        ].filter { !$0.testCases.isEmpty }
 
-            for (reason, group) in groups.sorted(by: { $0.key < $1.key }) {
+        for (title, testCases) in others {
+            for (reason, group) in Dictionary(grouping: testCases, by: \.message).sorted(by: { $0.key < $1.key }) {
                 lines.append("\(title) \(group.map(\.name).joined(separator: ", ")): \(reason)")
             }
+        }
+
+        if let reducedJobs {
+            lines.append("Because of an overload, test cases were repeated, at most \(reducedJobs) at a time.")
         }
 
         if let timing {
@@ -180,11 +213,7 @@ extension ExamReport: CustomStringConvertible {
         var counts = [Verdict.good, .weak, .bad].map { verdict in
             "\(evaluated.count { $0.verdict == verdict }) \(verdict.rawValue)"
         }
-        let skippedCount = testCases.count { $0.skipReason != nil }
-        if skippedCount > 0 {
-            counts.append("\(skippedCount) skipped")
-        }
-
+        counts += others.map { "\($0.testCases.count) \($0.title.lowercased())" }
         return (lines + ["", counts.joined(separator: ", ")]).joined(separator: "\n")
     }
 
@@ -203,8 +232,8 @@ extension ExamReport: CustomStringConvertible {
                 let details = testCase.ruleResults
                     .filter { $0.verdict == .bad }
                     .map { "\($0.rule.name): \($0.message)\n\($0.rule.impact)\n\($0.rule.advice)" }
-                let isFailure = testCase.verdict == .bad || testCase.failure != nil
-                let failure = isFailure ? (testCase.message, details.joined(separator: "\n\n")) : nil
+                let message = (testCase.verdict == .inconclusive ? "inconclusive: " : "") + testCase.message
+                let failure = testCase.passed ? nil : (message, details.joined(separator: "\n\n"))
                 return (testCase.name, failure, testCase.skipReason)
             }
         )
@@ -225,7 +254,8 @@ extension ExamReport: CustomStringConvertible {
             return [
                 "name": .string(testCase.name),
                 "summary": .string(testCase.summary),
-                "verdict": testCase.wasEvaluated ? .string(testCase.verdict.rawValue) : .null,
+                "verdict": testCase.skipReason ?? testCase.failure == nil ? .string(testCase.verdict.rawValue) : .null,
+                "skipped": .bool(testCase.skipReason != nil),
                 "message": .string(testCase.message),
                 "rule_results": .array(ruleResults),
                 "run": testCase.diagram,
@@ -244,7 +274,9 @@ extension ExamReport: CustomStringConvertible {
 
         return [
             "program": .string(program),
+            "passed": .bool(passed),
             "seconds": .seconds(duration),
+            "reduced_jobs": reducedJobs.map { .number($0) } ?? .null,
             "timing": timing.map(JSONValue.string) ?? .null,
             "findings": .array(findings),
             "test_cases": .array(testCases),

@@ -4,8 +4,19 @@ import FakeConsul
 
 /// Measurements of a program's calls to service instances.
 extension Observations {
-    /// True if the set of healthy instances did not change during the faults.
-    var isHealthSteady: Bool { !health.contains { faultWindow?.contains($0.at) ?? false } }
+    /// Returns true if the set of healthy instances did not change.
+    func isHealthSteady(during period: ClosedRange<Instant>) -> Bool {
+        !health.contains { period.contains($0.at) }
+    }
+
+    private func healthyCount(of service: String) -> Int {
+        health.last?.instances.count { self.service(of: $0) == service } ?? 0
+    }
+
+    /// Returns the calls to each service, in the order of the services' names.
+    private func byService(_ calls: [JournalEntry]) -> [(key: String, value: [JournalEntry])] {
+        Dictionary(grouping: calls) { service(of: $0.agent) }.sorted { $0.key < $1.key }
+    }
 
     /// The periods during which Consul reported a previously healthy instance as unhealthy. The end is nil if the
     /// instance never recovered.
@@ -62,9 +73,8 @@ extension Observations {
         guard faultWindow == nil else { return nil }
 
         var worst: (share: Double, message: String)?
-        let services = Dictionary(grouping: newConnections, by: \.service).sorted { $0.key < $1.key }
-        for (service, newConnections) in services where newConnections.count >= Self.minSampleSize {
-            let healthy = health.last?.instances.count { JournalEntry.service(of: $0) == service } ?? 0
+        for (service, newConnections) in byService(newConnections) where newConnections.count >= Self.minSampleSize {
+            let healthy = healthyCount(of: service)
             let counts = Dictionary(grouping: newConnections, by: \.agent).mapValues(\.count)
             guard healthy > 1, let most = counts.values.max() else { continue }
 
@@ -95,14 +105,15 @@ extension Observations {
                 continue
             }
 
-            let later = newConnections.filter { $0.at > to && $0.service == JournalEntry.service(of: instance) }
+            let service = service(of: instance)
+            let later = newConnections.filter { $0.at > to && self.service(of: $0.agent) == service }
             let first = later.first { $0.agent == instance }?.at
-            if first == nil, later.count < Self.minSampleSize {
-                continue
-            }
-
+            // The more instances there are, the longer random selection can miss one.
+            let missed = later.prefix { $0.agent != instance }.count
+            let mayBeChance = missed < Self.minSampleSize * max(3, healthyCount(of: service)) / 3
             let seconds = elapsed(from: to, to: first ?? end)
-            if seconds <= worst?.value ?? -1 {
+            let value = mayBeChance ? 0 : seconds
+            if first == nil && mayBeChance || value <= worst?.value ?? -1 {
                 continue
             }
 
@@ -111,7 +122,7 @@ extension Observations {
                 ? "has not called \(instance) in the \(time(seconds)) since it recovered"
                 : "calls \(instance) again \(time(seconds)) after it recovered"
 
-            worst = Measurement(value: seconds, message: message)
+            worst = Measurement(value: value, message: message)
         }
 
         return worst
@@ -125,7 +136,7 @@ extension Observations {
     /// A retry looks the same as the program's next regular call. It counts as a retry if the delay differs from that
     /// after successful calls, or if as many calls succeed as before the fault.
     var unretriedCallShare: Measurement? {
-        guard let faultWindow, isHealthSteady else { return nil }
+        guard let faultWindow, isHealthSteady(during: faultWindow) else { return nil }
 
         let failed = calls.indices.filter { calls[$0].hasFailed && faultWindow.contains(calls[$0].at) }
         let before = calls.indices.filter { !calls[$0].hasFailed && calls[$0].at < faultWindow.lowerBound }
@@ -160,35 +171,49 @@ extension Observations {
     /// Returns the next call to the same service after a call has finished, and the delay before it.
     private func next(after index: Int) -> (instance: String, pause: Duration)? {
         guard let end = calls[index].endedAt else { return nil }
-        let next = calls[(index + 1)...].first { $0.at >= end && $0.service == calls[index].service }
+        let service = service(of: calls[index].agent)
+        let next = calls[(index + 1)...].first { $0.at >= end && self.service(of: $0.agent) == service }
         return next.map { ($0.agent, $0.at - end) }
     }
 
-    /// The longest time without a successful call during a deployment, minus the longest such gap before it.
-    var deploymentOutage: Measurement? {
-        guard isDeployment, let faultWindow else { return nil }
+    /// The longest time without a successful call during a deployment.
+    var deploymentOutage: Measurement? { isDeployment ? callOutage?.measurement : nil }
 
-        let succeeded = calls.filter { !$0.hasFailed && $0.endedAt != nil }.map(\.at)
-        let before = succeeded.filter { $0 < faultWindow.lowerBound }
-        guard before.count >= 10 else { return nil }
-
-        let longest = { (times: [Instant]) in
-            zip(times, times.dropFirst()).map { elapsed(from: $0, to: $1) }.max() ?? 0
-        }
-        let seconds = longest([before[before.count - 1]] + succeeded.dropFirst(before.count) + [end]) - longest(before)
-        return Measurement(
-            value: max(0, seconds),
-            message: seconds > 1 ? "no successful call for \(time(seconds))" : ""
-        )
+    /// The longest time without a successful call while only Consul fails, so that calls would have succeeded.
+    var needlessOutage: Measurement? {
+        guard !affectsInstances, !losesData, termination == nil, let outage = callOutage else { return nil }
+        return mustGiveUpLock(at: outage.start + .seconds(5)) ? nil : outage.measurement
     }
-}
 
-extension JournalEntry {
-    /// The service to which the called instance belongs.
-    var service: String { Self.service(of: agent) }
+    /// The longest gap between successful calls to one service since the first fault. Its value excludes what the
+    /// program's usual pauses explain. Nil if the program calls no service regularly.
+    private var callOutage: (start: Instant, measurement: Measurement)? {
+        guard let faultWindow else { return nil }
 
-    /// Returns an instance's service. Instances are named `web-1`, `web-2` and so on.
-    static func service(of instance: String) -> String {
-        String(instance[..<(instance.lastIndex(of: "-") ?? instance.endIndex)])
+        func longestGap(_ times: [Instant]) -> (start: Instant, seconds: Double)? {
+            zip(times, times.dropFirst()).map { ($0, elapsed(from: $0, to: $1)) }.max { $0.1 < $1.1 }
+        }
+
+        let succeeded = byService(calls.filter { !$0.hasFailed && $0.endedAt != nil })
+        let outages = succeeded.compactMap { service, calls -> (start: Instant, measurement: Measurement)? in
+            let times = calls.map(\.at)
+            let before = times.filter { $0 < faultWindow.lowerBound }
+            // A busy machine can delay the first calls, so only recent pauses count as usual.
+            let recent = max(3, before.count { $0 > faultWindow.lowerBound - .seconds(10) } + 1)
+            guard before.count >= 3,
+                let usual = longestGap(before.suffix(recent)).map({ $0.seconds * 2 }),
+                // Ignore calls that the program only makes at startup.
+                elapsed(from: before[before.count - 1], to: faultWindow.lowerBound) < usual + 5,
+                let gap = longestGap(times.dropFirst(before.count - 1) + [end])
+            else {
+                return nil
+            }
+
+            let value = max(0, gap.seconds - usual)
+            let message = value > 1 ? "no successful call to \(service) for \(time(gap.seconds))" : ""
+            return (gap.start, Measurement(value: value, message: message))
+        }
+
+        return outages.max { $0.measurement.value < $1.measurement.value }
     }
 }

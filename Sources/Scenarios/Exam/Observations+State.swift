@@ -13,6 +13,36 @@ extension Observations {
         return Measurement(value: 1, message: "\(how) after \(time(seconds))")
     }
 
+    /// Consul's default lock-delay.
+    static let lockDelay = Duration.seconds(15)
+
+    /// The time at which the program lost or released a lock that it held before the faults.
+    var lockEnd: Instant? {
+        guard let faultWindow else { return nil }
+        let held = Set(resourcesBeforeFaults.locks)
+        return resources.first { $0.at > faultWindow.lowerBound && !held.isSubset(of: $0.found.locks) }?.at
+    }
+
+    /// Returns true if the program can't rely on its lock at this time, and is therefore right to stop working: it has
+    /// lost the lock, or Consul can't confirm it for as long as the shortest session TTL.
+    func mustGiveUpLock(at time: Instant) -> Bool {
+        // Locks are sampled four times a second, so the program may notice the loss first.
+        if let lost = lockLoss?.at, lost <= time + .seconds(1) {
+            return true
+        }
+
+        let paths = Set(resourcesBeforeFaults.locks.map(Client.path))
+        guard let faultWindow, !paths.isEmpty, faultWindow.upperBound - faultWindow.lowerBound >= .seconds(10) else {
+            return false
+        }
+
+        // Requests that a frozen agent has held complete just as the fault ends.
+        let during = faultWindow.lowerBound...(faultWindow.upperBound - .seconds(1))
+        let ended = requests.filter { $0.method != "DNS" && $0.endedAt.map(during.contains) ?? false }
+        return ended.allSatisfy(\.hasFailed)
+            || ended.contains { $0.hasFailed && ($0.path.hasPrefix("/v1/session/") || paths.contains($0.path)) }
+    }
+
     /// The first lock that the program lost without releasing it, and the time of the loss.
     private var lockLoss: (key: String, at: Instant)? {
         for (before, after) in zip(resources, resources.dropFirst()) {
@@ -25,7 +55,7 @@ extension Observations {
                 let releases =
                     request.path == path && (request.query.contains("release=") || request.method == "DELETE")
                     || request.path.hasPrefix("/v1/session/destroy/") || request.path == "/v1/txn"
-                return releases && request.at <= after.at && request.at > after.at - .seconds(1)
+                return releases && request.at < after.at && request.at > after.at - .seconds(1)
             }
 
             if !isReleased {
@@ -112,39 +142,22 @@ extension Observations {
         guard let faultWindow, !baselineRequests.isEmpty else { return nil }
 
         let before = states.filter { $0.at <= faultWindow.lowerBound }
-        guard let last = before.last,
-            elapsed(from: last.at, to: faultWindow.lowerBound) > 3
-        else {
-            return nil
-        }
+        guard let last = before.last, faultWindow.lowerBound - last.at > Self.minStableTime else { return nil }
 
         return last.text
     }
 
     /// The time for which the program reports a different state than before the faults.
     var stateLossTime: Measurement? {
-        if losesData {
+        guard let faultWindow, !losesData, instanceAddedAt == nil, serviceLostAt == nil, let known = steadyState else {
             return nil
         }
 
-        guard let faultWindow,
-            instanceAddedAt == nil,
-            serviceLostAt == nil,
-            isHealthSteady,
-            let known = steadyState
-        else {
-            return nil
-        }
+        // Even a momentary fault has aftereffects.
+        let limit = max(faultWindow.upperBound, faultWindow.lowerBound + .seconds(30))
+        guard isHealthSteady(during: faultWindow.lowerBound...limit) else { return nil }
 
         let later = states.filter { $0.at > faultWindow.lowerBound }
-        let lost = lockLoss?.at
-
-        // Even a momentary fault has aftereffects. A program that lost its lock is right to report a different state.
-        let limit = max(faultWindow.upperBound, faultWindow.lowerBound + .seconds(30))
-        if let lost, later.first(where: { $0.text != known }).map({ $0.at >= lost }) ?? false {
-            return nil
-        }
-
         guard let change = later.first(where: { $0.text != known && $0.at <= limit }) else {
             let sawErrors = requests.contains { $0.hasFailed && $0.at >= faultWindow.lowerBound }
             return Measurement(value: 0, message: sawErrors ? "keeps its state" : "")
@@ -152,8 +165,13 @@ extension Observations {
 
         let after = time(elapsed(from: faultWindow.lowerBound, to: change.at))
         let message = "state changed after \(after) (\(change.text.prefix(40)))"
+        if mustGiveUpLock(at: change.at) {
+            return Measurement(value: 0, message: "\(message), as it could not keep its lock")
+        }
+
         guard let back = later.last, back.text == known else {
-            return Measurement(value: .infinity, message: message + ", not recovered")
+            let watched = time(elapsed(from: faultWindow.upperBound, to: end))
+            return Measurement(value: .infinity, message: "\(message), and still differs \(watched) after the fault")
         }
 
         let late = elapsed(from: faultWindow.upperBound, to: back.at)
@@ -187,7 +205,7 @@ extension Observations {
             let seconds = time(elapsed(from: serviceLostAt, to: end))
             return Measurement(
                 value: .infinity,
-                message: "has not noticed after \(seconds) that the service is gone"
+                message: "state is unchanged \(seconds) after the service was removed"
             )
         }
 

@@ -10,6 +10,10 @@ struct Observations: Sendable {
     var calls: [JournalEntry] = []
     /// Each change in the set of instances that Consul reports as healthy.
     var health: [(at: Instant, instances: Set<String>)] = []
+    /// The service to which each instance belongs.
+    var serviceOfInstance: [String: String] = [:]
+    /// True if a fault affects service instances, and not only Consul.
+    var affectsInstances = false
     /// True if all instances of a service are replaced.
     var isDeployment = false
     /// True if Consul has lost its data, so that the program is right to report a different state.
@@ -34,8 +38,15 @@ struct Observations: Sendable {
     struct Resources: Equatable, Sendable {
         /// The keys that sessions hold.
         var locks: [String] = []
-        /// The IDs of the services that are registered with agents.
+        /// The names of the services that the program has registered with its agent.
         var services: [String] = []
+    }
+
+    /// How long the program's state must have been unchanged before the faults.
+    static let minStableTime = Duration.seconds(3)
+
+    func service(of instance: String) -> String {
+        serviceOfInstance[instance] ?? instance
     }
 
     /// The requests before the first fault.
@@ -75,55 +86,94 @@ public enum ConsulFeature: String, Sendable, CaseIterable {
     /// The program reports its state to the exam.
     case state = "-state"
 
-    func isUsed(
-        by requests: [JournalEntry],
-        calls: [JournalEntry],
-        services: Int,
-        hasState: Bool
-    ) -> Bool {
+    /// Returns the reason to skip a test case that requires this feature; nil if the program uses it.
+    func skipReason(for usage: FeatureUsage) -> String? {
+        let requests = usage.requests
+        let dependencies = usage.services.filter(\.isDependency)
+        let looksUpOverHTTP = requests.contains { $0.method == "GET" && $0.lookup != nil }
+
+        func require(_ isUsed: Bool, else reason: String) -> String? {
+            isUsed ? nil : reason
+        }
+
+        let onlyItself = require(
+            !dependencies.isEmpty || usage.services.isEmpty,
+            else: "the program looks up only its own service"
+        )
+
         switch self {
         case .http:
-            requests.contains { $0.method != "DNS" }
+            return require(requests.contains { $0.method != "DNS" }, else: "the program sends no HTTP requests")
         case .blockingQueries:
-            requests.contains { $0.options.index != nil && $0.method == "GET" }
+            let isUsed = requests.contains { $0.options.index != nil && $0.method == "GET" }
+            return require(isUsed, else: "the program sends no blocking queries")
         case .services:
-            requests.contains { $0.path.contains("/service") && $0.method == "GET" }
+            return require(looksUpOverHTTP, else: "the program looks up no services over HTTP") ?? onlyItself
         case .severalServices:
-            services > 1 && requests.contains { $0.path.contains("/service") && $0.method == "GET" }
+            let isUsed = looksUpOverHTTP && dependencies.count > 1
+            return require(isUsed, else: "the program does not look up several services")
         case .locks:
-            requests.contains { $0.path.hasPrefix("/v1/session/") }
+            return require(requests.contains { $0.path.hasPrefix("/v1/session/") }, else: "the program uses no locks")
         case .registrations:
-            requests.contains {
+            let isUsed = requests.contains {
                 $0.path.hasPrefix("/v1/agent/service/register") || $0.path.hasPrefix("/v1/agent/check/")
             }
+            return require(isUsed, else: "the program registers no services")
         case .dns:
-            requests.contains { $0.method == "DNS" }
+            return require(requests.contains { $0.method == "DNS" }, else: "the program sends no DNS queries")
         case .calls:
-            !calls.isEmpty
+            let called = dependencies.filter(\.isCalled)
+            return require(!called.isEmpty, else: "the program does not call the services that it looks up")
+                ?? require(
+                    called.contains { $0.healthyCount > 1 },
+                    else: "the program calls no service that has several healthy instances"
+                )
         case .state:
-            hasState
+            return require(usage.showsState, else: "requires -state") ?? onlyItself
+                ?? require(
+                    dependencies.contains { $0.healthyCount > 0 },
+                    else: "the program looks up no service that has simulated instances"
+                )
+        }
+    }
+}
+
+/// What a program has done before the faults. It determines which test cases apply, and to which services.
+struct FeatureUsage {
+    /// A service that the program looks up.
+    struct Service {
+        let name: String
+        let isCalled: Bool
+        /// True if the program has registered an instance of it.
+        let isRegistered: Bool
+        /// The number of healthy simulated instances.
+        let healthyCount: Int
+
+        /// False if the program only checks its own registration, as Vault does.
+        var isDependency: Bool { isCalled || !isRegistered }
+
+        /// The lower the rank, the more a fault of the service reveals about the program.
+        fileprivate var rank: Int {
+            guard isDependency else { return 4 }
+            return isCalled ? (healthyCount > 1 ? 0 : 1) : (healthyCount > 0 ? 2 : 3)
         }
     }
 
-    /// The reason why a test case is skipped for a program that does not use the feature.
-    var skipReason: String {
-        switch self {
-        case .http: "the program sends no HTTP requests"
-        case .blockingQueries: "the program sends no blocking queries"
-        case .services: "the program looks up no services over HTTP"
-        case .severalServices: "the program does not look up several services"
-        case .locks: "the program uses no locks"
-        case .registrations: "the program registers no services"
-        case .dns: "the program sends no DNS queries"
-        case .calls: "the program does not call the services that it looks up"
-        case .state: "requires -state"
-        }
+    let requests: [JournalEntry]
+    let calledInstances: Set<String>
+    let services: [Service]
+    let showsState: Bool
+
+    /// The names of the services: first those that the program calls, then others with instances.
+    var servicesByUse: [String] {
+        (0...4).flatMap { rank in services.filter { $0.rank == rank }.map(\.name) }
     }
 }
 
 extension JournalEntry {
     /// The time at which the request completed or was abandoned; nil if it is still pending.
     var endedAt: Instant? { duration.map { at + $0 } }
+    var lookup: Lookup? { Lookup(method: method, path: path, query: query) }
     var isRead: Bool { method == "GET" || method == "DNS" }
 
     /// The method, and the path without its numbers and IDs: `GET /v1/kv/orders/*`.
@@ -262,10 +312,19 @@ extension Observations {
     var recovery: Measurement? {
         guard let faultWindow else { return nil }
 
+        let during = requests.filter { $0.at >= faultWindow.lowerBound && $0.at <= faultWindow.upperBound }
+        // Refused connections don't appear in the journal.
+        let sawErrors =
+            during.isEmpty ? faultWindow.upperBound > faultWindow.lowerBound : during.contains(where: \.hasFailed)
+
+        // A program checks its own registration when it changes, and otherwise rarely.
+        let own = Set(resourcesBeforeFaults.services).subtracting(calls.map { service(of: $0.agent) })
         var sendTimes: [String: [Instant]] = [:]
         var recurring: Set<String> = []
         for request in baselineRequests where request.isRead && !PathShape.hasID(request.path) {
-            sendTimes[request.queryKey, default: []].append(request.at)
+            if request.lookup?.service.map(own.contains) != true {
+                sendTimes[request.queryKey, default: []].append(request.at)
+            }
             if request.longestWait > .zero {
                 recurring.insert(request.queryKey)
             }
@@ -285,8 +344,6 @@ extension Observations {
             recurring.insert(first.queryKey)
         }
 
-        guard !recurring.isEmpty else { return nil }
-
         var succeededAt: [String: Instant] = [:]
         for request in requests where !request.hasFailed && succeededAt[request.queryKey] == nil {
             // A blocking query that stays parked throughout counts as successful without a response.
@@ -295,21 +352,23 @@ extension Observations {
             succeededAt[request.queryKey] = hasWaited ? max(request.at, faultWindow.upperBound) : request.endedAt
         }
 
-        let late =
-            recurring.map { queryKey in
-                succeededAt[queryKey].map { elapsed(from: faultWindow.upperBound, to: $0) } ?? .infinity
-            }.max() ?? 0
-
-        let during = requests.filter { $0.at >= faultWindow.lowerBound && $0.at <= faultWindow.upperBound }
-        // Refused connections don't appear in the journal.
-        let sawErrors =
-            during.isEmpty ? faultWindow.upperBound > faultWindow.lowerBound : during.contains(where: \.hasFailed)
-        if late == .infinity {
-            let seconds = elapsed(from: faultWindow.upperBound, to: end)
-            return Measurement(value: late, message: "not recovered after \(time(seconds))")
+        // Queries for keys may depend on a lock, which no client can reacquire during the lock-delay.
+        let lockIsFreeAt = max(faultWindow.upperBound, lockEnd.map { $0 + Self.lockDelay } ?? faultWindow.upperBound)
+        let delays = recurring.sorted().map { queryKey in
+            let start = queryKey.hasPrefix("GET /v1/kv/") ? lockIsFreeAt : faultWindow.upperBound
+            return (queryKey, succeededAt[queryKey].map { max(0, elapsed(from: start, to: $0)) } ?? .infinity)
         }
 
-        return Measurement(value: late, message: sawErrors ? "recovered after \(time(late))" : "")
+        guard let (slowest, late) = delays.max(by: { $0.1 < $1.1 }) else { return nil }
+
+        if late == .infinity {
+            let seconds = elapsed(from: faultWindow.upperBound, to: end)
+            return Measurement(value: late, message: "\(slowest) has not succeeded \(time(seconds)) after the fault")
+        }
+
+        let last = recurring.compactMap { succeededAt[$0] }.max() ?? faultWindow.upperBound
+        let message = "recovered after \(time(elapsed(from: faultWindow.upperBound, to: last)))"
+        return Measurement(value: late, message: late > 15 ? "\(message) (\(slowest))" : sawErrors ? message : "")
     }
 
     /// The time for which blocking queries waited with a stale index after Consul's index went backwards.

@@ -49,6 +49,9 @@ final class ProgramLauncher {
         }
     }
 
+    /// The process IDs of the programs that are running.
+    var processIDs: [String] { programs.compactMap(\.processID) }
+
     /// Terminates all programs and their children, and kills those that don't exit in time. Then calls `done`.
     func terminateAll(_ done: @escaping () -> Void) {
         for program in programs {
@@ -117,6 +120,8 @@ private final class RunningProgram: ReadinessHandler {
     private(set) var hasExited = false
     /// True once the program has exited and none of its children holds its output open.
     var isFinished: Bool { hasExited && !isOutputOpen }
+
+    var processID: String? { hasExited ? nil : child.map { String($0.id) } }
 
     private static let maxOutputSize = 64 << 10
 

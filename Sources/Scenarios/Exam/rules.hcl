@@ -61,7 +61,7 @@ rule "forgets its state" {
   weak   = 0.5
   bad    = 90
   impact = "The last known state is almost always better than none."
-  advice = "Keep the last successful response until there is a new one. If a list suddenly becomes empty, keep the old one for a minute. Locks are the exception: give one up if its session could not be renewed for one TTL."
+  advice = "Keep the last successful response until there is a new one. If a list suddenly becomes empty, keep the old one for a minute. Keep a lock after a single error, too: give it up when its session is gone, or could not be renewed for one TTL."
 }
 
 rule "stops at one failure" {
@@ -77,7 +77,7 @@ rule "trusts dead instances" {
   weak   = 75
   bad    = 100
   impact = "Requests go to instances that no longer exist."
-  advice = "Ignore an empty list for at most a minute."
+  advice = "Ignore an empty list for at most a minute. If the state command does not print the instances, disable this rule."
 }
 
 rule "sends failing requests" {
@@ -134,6 +134,14 @@ rule "tries no other instance" {
   bad    = 60
   impact = "Every call to a dead instance fails until Consul detects the failure, which can take longer than the check interval."
   advice = "If a connection is refused, the request was not sent, so retry immediately on another instance."
+}
+
+rule "stops calling healthy instances" {
+  metric = "seconds without a successful call to a service while only Consul fails"
+  weak   = 5
+  bad    = 15
+  impact = "A Consul failure becomes an outage of the program, although the instances that it needs are healthy."
+  advice = "Keep calling the last known instances when a lookup fails. If a list suddenly becomes empty, keep the old one for a minute."
 }
 
 rule "fails in deployments" {

@@ -3,4 +3,4 @@ servers  = 1
 clients  = 1
 duration = "45s"
 
-step { at = "5s"  restart = "clients"  graceful = true }
+step { at = "5s"  restart = "{agent}"  graceful = true }

@@ -2,4 +2,4 @@ summary          = "A service instance crashes and stays down for 75 seconds."
 servers          = 1
 required_feature = "calls to services"
 
-step { at = "5s"  for = "75s"  crash = "{service}-1" }
+step { at = "5s"  for = "75s"  crash = "{instance}" }

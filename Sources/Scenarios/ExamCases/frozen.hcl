@@ -2,4 +2,4 @@ summary = "The agent freezes for 50 seconds: it accepts connections but does not
 servers = 1
 clients = 1
 
-step { at = "5s"  for = "50s"  pause = "clients" }
+step { at = "5s"  for = "50s"  pause = "{agent}" }

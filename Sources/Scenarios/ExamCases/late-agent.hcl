@@ -3,4 +3,4 @@ servers            = 1
 clients            = 1
 program_start_time = "7s"
 
-step { at = "5s"  for = "22s"  crash = "clients" }
+step { at = "5s"  for = "22s"  crash = "{agent}" }

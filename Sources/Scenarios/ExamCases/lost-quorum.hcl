@@ -1,4 +1,4 @@
-summary = "Two of three servers are down for 30 seconds. Requests wait for a leader, then fail."
+summary = "All servers but one are down for 30 seconds. Requests wait for a leader, then fail."
 servers = 3
 clients = 1
 

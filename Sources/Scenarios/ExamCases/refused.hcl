@@ -2,4 +2,4 @@ summary = "The agent crashes and restarts after 30 seconds. Meanwhile, connectio
 servers = 1
 clients = 1
 
-step { at = "5s"  for = "30s"  crash = "clients" }
+step { at = "5s"  for = "30s"  crash = "{agent}" }

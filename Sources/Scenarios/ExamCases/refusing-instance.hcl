@@ -2,4 +2,4 @@ summary          = "A service instance refuses connections for 40 seconds, and C
 servers          = 1
 required_feature = "calls to services"
 
-step { at = "5s"  for = "40s"  wire = { match = { agent = "{service}-1" }  action = "refuse" } }
+step { at = "5s"  for = "40s"  wire = { match = { agent = "{instance}" }  action = "refuse" } }

@@ -3,4 +3,6 @@ servers          = 1
 required_feature = "calls to services"
 duration         = "100s"
 
-step { at = "5s"  for = "15s"  crash = "{service}-1" }
+# Consul may detect the crash immediately, so make sure that some calls fail first.
+step { at = "0s"  for = "5s"   wire = { match = { agent = "{instance}" }  action = "refuse" } }
+step { at = "5s"  for = "15s"  crash = "{instance}" }

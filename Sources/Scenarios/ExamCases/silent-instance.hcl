@@ -2,4 +2,4 @@ summary          = "A service instance hangs for 75 seconds: it accepts connecti
 servers          = 1
 required_feature = "calls to services"
 
-step { at = "5s"  for = "75s"  pause = "{service}-1" }
+step { at = "5s"  for = "75s"  pause = "{instance}" }

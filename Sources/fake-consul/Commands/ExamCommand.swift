@@ -81,24 +81,27 @@ private enum ExamRunner {
             Terminal.print("For an HTML report with a diagram of each test case, add: -report exam.html")
         }
 
-        guard let baseline else {
-            if !report.passed {
-                throw CommandError("", status: 2)
+        if let baseline {
+            let worse = try report.regressions(since: baseline).filter { $0.verdict != .inconclusive }.map(\.name)
+            if !worse.isEmpty {
+                throw CommandError("Regressions since the baseline report: \(worse.joined(separator: ", "))", status: 2)
             }
-            return
+        } else if report.testCases.contains(where: { $0.verdict == .bad }) {
+            throw CommandError("", status: 2)
         }
 
-        let worse = try report.regressions(since: baseline).map(\.name).joined(separator: ", ")
-        if !worse.isEmpty {
-            throw CommandError("Regressions since the baseline report: \(worse)", status: 2)
+        if report.testCases.contains(where: { $0.verdict == .inconclusive }) {
+            throw CommandError("The exam is inconclusive. Repeat it when the machine is less busy.", status: 3)
         }
 
-        Terminal.print("No regressions since the baseline report.")
+        if baseline != nil {
+            Terminal.print("No regressions since the baseline report.")
+        }
     }
 
     /// The flags that apply only to a real program, not to a simulated client.
     private static let programFlags = [
-        "setup", "state", "config-file", "sim-consul-version", "jobs", "baseline-duration",
+        "setup", "state", "from", "config-file", "sim-consul-version", "jobs", "baseline-duration",
     ]
 
     private static func read(_ file: String) throws -> String {
@@ -118,6 +121,7 @@ private enum ExamRunner {
     private static func configure(_ exam: inout Exam, from call: CommandCall) throws {
         exam.setupCommand = call.values["setup"] ?? ""
         exam.stateCommand = call.values["state"] ?? ""
+        exam.source = call.values["from"]
         exam.configuration = try call.values["config-file"].map(read) ?? ""
         exam.consulVersion = try (call.values["sim-consul-version"] ?? Environment[ConsulRelease.environmentVariable])
             .map {
@@ -170,15 +174,30 @@ private enum ExamRunner {
         var progress = Progress(total: exam.testCases.count, unit: "test case")
         progress.expectedDuration = exam.expectedDuration()
 
-        let completed = Locked<[ExamReport.ExamCase]>([])
+        let start = ContinuousClock.now
+        // After an overload, the prediction covers only the test cases that were left then.
+        let state = Locked((rest: exam, since: start, completed: [ExamReport.ExamCase]()))
         return try ProgressReporter.show(progress) { reporter in
-            try runHandlingSignals(exam) { testCase in
-                completed { completed in
-                    completed.append(testCase)
-                    let skipped = completed.filter { !$0.wasEvaluated }.map(\.name)
-                    reporter.expect(duration: exam.expectedDuration(skipping: Set(skipped)))
-                    reporter.record(completed: completed.count)
+            @Sendable func predict() {
+                let (rest, since, completed) = state { $0 }
+                let skipped = Set(completed.filter { !$0.wasEvaluated }.map(\.name))
+                reporter.expect(duration: since - start + rest.expectedDuration(skipping: skipped))
+                reporter.record(completed: completed.count)
+            }
+
+            return try runHandlingSignals(exam) { testCase in
+                state { $0.completed.append(testCase) }
+                predict()
+            } jobsChanged: { jobs in
+                state { state in
+                    let completed = Set(state.completed.map(\.name))
+                    state.rest.testCases.removeAll { completed.contains($0.title) }
+                    state.rest.jobs = jobs
+                    state.since = .now
                 }
+
+                reporter.print("The machine is overloaded. Continuing with \(counted(jobs, "test case")) at a time.")
+                predict()
             }
         }
     }
@@ -186,13 +205,14 @@ private enum ExamRunner {
     /// Runs the exam on other threads while this one handles signals. Otherwise Ctrl-C would orphan the programs.
     private static func runHandlingSignals(
         _ exam: Exam,
-        progress: @escaping @Sendable (ExamReport.ExamCase) -> Void
+        progress: @escaping @Sendable (ExamReport.ExamCase) -> Void,
+        jobsChanged: @escaping @Sendable (Int) -> Void
     ) throws -> ExamReport {
         let loop = try EventLoop()
         let result = Locked<Result<ExamReport, any Error>?>(nil)
         let task = Task {
             do {
-                let report = try await exam.run(progress: progress)
+                let report = try await exam.run(progress: progress, jobsChanged: jobsChanged)
                 result { $0 = .success(report) }
             } catch {
                 result { $0 = .failure(error) }

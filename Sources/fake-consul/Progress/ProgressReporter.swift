@@ -41,6 +41,14 @@ final class ProgressReporter: Sendable {
         state { $0.progress.expectedDuration = duration }
     }
 
+    /// Prints a line above the progress bar.
+    func print(_ line: String) {
+        state { state in
+            state.statusLine.clear()
+            Terminal.printError(line)
+        }
+    }
+
     /// Prints the output that is due. Returns false once the work has finished.
     private func tick() -> Bool {
         state { state in

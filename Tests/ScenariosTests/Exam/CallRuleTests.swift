@@ -10,19 +10,37 @@ import Testing
 struct CallRuleTests {
     private static let testCases = [
         "baseline", "dead-instance", "returned-instance", "silent-instance", "refusing-instance", "deployment",
+        "empty-list",
     ]
 
-    private func findings(of misbehavior: Caller.Misbehavior?, seed: UInt64) throws -> [String] {
+    /// - Parameter existing: the number of instances that a cluster of several agents already has; nil for the test
+    ///   cases' own clusters.
+    private func findings(of misbehavior: Caller.Misbehavior?, existing: Int? = nil, seed: UInt64) throws -> [String] {
         let rules = ExamRule.all.filter { $0.name != "recovers slowly" }
-        let results = try Self.testCases.map { name in
-            let testCase = try Scenario(named: name)
+        let results = try (Self.testCases + (existing == nil ? [] : ["frozen"])).map { name in
+            var testCase = try Scenario(named: name)
+            testCase.clients = existing == nil ? testCase.clients : 3
             let testbed = try testCase.makeTestbed(seed: seed)
+            for number in 0..<(existing ?? 0) {
+                let cluster = testbed.cluster
+                let instance = cluster.instances.add(
+                    InstanceSettings("web"),
+                    name: "node\(number)/frontend",
+                    agent: 1 + number % 3,
+                    now: cluster.now
+                )
+                cluster.links[instance.machine] = .dead
+                cluster.start(instance)
+            }
+
+            testbed.advance(by: .seconds(existing == nil ? 0 : 20))
             let caller = Caller(misbehavior, testbed)
             var subject = ExamCaseRun.Subject()
             var result: ExamReport.ExamCase?
             subject.start = { _ in caller.begin() }
             ExamCaseRun(testCase, on: testbed, rules, subject) { result = $0 }.begin()
             expect(testbed.advance(within: .seconds(600)) { result != nil })
+            expectEqual(testbed.instanceCount, existing ?? 3)
 
             return try require(result)
         }
@@ -39,6 +57,11 @@ struct CallRuleTests {
         }
     }
 
+    @Test func existingInstances_areUsed_whateverTheirNames() throws {
+        try expectEqual(findings(of: nil, existing: 9, seed: 1), [])
+        try expectEqual(findings(of: .givesUp, existing: 3, seed: 1), ["tries no other instance (refusing-instance)"])
+    }
+
     @Test(
         arguments: [
             (.keepsDead, "calls dead instances (dead-instance, silent-instance)"),
@@ -47,6 +70,7 @@ struct CallRuleTests {
             (.waitsForever, "waits for a silent instance (silent-instance)"),
             (.givesUp, "tries no other instance (refusing-instance)"),
             (.keepsAddresses, "fails in deployments (deployment)"),
+            (.trustsEmptyList, "stops calling healthy instances (empty-list)"),
         ] as [(Caller.Misbehavior, String)]
     )
     fileprivate func misbehavior_isFound_andNothingElse(misbehavior: Caller.Misbehavior, finding: String) throws {
@@ -59,7 +83,7 @@ struct CallRuleTests {
 /// A program that watches the service `web`, and calls one of its instances every 200 ms.
 private final class Caller {
     enum Misbehavior {
-        case keepsDead, callsOne, neverReturns, waitsForever, givesUp, keepsAddresses
+        case keepsDead, callsOne, neverReturns, waitsForever, givesUp, keepsAddresses, trustsEmptyList
     }
 
     private let misbehavior: Misbehavior?
@@ -82,7 +106,8 @@ private final class Caller {
 
     private func follow(from index: UInt64) {
         let target = "/v1/health/service/web?passing&wait=10s&index=\(index)"
-        testbed.send("GET", target, by: "caller", to: 0, within: .seconds(15)) { [self] response in
+        let agent = testbed.agents(for: nil)[0]
+        testbed.send("GET", target, by: "caller", to: agent, within: .seconds(15)) { [self] response in
             var found: [String: String] = [:]
             for service in response.json.elements.compactMap({ $0["Service"] }) {
                 let address = "\(service.text("Address")):\(service.text("Port"))"
@@ -94,7 +119,7 @@ private final class Caller {
             if misbehavior == .keepsDead {
                 found.merge(addresses) { new, _ in new }
             }
-            if !found.isEmpty {
+            if !found.isEmpty || misbehavior == .trustsEmptyList {
                 addresses = found
             }
 

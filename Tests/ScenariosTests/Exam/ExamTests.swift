@@ -173,6 +173,16 @@ struct ExamReportTests {
         #expect(throws: FakeConsulError.self) { try bad.regressions(since: "[]") }
     }
 
+    @Test func inconclusiveTestCase_passesInNoFormat() throws {
+        let testCase = try ExamReport.ExamCase(Scenario(named: "frozen"), .overloaded)
+        let report = ExamReport(program: "program", testCases: [testCase], duration: .zero)
+        expect(!report.passed)
+        expect(report.description, contains: "0 good, 0 weak, 0 bad, 1 inconclusive")
+        expect(report.json, contains: #""verdict":"inconclusive""#)
+        expect(report.junit, contains: #"<failure message="inconclusive: the machine was overloaded"#)
+        try expectEqual(report.regressions(since: report.json).map(\.name), ["frozen"])
+    }
+
     @Test func junit_hasFailures_andSkippedTestCases() throws {
         let junit = try report("go-watch").junit
         expect(junit, contains: #"tests="3" failures="1""#, junit)

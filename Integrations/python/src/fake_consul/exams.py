@@ -18,7 +18,8 @@ from .errors import FakeConsulError
 class ExamReport:
     """The results of an exam. As a string, it has a line for each test case, followed by advice."""
 
-    #: The verdict of each test case: `good`, `weak` or `bad`. Skipped test cases are omitted.
+    #: The verdict of each test case: `good`, `weak`, `bad`, or `inconclusive` if the machine was
+    #: overloaded. Skipped test cases are omitted.
     verdicts: dict[str, str]
     #: The rules that the program violates, such as `no back-off`, worst first.
     findings: list[str]
@@ -26,8 +27,8 @@ class ExamReport:
 
     @property
     def passed(self) -> bool:
-        """True if no verdict is `bad`."""
-        return "bad" not in self.verdicts.values()
+        """True if no verdict is `bad` or `inconclusive`."""
+        return all(verdict in ("good", "weak") for verdict in self.verdicts.values())
 
     def __str__(self) -> str:
         return self.text
@@ -40,7 +41,9 @@ def exam(
     state: str = "",
     options: Sequence[str] = (),
 ) -> ExamReport:
-    """Runs a program in about 25 test cases, each against its own simulated Consul. Takes one to three minutes.
+    """Runs a program in about 25 test cases, each against its own simulated Consul.
+
+    It takes about two minutes, or longer if the machine can't run all test cases at once.
 
     The program finds Consul through `CONSUL_HTTP_ADDR`. `only` names test cases or scenario files. `state` is a shell
     command that prints the program's state. `options` are additional flags for `fake-consul exam`.
@@ -59,7 +62,7 @@ def exam(
         )
         if not os.path.exists(report):
             raise FakeConsulError(run.stderr.strip())
-        if run.returncode not in (0, 2):  # 2 means that a verdict is `bad`.
+        if run.returncode not in (0, 2, 3):  # With 2 a verdict is `bad`, with 3 `inconclusive`.
             raise FakeConsulError(f"{run.stdout.strip()}\n{run.stderr.strip()}")
         with open(report, encoding="utf-8") as file:
             found = json.load(file)

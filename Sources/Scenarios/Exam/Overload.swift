@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+
+/// The time that a test case has lost because the machine is busy.
+struct SchedulingDelay {
+    /// The time spent waiting for a CPU.
+    var total = Duration.zero
+    /// The part of it that exceeds the usual latency of a busy machine.
+    var excess = Duration.zero
+
+    /// The wait for each time slice that distorts no verdict. Without this allowance, a program that spins or polls
+    /// would look starved on any machine that is not idle.
+    private static let usualLatency = Duration.milliseconds(20)
+
+    /// Includes the wait of one thread. Threads wait concurrently, so only the longest wait counts.
+    mutating func include(wait: Duration, timeSlices: Int) {
+        total = max(total, wait)
+        excess = max(excess, wait - Self.usualLatency * timeSlices)
+    }
+}
+
+/// Decides from the delays of a test case whether the machine is overloaded.
+struct OverloadDetector {
+    /// The sum of all delays since it was last reset.
+    var lostTime = Duration.zero
+    private var recent: [(at: Instant, excess: Duration)] = []
+
+    private static let window = Duration.seconds(10)
+
+    mutating func record(_ delay: SchedulingDelay, at now: Instant) {
+        lostTime += delay.total
+        recent.removeAll { $0.at <= now - Self.window }
+        recent.append((now, delay.excess))
+    }
+
+    /// True if half of the last ten seconds were lost. The rules' thresholds tolerate less than that.
+    var isOverloaded: Bool { recent.reduce(.zero) { $0 + $1.excess } >= Self.window / 2 }
+}
+
+/// Measures how late a simulation runs and, on Linux, how long the threads of the program wait for a CPU.
+struct DelayMeter {
+    private let clock = WallClock()
+    private var lastMeasurement: Instant
+    /// The smallest difference between real and virtual time so far. A step can advance the virtual clock.
+    private var offset: Duration
+    /// The counters of each thread at the last measurement.
+    private var threads: [String: (wait: Int64, timeSlices: Int64)] = [:]
+
+    /// Limits the cost of a measurement.
+    private static let maxThreads = 200
+
+    init(virtualTime: Instant) {
+        lastMeasurement = clock.now
+        offset = min(.zero, lastMeasurement - virtualTime)
+    }
+
+    /// Returns the delay since the last call.
+    ///
+    /// - Parameter processes: the IDs of the program's processes. Their descendants are included.
+    mutating func measure(virtualTime: Instant, processes: [String]) -> SchedulingDelay {
+        let now = clock.now
+        offset = min(offset, now - virtualTime)
+        var delay = SchedulingDelay()
+        // After a stall, the simulation catches up with several calls in a row. Only the first one counts.
+        delay.include(wait: min(now - virtualTime - offset, now - lastMeasurement), timeSlices: 1)
+        lastMeasurement = now
+
+        let before = threads
+        threads = [:]
+        var processes = processes
+        while threads.count < Self.maxThreads, let process = processes.popLast() {
+            for thread in ((try? Files.names(in: "/proc/\(process)/task")) ?? []).prefix(Self.maxThreads) {
+                let folder = "/proc/\(process)/task/\(thread)"
+                // The fields are the nanoseconds on a CPU, those spent waiting for one, and the number of time slices.
+                let counters = Self.words(in: folder + "/schedstat").compactMap { Int64($0) }
+                guard counters.count >= 3 else { continue }
+
+                let old = before[thread] ?? (0, 0)
+                threads[thread] = (counters[1], counters[2])
+                delay.include(
+                    wait: .nanoseconds(counters[1] - old.wait),
+                    timeSlices: Int(max(0, counters[2] - old.timeSlices))
+                )
+                processes += Self.words(in: folder + "/children")
+            }
+        }
+
+        return delay
+    }
+
+    private static func words(in file: String) -> [String] {
+        let bytes = (try? Files.read(file)) ?? []
+        return bytes.split { $0 <= UInt8(ascii: " ") }.map { String(decoding: $0, as: UTF8.self) }
+    }
+}
+
+/// Decides which test cases run when. On an overloaded machine, it repeats them and runs fewer at a time.
+struct ExamSchedule {
+    /// One run of a test case.
+    struct Attempt: Sendable {
+        /// The index of the test case.
+        let testCase: Int
+        fileprivate let jobs: Int
+    }
+
+    /// The maximum number of test cases that run concurrently.
+    private(set) var jobs: Int
+    /// The test cases that have to run, for the first time or again.
+    private(set) var waiting: [Int]
+    /// True if an attempt was discarded because of an overload.
+    private(set) var hasRepeated = false
+    private var runningCount = 0
+    /// The number of consecutive attempts that found the machine overloaded although they ran alone.
+    private var failuresAlone = 0
+
+    private static let maxFailuresAlone = 3
+
+    init(testCases: Int, jobs: Int) {
+        self.jobs = max(1, min(jobs, testCases))
+        waiting = Array(0..<testCases)
+    }
+
+    /// Returns an attempt to start now; nil if none may start, or if the machine is too busy for any.
+    mutating func next() -> Attempt? {
+        guard runningCount < jobs, failuresAlone < Self.maxFailuresAlone, !waiting.isEmpty else { return nil }
+
+        runningCount += 1
+        return Attempt(testCase: waiting.removeFirst(), jobs: jobs)
+    }
+
+    /// Records the end of an attempt. If it was overloaded, its test case waits again.
+    mutating func end(_ attempt: Attempt, wasOverloaded: Bool) {
+        defer { runningCount -= 1 }
+        guard wasOverloaded else { return failuresAlone = 0 }
+
+        waiting.append(attempt.testCase)
+        hasRepeated = true
+        if attempt.jobs == 1 {
+            failuresAlone += 1
+        }
+
+        // An overload affects all running attempts, but only the first of them lowers the limit.
+        if attempt.jobs == jobs {
+            jobs = max(1, min(jobs, runningCount) / 2)
+        }
+    }
+}
