@@ -308,6 +308,44 @@ extension Observations {
         }
     }
 
+    /// Returns the queries that the program is expected to repeat: its blocking queries, and those that it polls.
+    private func recurringQueries(before faultStart: Instant) -> Set<String> {
+        // A program that starts during the faults has no baseline requests.
+        if baselineRequests.isEmpty {
+            return Set(requests.prefix(1).map(\.queryKey))
+        }
+
+        // A program checks its own registration when it changes, and otherwise rarely.
+        let own = Set(resourcesBeforeFaults.services).subtracting(calls.map { service(of: $0.agent) })
+        var sendTimes: [String: [Instant]] = [:]
+        var recurring: Set<String> = []
+        for request in baselineRequests where request.isRead && !PathShape.hasID(request.path) {
+            if request.longestWait > .zero {
+                recurring.insert(request.queryKey)
+            }
+            if request.lookup?.service.map(own.contains) != true {
+                sendTimes[request.queryKey, default: []].append(request.at)
+            }
+        }
+
+        // Ignore queries that the program only sends at startup. If that is slow, a few of them look like a poll.
+        let sentLater = Set(requests.filter { $0.at >= faultStart }.map(\.queryKey))
+        var uncertain: Set<String> = []
+        for (queryKey, times) in sendTimes where times.count > 1 {
+            let interval = (times[times.count - 1] - times[0]) / (times.count - 1)
+            let isSteady = faultStart - times[times.count - 1] < interval * 3
+            guard isSteady, interval * times.count > .seconds(5) else { continue }
+
+            if times.count > 4 || sentLater.contains(queryKey) {
+                recurring.insert(queryKey)
+            } else {
+                uncertain.insert(queryKey)
+            }
+        }
+
+        return recurring.isEmpty ? uncertain : recurring
+    }
+
     /// The time from the end of the faults until each of the program's recurring queries has succeeded.
     var recovery: Measurement? {
         guard let faultWindow else { return nil }
@@ -317,33 +355,7 @@ extension Observations {
         let sawErrors =
             during.isEmpty ? faultWindow.upperBound > faultWindow.lowerBound : during.contains(where: \.hasFailed)
 
-        // A program checks its own registration when it changes, and otherwise rarely.
-        let own = Set(resourcesBeforeFaults.services).subtracting(calls.map { service(of: $0.agent) })
-        var sendTimes: [String: [Instant]] = [:]
-        var recurring: Set<String> = []
-        for request in baselineRequests where request.isRead && !PathShape.hasID(request.path) {
-            if request.lookup?.service.map(own.contains) != true {
-                sendTimes[request.queryKey, default: []].append(request.at)
-            }
-            if request.longestWait > .zero {
-                recurring.insert(request.queryKey)
-            }
-        }
-
-        // Ignore queries that the program only sends at startup.
-        for (queryKey, times) in sendTimes where times.count > 1 {
-            let interval = (times[times.count - 1] - times[0]) / (times.count - 1)
-            let isSteady = faultWindow.lowerBound - times[times.count - 1] < interval * 3
-            if isSteady, interval * times.count > .seconds(5) {
-                recurring.insert(queryKey)
-            }
-        }
-
-        // A program that starts during the faults has no baseline requests.
-        if baselineRequests.isEmpty, let first = requests.first {
-            recurring.insert(first.queryKey)
-        }
-
+        let recurring = recurringQueries(before: faultWindow.lowerBound)
         var succeededAt: [String: Instant] = [:]
         for request in requests where !request.hasFailed && succeededAt[request.queryKey] == nil {
             // A blocking query that stays parked throughout counts as successful without a response.

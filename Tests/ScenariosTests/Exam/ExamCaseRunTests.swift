@@ -135,6 +135,19 @@ struct ExamCaseRunTests {
         expectEqual(result.ruleResults.filter { $0.verdict > .good }.map(\.rule.name), findings, result.message)
     }
 
+    @Test func queriesOfASlowStartup_needNotRecur() throws {
+        let program = try ScriptedProgram("no-leader")
+        let result = try program.examine {
+            program.poll("GET", "/v1/kv/color")
+            for seconds in [1, 10] {
+                program.testbed.after(.seconds(seconds)) { program.send("GET", "/v1/kv/settings") }
+            }
+        }
+
+        expect(result.wasEvaluated)
+        expectEqual(result.verdict, .good, result.message)
+    }
+
     @Test func queryThatIsNeverRepeated_isNamed() throws {
         let program = try ScriptedProgram("no-leader")
         let result = try program.examine { program.send("GET", "/v1/kv/color?index=1000&wait=5m") }
