@@ -53,7 +53,7 @@ final class ExamCaseRun {
     /// How long a program may take to send its first request, or to reach a stable state after the baseline period.
     private static let startupTimeout = Duration.seconds(30)
     /// The limit for the time by which a busy machine prolongs the startup, and again the baseline period.
-    private static let maxExtension = Duration.seconds(30)
+    private static let maxExtension = Duration.seconds(60)
     private static let interval = Duration.milliseconds(250)
     /// How long a program has to recover.
     private static let recovery = Duration.seconds(40)

@@ -336,7 +336,7 @@ extension Observations {
             let isSteady = faultStart - times[times.count - 1] < interval * 3
             guard isSteady, interval * times.count > .seconds(5) else { continue }
 
-            if times.count > 4 || sentLater.contains(queryKey) {
+            if times.count(where: { $0 > faultStart - .seconds(15) }) >= 3 || sentLater.contains(queryKey) {
                 recurring.insert(queryKey)
             } else {
                 uncertain.insert(queryKey)

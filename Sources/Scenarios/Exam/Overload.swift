@@ -4,18 +4,18 @@ import FakeConsul
 
 /// The time that a test case has lost because the machine is busy.
 struct SchedulingDelay {
-    /// The time spent waiting for a CPU.
+    /// The time spent waiting for a CPU. Work can move between threads, so their waits add up.
     var total = Duration.zero
-    /// The part of it that exceeds the usual latency of a busy machine.
+    /// The longest time that one thread has waited beyond the usual latency of a busy machine.
     var excess = Duration.zero
 
     /// The wait for each time slice that distorts no verdict. Without this allowance, a program that spins or polls
     /// would look starved on any machine that is not idle.
     private static let usualLatency = Duration.milliseconds(20)
 
-    /// Includes the wait of one thread. Threads wait concurrently, so only the longest wait counts.
+    /// Includes the wait of one thread.
     mutating func include(wait: Duration, timeSlices: Int) {
-        total = max(total, wait)
+        total += max(.zero, wait)
         excess = max(excess, wait - Self.usualLatency * timeSlices)
     }
 }
@@ -63,7 +63,8 @@ struct DelayMeter {
         offset = min(offset, now - virtualTime)
         var delay = SchedulingDelay()
         // After a stall, the simulation catches up with several calls in a row. Only the first one counts.
-        delay.include(wait: min(now - virtualTime - offset, now - lastMeasurement), timeSlices: 1)
+        let elapsed = now - lastMeasurement
+        delay.include(wait: min(now - virtualTime - offset, elapsed), timeSlices: 1)
         lastMeasurement = now
 
         let before = threads
@@ -86,6 +87,7 @@ struct DelayMeter {
             }
         }
 
+        delay.total = min(delay.total, elapsed)
         return delay
     }
 

@@ -139,7 +139,7 @@ struct ExamCaseRunTests {
         let program = try ScriptedProgram("no-leader")
         let result = try program.examine {
             program.poll("GET", "/v1/kv/color")
-            for seconds in [1, 10] {
+            for seconds in [1, 2, 4, 9, 14] {
                 program.testbed.after(.seconds(seconds)) { program.send("GET", "/v1/kv/settings") }
             }
         }
