@@ -49,6 +49,8 @@ def findings(report):
         for finding in one["rule_results"]
         # The real clients are not asked for theirs.
         if finding["rule"] != "forgets its state"
+        # Only by chance is a poll waiting for a slow response when the fault ends.
+        and (one["name"], finding["rule"], finding["verdict"]) != ("slow", "no timeout", "good")
     }
 
 

@@ -138,7 +138,7 @@ public enum ConsulFeature: String, Sendable, CaseIterable {
     }
 }
 
-/// What a program has done before the faults. It determines which test cases apply, and to which services.
+/// A program's use of Consul before the faults. It determines which test cases apply, and to which services.
 struct FeatureUsage {
     /// A service that the program looks up.
     struct Service {

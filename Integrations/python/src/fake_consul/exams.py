@@ -45,8 +45,9 @@ def exam(
 
     It takes about two minutes, or longer if the machine can't run all test cases at once.
 
-    The program finds Consul through `CONSUL_HTTP_ADDR`. `only` names test cases or scenario files. `state` is a shell
-    command that prints the program's state. `options` are additional flags for `fake-consul exam`.
+    The program finds Consul through `CONSUL_HTTP_ADDR`. `only` names test cases or scenario files.
+    `state` is a shell command that prints the program's state. `options` are additional flags for
+    `fake-consul exam`.
 
     Raises `FakeConsulError` if a test case could not run.
     """
