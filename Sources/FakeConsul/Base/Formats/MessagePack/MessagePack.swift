@@ -37,7 +37,7 @@ package enum MessagePack: Sendable {
     /// The value of a map's last member with this name, as in Go's codec. Nil if there is none.
     package subscript(name: String) -> MessagePack? {
         guard case .map(let members) = self else { return nil }
-        return members.last { $0.name.utf8.elementsEqual(name.utf8) }?.value
+        return members.last { $0.name.hasSameBytes(as: name) }?.value
     }
 }
 

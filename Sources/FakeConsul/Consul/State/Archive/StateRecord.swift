@@ -66,6 +66,8 @@ struct StateRecordReader {
     /// The highest index of any table.
     let lastIndex: UInt64
 
+    private static let firstEnterpriseKind: UInt8 = 64
+
     init(_ bytes: [UInt8]) throws(FormatError) {
         reader = MessagePackReader(bytes)
         lastIndex = try RecordFields(try reader.value()).uint("LastIndex")
@@ -75,7 +77,11 @@ struct StateRecordReader {
         guard !reader.isAtEnd else { return nil }
         let number = try reader.byte()
         guard let kind = StateRecord.Kind(rawValue: number) else {
-            throw FormatError("Unrecognized msg type \(number)")
+            throw FormatError(
+                number >= Self.firstEnterpriseKind
+                    ? "msg type <\(number)> is a Consul Enterprise log entry. Consul CE cannot restore it"
+                    : "Unrecognized msg type \(number)"
+            )
         }
         return StateRecord(kind: kind, value: try reader.value())
     }

@@ -84,12 +84,12 @@ struct StateRecordsTests {
     }
 
     @Test func unknownKinds_areRejected() {
-        let bytes = StateRecordWriter(lastIndex: 3).bytes + [0x63, 0xc0]
+        let bytes = StateRecordWriter(lastIndex: 3).bytes + [0x3f, 0xc0]
         do throws(FormatError) {
             _ = try StateSnapshot(records: bytes, index: 3, at: Instant(nanoseconds: 0))
             Issue.record("a record of an unknown kind was taken")
         } catch {
-            expectEqual(error.message, "Unrecognized msg type 99")
+            expectEqual(error.message, "Unrecognized msg type 63")
         }
     }
 }
