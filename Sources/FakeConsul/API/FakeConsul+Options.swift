@@ -16,6 +16,11 @@ extension FakeConsul {
         public var clients: Int?
         /// The numbers of servers and client agents in each datacenter, instead of ``servers`` and ``clients``.
         public var datacenters: KeyValuePairs<String, Datacenter>
+        /// The path of a Consul snapshot or a topology file, instead of ``servers`` and ``clients``. The simulation is
+        /// then a copy of that datacenter, with its nodes, services and data.
+        ///
+        /// If the source has ACLs, so does the copy, and ``FakeConsul/managementToken`` has all permissions.
+        public var copyOf: String?
         /// The number of simulated instances to run for each service, such as `["web": 5, "db": 2]`. They serve
         /// requests and can fail. A name such as `"web@dc2"` places them in another datacenter than the first.
         public var instances: KeyValuePairs<String, Int>
@@ -31,7 +36,7 @@ extension FakeConsul {
         public var port: Int
         /// The random seed. Nil for the environment variable `FAKE_CONSUL_SEED` if it is set, or else a new seed.
         public var seed: UInt64?
-        /// The Consul release to simulate; nil for the default.
+        /// The Consul release to simulate; nil for the default, or for that of the datacenter to copy.
         public var consulVersion: ConsulRelease?
         /// True to start before the agents have found each other and elected a leader.
         public var startsCold: Bool
@@ -48,14 +53,13 @@ extension FakeConsul {
         var startsIsolated = false
         /// The datacenters of a scenario, such as `dc1=3+2,dc2=3`, because `KeyValuePairs` can only be literals.
         package var datacenterList: String?
-        /// The value of `simulation { from }`: the snapshot or topology file of a datacenter to copy.
-        package var source: String?
 
         /// Creates options. The defaults describe a single agent, like `consul agent -dev`.
         public init(
             servers: Int? = nil,
             clients: Int? = nil,
             datacenters: KeyValuePairs<String, Datacenter> = [:],
+            copyOf: String? = nil,
             instances: KeyValuePairs<String, Int> = [:],
             acl: ACLMode = .disabled,
             configuration: String = "",
@@ -70,6 +74,7 @@ extension FakeConsul {
             self.servers = servers
             self.clients = clients
             self.datacenters = datacenters
+            self.copyOf = copyOf
             self.instances = instances
             self.acl = acl
             self.configuration = configuration
@@ -115,7 +120,7 @@ extension FakeConsul {
     }
 
     /// The secret of the management token if ``Options/acl`` enables ACLs. The agents use it for their own requests.
-    public static let managementToken = "00000000-0000-4000-8000-00000000c0de"
+    public static let managementToken = ACLToken.simulationSecret
 
     /// How virtual time passes.
     public enum ClockMode: Hashable, Sendable {
@@ -138,15 +143,20 @@ extension FakeConsul.Options {
         simulation["clients"] = clients.map { .int($0) }
         simulation["datacenters"] =
             datacenters.isEmpty ? datacenterList.map { .string($0) } : .value(.object(datacenterSizes))
+        simulation["from"] = copyOf.map { .string($0) }
         simulation["instance_counts"] = instances.isEmpty ? nil : .string(instanceCounts)
         simulation["consul_version"] = consulVersion.map { .string($0.description) }
         simulation["cold_start"] = startsCold ? .bool(true) : nil
         simulation["paused"] = clock == .manual ? .bool(true) : nil
-        simulation["from"] = source.map { .string($0) }
         simulation["record"] = recordingFile.map { .string($0) }
 
         do throws(FormatError) {
-            return try .development(configuration, defaults: aclConfiguration, simulation: simulation)
+            return try .development(
+                configuration,
+                defaults: aclConfiguration,
+                simulation: simulation,
+                readDatacenter: DatacenterSource.read
+            )
         } catch {
             throw FakeConsulError(error.message)
         }

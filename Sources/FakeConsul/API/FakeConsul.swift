@@ -76,6 +76,10 @@ public actor FakeConsul {
         time = host.clock.shared
 
         do throws(IOError) {
+            if let error = host.world.copyError {
+                throw IOError(error)
+            }
+
             if host.isIsolated {
                 agents = plan.agents.indices.map { AgentInfo($0, of: host) }
             } else {

@@ -83,10 +83,11 @@ extension Testbed {
             .allSatisfy { $0.server?.store.passingIDs(ofService: service).count ?? 0 >= count }
     }
 
-    /// Returns the nodes and IDs of a service's instances whose checks all pass.
-    package func passingInstances(of service: String, in datacenter: String) -> [(node: String, id: String)] {
-        var watch = WatchSet()
-        let all = cluster.newestStore(of: datacenter)?.checkServiceNodes(service, watch: &watch).value ?? []
-        return all.filter(\.isPassing).map { ($0.record.value.node, $0.service.id) }
+    /// Returns the names of a service's simulated instances whose checks all pass.
+    package func passingInstances(of service: String, in datacenter: String) -> [String] {
+        let catalog = cluster.newestStore(of: datacenter)?.catalog
+        return cluster.members(of: Instances.Group(service: service, datacenter: datacenter))
+            .filter { cluster.health(of: $0, in: catalog).status == .passing }
+            .map(\.name)
     }
 }

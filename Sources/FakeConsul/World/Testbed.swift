@@ -71,8 +71,9 @@ package final class Testbed {
             Agent(name: $0.name, datacenter: $0.identity.datacenter, isServer: $0.identity.isServer)
         }
         datacenters = Set(agents.map(\.datacenter)).sorted()
-        let clients = agents.enumerated().filter { !$0.element.isServer }.map(\.offset)
-        defaultAgents = clients.isEmpty ? Array(agents.indices) : clients
+        let usable = driver.world.cluster.agents.filter { !driver.world.cluster.isDownAsInSource($0) }
+        let clients = usable.filter { !$0.identity.isServer }
+        defaultAgents = (clients.isEmpty ? usable : clients).map(\.number)
         cluster.addObserver { [weak self] _, observation in
             switch observation {
             case .process(let agent, _):
@@ -95,6 +96,10 @@ package final class Testbed {
     /// The time of the cluster's current event. On a busy machine, a running clock is ahead of it.
     package var now: Instant { cluster.now }
     package var seed: UInt64 { cluster.random.seed }
+    /// The real datacenter that the cluster copies; nil if there is none.
+    package var copy: DatacenterCopy? { cluster.agents[0].configuration.simulation.copy }
+    /// The reason why a copy's catalog was not that of its source at the start; nil if it was, or if there is no copy.
+    package var copyError: String? { driver.world.copyError }
     package var raftMultiplier: Int { cluster.agents[0].configuration.performance.raftMultiplier }
 
     /// Returns the paths of Consul's settings with this name, such as `["performance", "raft_multiplier"]`.
@@ -225,7 +230,7 @@ extension Testbed {
                 return "\(datacenter) has no leader"
             }
 
-            for server in servers {
+            for server in servers where !cluster.isDownAsInSource(server) {
                 if cluster.links[server.machine] != .running {
                     return "\(server.name) is not running"
                 }
@@ -235,13 +240,14 @@ extension Testbed {
             }
         }
 
-        for observer in cluster.agents {
+        for observer in cluster.agents where !cluster.isDownAsInSource(observer) {
             if cluster.membership.seesAllMembers(observer) {
                 continue
             }
 
             for member in cluster.agents where member.identity.datacenter == observer.identity.datacenter {
-                if cluster.membership.status(of: member, seenBy: observer) != .alive {
+                if cluster.membership.status(of: member, seenBy: observer) != .alive, !cluster.isDownAsInSource(member)
+                {
                     return "\(observer.name) does not see \(member.name)"
                 }
             }
@@ -254,6 +260,7 @@ extension Testbed {
     /// server is always ahead.
     package var difference: String? {
         for (datacenter, servers) in cluster.serversByDatacenter {
+            let servers = servers.filter { !cluster.isDownAsInSource($0) }
             let newest = servers.compactMap { $0.server?.raft.log.lastIndex }.max()
             if let server = servers.first(where: { $0.server?.lastApplied != newest }) {
                 return "\(server.name) is behind the others"
@@ -306,34 +313,38 @@ extension Testbed {
     ///   - configuration: settings from Consul's configuration files, in HCL or JSON.
     ///   - recording: the target of a recording, which `endRecording` completes.
     ///   - isObserved: false if the agents' logs and metrics will not be read.
+    ///   - readDatacenter: reads the source of a copy.
     package convenience init(
         simulation: JSONValue,
         configuration: String,
         seed: UInt64,
         recording: RecordingTarget? = nil,
-        isObserved: Bool = true
+        isObserved: Bool = true,
+        readDatacenter: DatacenterCopy.Reader? = nil
     ) throws(FakeConsulError) {
-        let loaded = try Self.configuration(configuration, simulation: simulation)
+        let loaded = try Self.configuration(configuration, simulation: simulation, readDatacenter: readDatacenter)
         self.init(loaded, seed: seed, recording: recording, isObserved: isObserved)
     }
 
     /// Loads a configuration, from which any number of clusters can start.
     package static func configuration(
         _ configuration: String,
-        simulation: JSONValue
+        simulation: JSONValue,
+        readDatacenter: DatacenterCopy.Reader? = nil
     ) throws(FakeConsulError) -> AgentConfiguration {
         var settings: [String: ConfigurationTree.Value] = [:]
         if case .object(let members) = simulation {
             for (name, value) in members {
-                settings[name] = Int(value.text).map { .int($0) } ?? .string(value.text)
+                settings[name] = (name == "from" ? nil : Int(value.text)).map { .int($0) } ?? .string(value.text)
             }
         }
 
         do throws(FormatError) {
-            return try .development(configuration, simulation: settings)
+            return try .development(configuration, simulation: settings, readDatacenter: readDatacenter)
         } catch {
-            let isAboutShape = (try? AgentConfiguration.development("", simulation: settings)) == nil
-            throw FakeConsulError(error.message, field: isAboutShape ? "datacenters" : "config")
+            let bare = try? AgentConfiguration.development("", simulation: settings, readDatacenter: readDatacenter)
+            let shapeField = settings["from"] == nil ? "datacenters" : "from"
+            throw FakeConsulError(error.message, field: bare == nil ? shapeField : "config")
         }
     }
 

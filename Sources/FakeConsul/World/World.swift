@@ -20,6 +20,8 @@ package final class World {
     let history = History()
     /// The time at which the world was ready for its first client.
     package var readyAt: Instant
+    /// The reason why a copy's catalog was not that of its source at that time; nil if it was, or if there is no copy.
+    package private(set) var copyError: String?
     /// Receives every input before it takes effect.
     private(set) var recorder: Recorder?
     /// Replicates an input to all processes that share this world. Nil if there is only one process.
@@ -56,16 +58,17 @@ package final class World {
         wireRandom = cluster.random.fork("wire")
         wire = Wire(ruleTable: WireRuleTable(random: wireRandom))
 
+        cluster.instances.useAddresses(plan.instanceAddresses)
         if warmUp == .zero {
             for agent in plan.agents {
                 cluster.start(agent)
             }
             cluster.topologyChanged()
         } else {
-            start(plan.agents, until: now)
+            start(plan, until: now)
         }
 
-        cluster.begin(plan.agents.first?.configuration.simulation.instances ?? [], at: plan.instanceAddresses)
+        cluster.begin(plan.agents.first?.configuration.simulation.instances ?? [])
         cluster.advance(to: now)
 
         if warmUp > .zero {
@@ -86,6 +89,7 @@ package final class World {
             cluster.agents[0].server?.expiryGauge.restart(at: now)
         }
 
+        copyError = plan.copy.flatMap(cluster.difference)
         history.begin(cluster)
         recorder = plan.recording.map { Recorder(plan, $0, of: cluster) }
     }
@@ -112,8 +116,8 @@ package final class World {
 
     /// Starts a cluster in the past. The services and checks of its configuration are registered late, so that no check
     /// expires before `now`.
-    private func start(_ agents: [AgentPlan], until now: Instant) {
-        for agent in agents {
+    private func start(_ plan: WorldPlan, until now: Instant) {
+        for agent in plan.agents {
             var bare = agent
             bare.configuration.services = []
             bare.configuration.nodeChecks = []
@@ -121,9 +125,13 @@ package final class World {
         }
 
         cluster.topologyChanged()
+        if let copy = plan.copy {
+            cluster.populate(from: copy, until: now)
+        }
+
         cluster.advance(to: now - .seconds(1))
 
-        for (agent, plan) in zip(cluster.agents, agents) {
+        for (agent, plan) in zip(cluster.agents, plan.agents) {
             guard !plan.configuration.services.isEmpty || !plan.configuration.nodeChecks.isEmpty else {
                 continue
             }

@@ -11,13 +11,16 @@ package struct WorldPlan {
     /// True if agents of other processes may join.
     package var isMultiProcess = false
     /// The addresses for service instances.
-    var instanceAddresses = InstanceAddressRange()
+    var instanceAddresses = InstanceAddressRange() { didSet { completeCopy() } }
     /// The target for recordings of this plan's worlds; nil for none.
     package var recording: RecordingTarget?
 }
 
 extension WorldPlan {
-    package var hasInstances: Bool { !(agents.first?.configuration.simulation.instances.isEmpty ?? true) }
+    package var hasInstances: Bool { copy != nil || agents.first?.configuration.simulation.instances.isEmpty == false }
+
+    /// The real datacenter that the world copies; nil if there is none.
+    package var copy: DatacenterCopy? { agents.first?.configuration.simulation.copy }
 
     /// Plans the world that a configuration describes. All of a world's settings pass through this initializer.
     ///
@@ -36,6 +39,45 @@ extension WorldPlan {
             startsCold: settings.startsCold,
             startsPaused: settings.startsPaused
         )
+
+        completeCopy()
+    }
+
+    /// Gives a copy's agents the addresses at which their instances listen, and its servers their state.
+    private mutating func completeCopy() {
+        guard let copy else { return }
+
+        for number in agents.indices {
+            guard let address = instanceAddresses.address(ofNode: number) else { break }
+            agents[number].configuration.addresses.move(to: address)
+            agents[number].identity.address = address.description
+            agents[number].identity.wanAddress = address.description
+        }
+
+        startServers(from: copy.state)
+    }
+
+    /// Gives all servers the same snapshot, in which they already form a Raft group.
+    private mutating func startServers(from state: StateSnapshot) {
+        let servers = agents.indices.filter { agents[$0].identity.isServer }
+        let members = servers.map { agents[$0].identity }.map {
+            RaftServer(suffrage: .voter, id: ServerID($0.nodeID), address: $0.serverAddress)
+        }
+
+        var initial = DurableState(state: state)
+        initial.raft.term = 1
+        initial.raft.log.reset(
+            to: RaftSnapshotMeta(
+                index: state.appliedIndex,
+                term: 1,
+                configuration: RaftConfiguration(servers: members),
+                configurationIndex: 1
+            )
+        )
+
+        for server in servers {
+            agents[server].initialState = initial
+        }
     }
 
     /// Removes the data of earlier processes, so that the next world starts without any.
@@ -56,7 +98,10 @@ extension WorldPlan {
         if startsCold || agents.contains(where: \.isRestarted) {
             return .zero
         }
-        return electableServers.map(timeToSettle).max() ?? .zero
+
+        let hasFailedAgents = copy?.agents.contains(where: \.hasFailed) ?? false
+        let settleTime = electableServers.map(timeToSettle).max() ?? .zero
+        return settleTime + (hasFailedAgents ? Cluster.failureDetectionTime : copy == nil ? .zero : Cluster.syncTime)
     }
 
     /// The servers that will elect a leader without intervention.
@@ -96,6 +141,8 @@ package struct ClusterPlan {
         let isServer: Bool
         /// The number of servers in the agent's datacenter.
         let servers: Int
+        /// The real node that the agent stands in for; nil unless the cluster is a copy.
+        var source: SourceNode?
     }
 
     /// The agents of each datacenter in turn, servers first.
@@ -107,6 +154,22 @@ package struct ClusterPlan {
     package init(_ configuration: AgentConfiguration, seed: UInt64) {
         self.seed = seed
         hasTopology = configuration.simulation.shape != nil
+        if let copy = configuration.simulation.copy {
+            let servers = copy.servers.count { !$0.hasFailed }
+            members = copy.agents.enumerated().map { number, source in
+                Member(
+                    number: number,
+                    name: source.node.name,
+                    nodeName: source.node.name,
+                    datacenter: copy.datacenter,
+                    isServer: source.role == .server,
+                    servers: servers,
+                    source: source
+                )
+            }
+            return
+        }
+
         guard configuration.simulation.isCluster, let shape = configuration.simulation.shape else {
             let identity = configuration.identity
             let isServer = configuration.server.isEnabled
@@ -182,7 +245,7 @@ package struct ClusterPlan {
         if hasTopology {
             own.server.expect(member.servers, isDevMode: common.isDevMode)
         }
-        if isSingleAgent {
+        if isSingleAgent, member.source == nil {
             return own
         }
         if let release = common.simulation.agentReleases[member.name] {
@@ -193,6 +256,9 @@ package struct ClusterPlan {
         own.identity.nodeID = ""
         own.identity.datacenter = member.datacenter
 
+        if let source = member.source {
+            own.adopt(source)
+        }
         if !common.identity.setsPrimaryDatacenter {
             own.identity.primaryDatacenter = member.datacenter
         }

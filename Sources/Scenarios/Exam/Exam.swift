@@ -27,7 +27,7 @@ public struct Exam: Sendable {
     /// Consul configuration, in HCL or JSON, for all test cases.
     public var configuration = ""
     /// A snapshot or topology file whose datacenter every test case runs on; nil for a generated cluster.
-    public var source: String?
+    public var copyOf: String?
     /// The Consul release that the agents simulate; nil for each test case's own.
     public var consulVersion: ConsulRelease?
     /// A shell command that runs before the program, to load the data that it needs into Consul.
@@ -114,6 +114,7 @@ public struct Exam: Sendable {
 
         var report = ExamReport(program: name, testCases: results, duration: clock.now - start)
         report.reducedJobs = schedule.hasRepeated ? schedule.jobs : nil
+        report.isOfCopy = copyOf != nil || testCases.contains { !$0.copyOf.isEmpty }
         return report
     }
 
@@ -133,14 +134,15 @@ public struct Exam: Sendable {
 
     private func runTestCase(_ number: Int) async throws -> ExamReport.ExamCase {
         let testCase = testCases[number]
-        var options = FakeConsul.Options(
-            servers: testCase.servers,
-            clients: testCase.clients,
+        let copyOf = copyOf ?? (testCase.copyOf.isEmpty ? nil : testCase.copyOf)
+        let options = FakeConsul.Options(
+            servers: copyOf == nil ? testCase.servers : nil,
+            clients: copyOf == nil ? testCase.clients : nil,
+            copyOf: copyOf,
             configuration: configuration,
             seed: UInt64(number + 1),
             consulVersion: consulVersion ?? testCase.consulVersion
         )
-        options.source = source
 
         let consul = try await FakeConsul.start(options)
         let agent = consul.agents.first { !$0.isServer } ?? consul.agents[0]

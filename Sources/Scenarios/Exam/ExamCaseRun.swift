@@ -329,11 +329,20 @@ final class ExamCaseRun {
             scenario.token = testbed.managementToken
         }
 
-        // The test case only lasts long enough to replace three instances one after the other.
+        // In a copy, a node can have the service's name, and that name would select its agent.
+        guard let service = names.first else { return scenario }
+        let all = AgentSelector.named(testbed.agents.contains { $0.name == service } ? service + "/" : service)
+
         for (index, step) in scenario.steps.enumerated() {
-            if case .fault(.deploy(let selector, var plan)) = step.action, selector == names.first.map({ .named($0) }) {
+            switch step.action {
+            case .fault(.deploy(.named(service), var plan)):
+                // The test case only lasts long enough to replace three instances one after the other.
                 plan.parallel = max(plan.parallel, (instances.count + 2) / 3)
-                scenario.steps[index].action = .fault(.deploy(selector, plan))
+                scenario.steps[index].action = .fault(.deploy(all, plan))
+            case .fault(.leave(.named(service))):
+                scenario.steps[index].action = .fault(.leave(all))
+            default:
+                break
             }
         }
 

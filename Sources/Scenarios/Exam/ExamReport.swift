@@ -112,6 +112,8 @@ public struct ExamReport: Sendable {
     public let duration: Duration
     /// The number of concurrent test cases to which an overload reduced the exam; nil if there was no overload.
     public internal(set) var reducedJobs: Int?
+    /// True if the test cases ran on a copy of a real datacenter.
+    var isOfCopy = false
 
     /// The rules that the program violates, worst first.
     public var findings: [Finding] {
@@ -278,6 +280,7 @@ extension ExamReport: CustomStringConvertible {
             "seconds": .seconds(duration),
             "reduced_jobs": reducedJobs.map { .number($0) } ?? .null,
             "timing": timing.map(JSONValue.string) ?? .null,
+            "warning": isOfCopy ? .string(DatacenterCopy.reportWarning) : .null,
             "findings": .array(findings),
             "test_cases": .array(testCases),
         ]

@@ -106,9 +106,7 @@ final class ServiceTracker {
     /// The simulated instances whose checks all pass, of the services that the program looks up.
     var healthyInstances: Set<String> {
         updateInstances()
-        let passing = lookedUp.flatMap { testbed.passingInstances(of: $0, in: datacenter) }
-        // Generated instances are named by their ID, and copied ones by their node and ID.
-        return Set(passing.compactMap { ["\($0.node)/\($0.id)", $0.id].first { serviceOfInstance[$0] != nil } })
+        return Set(lookedUp.flatMap { testbed.passingInstances(of: $0, in: datacenter) })
     }
 }
 

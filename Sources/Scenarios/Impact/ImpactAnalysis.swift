@@ -57,6 +57,10 @@ package struct ImpactAnalysis: Sendable {
         start: @escaping @Sendable () -> Testbed
     ) throws(FakeConsulError) {
         let testbed = start()
+        if let error = testbed.copyError {
+            throw FakeConsulError(error)
+        }
+
         testbed.advance(by: Self.settlingTime)
         let nodes = testbed.datacenters.map(testbed.nodes)
         let known = Set(nodes.joined().flatMap(\.meta.keys)).union(["node"])

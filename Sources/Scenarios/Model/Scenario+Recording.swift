@@ -12,7 +12,7 @@ extension Scenario {
     ///
     /// - Throws: `FakeConsulError` if the recording is corrupt, or no scenario can express it.
     package init(_ recording: Recording) throws(FakeConsulError) {
-        var recorded = RecordedSteps(agents: try recording.agents())
+        var recorded = RecordedSteps(agents: try recording.agents(), isCopy: recording.copy != nil)
         let replay = try Replay(recording)
         while try replay.step() {}
 
@@ -36,6 +36,12 @@ extension Scenario {
             configuration: Self.portable(recording.settings, nodeName: recorded.nodeName),
             token: try recording.managementToken()
         ) {}
+
+        if let source = recording.copy?.source {
+            copyOf = source
+            self.datacenters = ""
+            consulVersion = recording.settings["simulation"]?["consul_version"] == nil ? nil : release
+        }
 
         steps = recorded.steps
         do throws(FakeConsulError) {
@@ -172,9 +178,10 @@ private struct RecordedSteps {
     /// Everything that clients have sent, used to recognize the IDs that they chose themselves.
     private var sent = ""
 
-    init(agents: [Testbed.Agent]) {
+    /// - Parameter isCopy: true if the scenario copies the same datacenter, so that the agents keep their names.
+    init(agents: [Testbed.Agent], isCopy: Bool) {
         self.agents = agents
-        guard nodeName == nil else { return }
+        guard nodeName == nil, !isCopy else { return }
 
         var counts: [String: Int] = [:]
         for agent in agents {

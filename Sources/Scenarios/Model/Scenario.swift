@@ -26,6 +26,9 @@ public struct Scenario: Sendable {
     public var clients: Int
     /// Several datacenters, with their servers and client agents: `dc1=3+2,dc2=3`. Empty for one.
     public var datacenters: String
+    /// The path of a Consul snapshot or a topology file. The scenario then runs on a copy of that datacenter, and
+    /// `servers` and `clients` are ignored. Empty for a generated cluster.
+    public var copyOf = ""
     /// The Consul release that the agents simulate; nil for the default.
     public var consulVersion: ConsulRelease?
     /// Settings of the agents, as in Consul's configuration files, in HCL or JSON.
@@ -97,6 +100,7 @@ extension Scenario: CodecRepresentable {
                 else: "",
                 "Several datacenters with servers and client agents: dc1=3+2,dc2=3."
             ),
+            .text("from", else: "", "A snapshot or topology file to copy, instead of servers and clients."),
             Field.optional(
                 .stringEncoded(
                     "consul_version",
@@ -140,6 +144,7 @@ extension Scenario: CodecRepresentable {
                 servers,
                 clients,
                 datacenters,
+                copyOf,
                 release,
                 config,
                 instances,
@@ -164,6 +169,7 @@ extension Scenario: CodecRepresentable {
                     convergenceTimeout: convergenceTimeout
                 ) {}
 
+                scenario.copyOf = copyOf
                 scenario.requiredFeature = feature
                 scenario.programStartTime = programStartTime
 
@@ -184,6 +190,7 @@ extension Scenario: CodecRepresentable {
                 $0.servers,
                 $0.clients,
                 $0.datacenters,
+                $0.copyOf,
                 $0.consulVersion,
                 $0.configuration,
                 $0.instances,

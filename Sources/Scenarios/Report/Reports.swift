@@ -111,7 +111,10 @@ extension ScenarioRun {
     private func value(with others: [JSONValue]) -> JSONValue {
         var members: [(name: String, value: JSONValue)] = [
             ("scenario", .string(title)),
-            ("summary", .string(scenario.summary)),
+            (
+                "summary",
+                .string(scenario.summary + (scenario.copyOf.isEmpty ? "" : " " + DatacenterCopy.reportWarning))
+            ),
             ("seed", .number("\(seed)")),
             ("result", .string(outcome.rawValue)),
             ("seconds", .seconds(duration)),

@@ -84,7 +84,8 @@ extension ScenarioRun: CustomStringConvertible {
     var command: String {
         let name = scenario.source.name.isEmpty ? "FILE" : scenario.source.name
         let rest = commandUnderTest.map { " -- " + $0.map(Self.quoted).joined(separator: " ") } ?? ""
-        return "fake-consul scenario run \(Self.quoted(name)) -seed \(seed)\(rest)"
+        let source = scenario.copyOf.isEmpty ? "" : " -from " + Self.quoted(scenario.copyOf)
+        return "fake-consul scenario run \(Self.quoted(name))\(source) -seed \(seed)\(rest)"
     }
 
     /// Quotes a word for the shell, if necessary.

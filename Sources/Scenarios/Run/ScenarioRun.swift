@@ -177,8 +177,18 @@ extension Scenario {
         begin: @escaping () -> Void = {},
         finish: @escaping (ScenarioRun) -> Void
     ) throws(FakeConsulError) -> RunningScenario {
+        if let error = testbed.copyError {
+            throw FakeConsulError(error)
+        }
+
+        // A scenario that was written for a cluster without ACLs must also work on a copy that has them.
+        var scenario = self
+        if token.isEmpty, testbed.copy != nil {
+            scenario.token = testbed.managementToken
+        }
+
         let resolved = try withErrorLocations { () throws(FakeConsulError) in
-            let resolved = try ResolvedScenario(self)
+            let resolved = try ResolvedScenario(scenario)
             try resolved.check(on: testbed, isAlone: command == nil)
             return resolved
         }
@@ -213,7 +223,8 @@ extension Scenario {
                 configuration: settings,
                 seed: seed,
                 recording: recording,
-                isObserved: isObserved
+                isObserved: isObserved,
+                readDatacenter: DatacenterSource.read
             )
         }
     }
@@ -236,13 +247,15 @@ extension Scenario {
 
     /// The settings of the cluster, as in the `simulation` stanza.
     package var simulationSettings: JSONValue {
-        var members: [(name: String, value: JSONValue)] = [
-            ("servers", .number(servers)),
-            ("clients", .number(clients)),
-        ]
-
+        var members: [(name: String, value: JSONValue)] = []
         if !datacenters.isEmpty {
             members = [("datacenters", .string(datacenters))]
+        } else if copyOf.isEmpty {
+            members = [("servers", .number(servers)), ("clients", .number(clients))]
+        }
+
+        if !copyOf.isEmpty {
+            members.append(("from", .string(copyOf)))
         }
         if let consulVersion {
             members.append(("consul_version", .string(consulVersion.description)))

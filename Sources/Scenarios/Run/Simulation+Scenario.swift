@@ -77,11 +77,12 @@ extension Scenario {
     /// The options that start the scenario's cluster, for running it inside `simulate`. You can add client agents.
     public var options: FakeConsul.Options {
         var options = FakeConsul.Options(configuration: settings, consulVersion: consulVersion)
-        if datacenters.isEmpty {
+        options.copyOf = copyOf.isEmpty ? nil : copyOf
+        if !datacenters.isEmpty {
+            options.datacenterList = datacenters
+        } else if copyOf.isEmpty {
             options.servers = servers
             options.clients = clients
-        } else {
-            options.datacenterList = datacenters
         }
         return options
     }
@@ -97,7 +98,10 @@ extension Scenario {
         let fits = needed.allSatisfy { name, servers, clients in
             sizes.contains { $0.name == name && $0.servers == servers && $0.clients >= clients }
         }
-        guard fits, needed.count == sizes.count else {
+        guard copyOf.isEmpty || copyOf == consul.options.copyOf else {
+            throw mismatch("from", "the cluster is not a copy of \(copyOf)")
+        }
+        guard !copyOf.isEmpty || fits && needed.count == sizes.count else {
             let reason = "the scenario needs \(Self.describe(needed)), but the cluster has \(Self.describe(sizes))"
             throw mismatch("", reason)
         }

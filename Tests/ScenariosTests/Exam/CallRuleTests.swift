@@ -25,7 +25,8 @@ struct CallRuleTests {
                 let cluster = testbed.cluster
                 let instance = cluster.instances.add(
                     InstanceSettings("web"),
-                    name: "node\(number)/frontend",
+                    name: "web/node\(number)",
+                    serviceID: "frontend-\(number)",
                     agent: 1 + number % 3,
                     now: cluster.now
                 )

@@ -13,6 +13,8 @@ struct AgentDirectory: Sendable {
         var isRunning: Bool
         /// The agent's `node_meta`.
         var meta: [String: String] = [:]
+        /// True for an agent of a copy, unless it has failed in the source.
+        var hasAlias = false
     }
 
     /// A simulated service instance.
@@ -134,7 +136,7 @@ struct SelectorResolver {
 
         if case .named(let name) = selector.role {
             let instances = directory.instances
-                .filter { $0.name == name || $0.service == name }
+                .filter { $0.name == name || $0.service == name || name == $0.service + "/" }
                 .filter { selector.datacenter == nil || selector.datacenter == directory.members[$0.agent].datacenter }
                 .map(\.number)
 
@@ -194,8 +196,20 @@ struct SelectorResolver {
         case .named(let name):
             // The agent `s1.dc2` also matches `s1@dc2`.
             let names = isNamed ? [name, "\(name).\(datacenter)"] : [name]
-            return here.filter { names.contains(directory.members[$0].name) }
+            let named = here.filter { names.contains(directory.members[$0].name) }
+            return named.isEmpty ? members(aliased: name, among: here) : named
         }
+    }
+
+    /// In a copy, `s2` is the second server and `c1` the first client agent, so that any scenario can run there.
+    private func members(aliased name: String, among candidates: [Int]) -> [Int] {
+        guard let letter = name.first, "sc".contains(letter), let number = Int(name.dropFirst()), number > 0 else {
+            return []
+        }
+
+        let isServer = letter == "s"
+        let aliased = candidates.filter { directory.members[$0].hasAlias && directory.members[$0].isServer == isServer }
+        return number <= aliased.count ? [aliased[number - 1]] : []
     }
 
     /// Returns the agents, and the service instances on their machines if the fault applies to them.

@@ -67,6 +67,18 @@ public struct ConsulRelease: Sendable, Hashable, Comparable, LosslessStringConve
         }
     }
 
+    /// Returns the supported release that is closest to a version such as `1.9.3`, or nil if that is not a version.
+    init?(closestTo text: String) {
+        if let release = ConsulRelease(text) {
+            self = release
+            return
+        }
+
+        let parts = text.split(separator: ".", omittingEmptySubsequences: false).map { UInt8($0) }
+        guard parts.count == 3, let major = parts[0], let minor = parts[1], parts[2] != nil else { return nil }
+        self.init(Self.minors.last { $0 < Number(major, minor, 0) } ?? Self.minors[0])
+    }
+
     private init(_ number: Number) {
         self.number = number
         changeSet = BitSet(Change.allCases.filter { $0.span.contains(number) }.map(\.rawValue))

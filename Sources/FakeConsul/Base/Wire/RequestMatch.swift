@@ -267,8 +267,13 @@ extension RequestMatch: JSONWritable {
         return agent == receiver || Self.service(of: receiver).map { $0 == agent } ?? false
     }
 
-    /// Returns the service of an instance, given its name: `web` for `web-2`. Nil for other names.
+    /// Returns the service of an instance, given its name: `web` for `web-2`, and for `web/node-1` in a copy. Nil for
+    /// other names.
     static func service(of instance: String) -> Substring? {
+        if let slash = instance.utf8.firstIndex(of: UInt8(ascii: "/")) {
+            return instance[..<slash]
+        }
+
         guard let dash = instance.utf8.lastIndex(of: UInt8(ascii: "-")),
             instance[dash...].utf8.count > 1
         else {

@@ -53,6 +53,15 @@ extension LocalAgent {
                 recordDefinitionError("Failed to register check '\(document.text("name"))': \(error.message)")
             }
         }
+
+        // A copied node's checks never run, so they keep the status that they have in the source.
+        for check in configuration.sourceNode?.checks ?? [] where !check.isMaintenance {
+            do throws(ConsulError) {
+                try add(CheckRegistration(check: check, isLocallyDefined: true, isPersistent: false), at: now)
+            } catch {
+                recordDefinitionError("Failed to register check '\(check.name)': \(error.message)")
+            }
+        }
     }
 
     private mutating func recordDefinitionError(_ reason: String) {

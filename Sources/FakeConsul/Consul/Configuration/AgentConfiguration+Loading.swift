@@ -6,6 +6,8 @@ extension AgentConfiguration {
         let files: [ConfigurationSource]
         let environment: ConfigurationEnvironment
         var warnings: [String] = []
+        /// The datacenter that `simulation.from` names; nil to read it from there.
+        var copy: DatacenterCopy?
     }
 
     /// Loads a configuration, with Consul's warnings and errors. Later sources override earlier ones: Consul's
@@ -15,7 +17,8 @@ extension AgentConfiguration {
         let fragments = inputs.flags.fragments.enumerated().map { index, text in
             ConfigurationSource(name: "flags-\(index).hcl", format: .hcl, text: Array(text.utf8))
         }
-        let release = try release(inputs.files, inputs.flags, fragments)
+        let configuredRelease = try release(inputs.files, inputs.flags, fragments)
+        let release = configuredRelease ?? inputs.copy?.release ?? .defaultRelease
         var tree = inputs.flags.lists
 
         for source in inputs.files {
@@ -29,8 +32,22 @@ extension AgentConfiguration {
             tree.merge(try source.read(report, release))
         }
 
+        // The copy determines the release, and the release how the files are read.
+        if inputs.copy == nil, let source = tree.table("simulation").string("from"), !source.isEmpty {
+            var inputs = inputs
+            inputs.copy = try inputs.environment.readDatacenter(source)
+            return try load(inputs)
+        }
+
         let settings = tree
-        let shape = try ClusterShape.read(tree)
+        let shape: ClusterShape?
+        if let copy = inputs.copy {
+            try tree.complete(for: copy, report)
+            shape = copy.shape
+        } else {
+            shape = try ClusterShape.read(tree)
+        }
+
         if let shape {
             tree.complete(for: shape, report)
         }
@@ -40,6 +57,7 @@ extension AgentConfiguration {
         configuration.environment = inputs.environment
         configuration.simulation.release = release
         configuration.simulation.shape = shape
+        configuration.simulation.copy = inputs.copy
 
         if configuration.simulation.isCluster {
             configuration.useProductionTimings()
@@ -50,6 +68,13 @@ extension AgentConfiguration {
         try configuration.checkAgentReleases()
         try configuration.validate(inputs.environment, report, definitions.errors)
 
+        if configuredRelease == nil {
+            configuration.simulation.useReleasesOfSource()
+        }
+        if inputs.copy != nil, !configuration.simulation.recording.isEmpty {
+            report.warn(DatacenterCopy.recordingWarning)
+        }
+
         if !report.withoutEffect.isEmpty {
             report.warn(ConfigurationReport.noEffect + report.withoutEffect.joined(separator: ", "))
         }
@@ -57,14 +82,15 @@ extension AgentConfiguration {
         return (configuration, report.warnings)
     }
 
+    /// Returns the release that the configuration names, or nil if it names none.
     private static func release(
         _ files: [ConfigurationSource],
         _ flags: AgentFlags,
         _ fragments: [ConfigurationSource]
-    ) throws(FormatError) -> ConsulRelease {
+    ) throws(FormatError) -> ConsulRelease? {
         let flag = flags.values.table("simulation").string("consul_version") ?? ""
         let names = files.map(\.consulVersion) + [flag] + fragments.map(\.consulVersion)
-        guard let name = names.last(where: { !$0.isEmpty }) else { return .defaultRelease }
+        guard let name = names.last(where: { !$0.isEmpty }) else { return nil }
 
         if let release = ConsulRelease(name) {
             return release
@@ -289,6 +315,10 @@ struct ConfigurationEnvironment: Sendable {
     /// The maximum number of files that the process may open; nil if unknown.
     var openFileLimit: UInt64?
     var status: @Sendable (String) -> PathStatus = { _ in .absent }
+    /// Reads the datacenter that `simulation.from` names.
+    var readDatacenter: DatacenterCopy.Reader = { (_) throws(FormatError) in
+        throw FormatError("simulation.from is not available here")
+    }
 
     enum PathStatus: Sendable, Equatable {
         case absent, directory, file

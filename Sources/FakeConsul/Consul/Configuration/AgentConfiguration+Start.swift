@@ -3,13 +3,15 @@
 extension AgentConfiguration {
     // MARK: Checks that Consul makes when an agent starts, but not in `consul validate`
 
-    /// Throws the errors that make an agent exit before it prints its banner: an unknown log level or an invalid node
-    /// ID.
+    /// Throws the errors that make an agent exit before it prints its banner, such as an unknown log level or an
+    /// invalid node ID.
     package func checkBeforeStart() throws(FormatError) {
         try reject(
             if: log.level == nil,
             "Invalid log level: \(log.levelName). Valid log levels are: [TRACE DEBUG INFO WARN ERR ERROR]"
         )
+
+        try reject(if: simulation.copy != nil && !isDevMode, "simulation.from requires -dev: a copy keeps no data")
 
         if identity.nodeID.isEmpty {
             return

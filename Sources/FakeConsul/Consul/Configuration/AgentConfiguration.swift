@@ -45,6 +45,8 @@ package struct AgentConfiguration: Sendable, ConfigurationPart {
     /// The services in the configuration, in the form of registrations with keys in snake case.
     package internal(set) var services: [JSONValue] = []
     var nodeChecks: [JSONValue] = []
+    /// The node that this agent stands in for, if the simulation is a copy of a real datacenter.
+    @Boxed var sourceNode: SourceNode? = nil
     /// The watches, as configured. `AgentProcess` runs them.
     package internal(set) var watches: [JSONValue] = []
 

@@ -184,7 +184,7 @@ typealias StateError = FormatError
 /// data with the store.
 ///
 /// Snapshots have no lock-delays. As in Consul, only the leader knows them.
-struct StateSnapshot: BinaryRecord {
+struct StateSnapshot: BinaryRecord, Sendable {
     var kv = KVTable()
     var sessions = SessionTable()
     var catalog = Catalog()

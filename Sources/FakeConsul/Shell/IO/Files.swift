@@ -54,7 +54,9 @@ package enum Files {
     }
 
     /// Returns the whole content, or nil if there is no such file.
-    package static func read(_ path: String) throws(IOError) -> [UInt8]? {
+    ///
+    /// - Parameter limit: the maximum size in bytes.
+    package static func read(_ path: String, limit: Int = .max) throws(IOError) -> [UInt8]? {
         var status = stat()
         guard stat(path, &status) == 0 else {
             if errno == ENOENT {
@@ -67,7 +69,7 @@ package enum Files {
         defer { closeDescriptor(descriptor) }
 
         // Large enough for the whole file, so that one read is usually enough.
-        let chunk = max(1 << 12, Int(clamping: status.st_size) &+ 1)
+        let chunk = max(1 << 12, min(Int(clamping: status.st_size) &+ 1, limit))
         var bytes: [UInt8] = []
         do throws(SystemError) {
             while true {
@@ -83,10 +85,22 @@ package enum Files {
                 } else {
                     bytes += part
                 }
+
+                if bytes.count > limit {
+                    throw SystemError(EFBIG)
+                }
             }
         } catch {
             throw IOError("read \(path): \(error.message)")
         }
+    }
+
+    /// Returns a string that changes whenever the file does.
+    package static func fingerprint(of path: String) -> String {
+        var status = stat()
+        guard stat(path, &status) == 0 else { return path }
+        let time = Platform.modificationTime(of: status)
+        return "\(path) \(status.st_ino) \(status.st_size) \(time.tv_sec).\(time.tv_nsec)"
     }
 
     /// Writes all bytes. If it throws, some of them may have been written.

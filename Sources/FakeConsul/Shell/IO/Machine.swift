@@ -28,13 +28,18 @@ package enum Machine {
 
     /// Loads the configuration from flags and from the files that they name.
     ///
-    /// - Parameter willStart: true if an agent is going to start. Only then are certificates read.
+    /// - Parameters:
+    ///   - willStart: true if an agent is going to start. Only then are certificates read.
+    ///   - copy: the datacenter that a running simulation has copied, so that a reload doesn't read it again.
     /// - Returns: the configuration and its warnings, which include settings that a real Consul would reject.
     package static func load(
         _ flags: AgentFlags,
-        willStart: Bool = true
+        willStart: Bool = true,
+        copy: DatacenterCopy? = nil
     ) throws(FormatError) -> (configuration: AgentConfiguration, warnings: [String]) {
-        var loaded = try AgentConfiguration.load(try inputs(flags))
+        var inputs = try inputs(flags)
+        inputs.copy = copy
+        var loaded = try AgentConfiguration.load(inputs)
         if !willStart {
             loaded.warnings.removeAll { $0.hasPrefix(ConfigurationReport.noEffect) }
             return loaded
@@ -62,7 +67,8 @@ package enum Machine {
             ),
             introToken: Environment["CONSUL_INTRO_TOKEN"] ?? "",
             openFileLimit: openFileLimit,
-            status: status
+            status: status,
+            readDatacenter: DatacenterSource.read
         )
     }
 

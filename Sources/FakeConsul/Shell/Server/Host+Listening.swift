@@ -101,6 +101,7 @@ extension Host {
         let file: JSONMembers = [
             "agents": plan.agents.indices.filter { listeners.deferredAddresses(of: $0) == nil }.map(describe),
             "instances": world.cluster.instanceStates.map(describe),
+            "addresses": JSONValue.object(world.cluster.copiedAddresses.map { ($0.real, .string($0.simulated)) }),
             "sim_addr": listeners.controlAddress,
             "leader": leaders.first?.address ?? "",
             "leaders": JSONValue.object(leaders.map { ($0.name, .string($0.address)) }),
@@ -171,13 +172,25 @@ extension Host {
             throw IOError(shortage)
         }
 
-        for instance in instances.all where world.cluster.links[instance.machine] != .dead {
+        for instance in instances.all where world.cluster.links[instance.machine] != .dead && instance.hasPort {
             do throws(IOError) {
                 try listeners.open(instance, onAccept: acceptHandler(of: instance))
             } catch {
-                throw IOError(Self.errorMessage(error, instance))
+                // The user can't make a copy smaller, and most of its instances will never be called.
+                guard instance.source != nil, error.message.contains("too many open files") else {
+                    throw IOError(Self.errorMessage(error, instance))
+                }
+                instance.listenError = "too many open files; raise `ulimit -n`"
             }
         }
+    }
+
+    /// The differences between a copy and its source that this machine causes, as sentences.
+    package var copyWarnings: [String] {
+        let ports = plan.instanceAddresses.replacedPorts.sorted { $0.key < $1.key }
+        let count = world.cluster.instances.all.count { $0.source != nil && $0.listenError != nil }
+        return ports.map { "Port \($0.key) is not available here, so its instances use \($0.value)." }
+            + (count == 0 ? [] : ["\(count) of the instances can't listen, because `ulimit -n` is too low."])
     }
 
     /// Ends a starting instance whose port is not available, so that the error doesn't wait until it is ready.
@@ -194,6 +207,8 @@ extension Host {
     /// Opens the listener of an instance that has started, possibly at a new address.
     func listen(toInstance number: Int) {
         guard listeners.isOpen, let instance = world.cluster.instances[number] else { return }
+        guard instance.hasPort, instance.listenError == nil else { return }
+
         listeners.reopen(instance, onAccept: acceptHandler(of: instance))
         tunnels.adjustConnections(to: number)
     }
@@ -241,7 +256,9 @@ extension InstanceAddressRange {
             addresses.block = UInt64(0x7f00_0000 + number * size)
             let last = IPAddress(v4: UInt32(addresses.block) + UInt32(size - 1))
             do throws(IOError) {
-                return (addresses, try ListenAddress.tcp(ip: last.description, port: 8400).open())
+                let lock = try ListenAddress.tcp(ip: last.description, port: 8400).open()
+                addresses.replaceUnavailablePorts(of: plan.copy)
+                return (addresses, lock)
             } catch {
                 // macOS has only one loopback address.
                 if error.message.contains("assign requested address") {
@@ -261,5 +278,22 @@ extension InstanceAddressRange {
         }
 
         return (addresses, -1)
+    }
+
+    /// Finds substitutes for those of a copy's ports that are privileged, or that another program uses.
+    private mutating func replaceUnavailablePorts(of copy: DatacenterCopy?) {
+        guard let copy, let ip = address(ofNode: 0)?.description else { return }
+
+        func isAvailable(_ port: Int) -> Bool {
+            (try? ListenAddress.tcp(ip: ip, port: UInt16(clamping: port)).checkAvailability(listenerCount: 0)) != nil
+        }
+
+        let ports = Set(copy.agents.flatMap { $0.services.map(\.service.defaultPort) })
+        var substitutes = (20_000..<32_768).makeIterator()
+        for port in ports.sorted() where port != 0 && !isAvailable(port) {
+            while replacedPorts[port] == nil, let substitute = substitutes.next() {
+                replacedPorts[port] = !ports.contains(substitute) && isAvailable(substitute) ? substitute : nil
+            }
+        }
     }
 }

@@ -15,10 +15,10 @@ const english = new Intl.NumberFormat("en");
 export const number = (value) => english.format(value);
 export const count = (value, noun) => `${number(value)} ${noun}${value === 1 ? "" : "s"}`;
 
-// Removes the domain from a long name of an agent or instance: ip-10-0-0-1.eu-west-1.compute.internal/web
-// becomes ip-10-0-0-1/web.
+// Removes the domain from a long name of an agent or instance: web/ip-10-0-0-1.eu-west-1.compute.internal
+// becomes web/ip-10-0-0-1.
 export const shortName = (name) =>
-  name.length > 24 ? name.replace(/^([^./]+)\.[a-z][^/]*/i, "$1") : name;
+  name.length > 24 ? name.replace(/^((?:[^/]+\/)?[^./]+)\.[a-z][^/]*/i, "$1") : name;
 
 // Truncates a name at its start, because the names in a cluster tend to differ at their ends.
 export const tail = (name, length) => (name.length > length ? `…${name.slice(1 - length)}` : name);

@@ -116,8 +116,8 @@ function fill(item, { text, kind, agent, http, size, ...tile }, selected, onsele
 
   button.ariaPressed = selected === text;
   button.title = http ? clean(`${text}: http://${http}, registered at ${agent}`) : "";
-  // The name of an instance can start with that of its node.
-  const label = text.startsWith(`${agent}/`) ? text.slice(agent.length + 1) : text;
+  // In a copy, the name of an instance contains that of its node: web/app-1.
+  const label = text.replace(`/${agent}`, "");
   setText(button.firstChild, clean(size ? `${text} ×${size}` : label, 60));
   setText(button.lastChild, describe({ kind, ...tile }));
 }

@@ -13,7 +13,8 @@ extension Cluster {
                     isServer: agent.identity.isServer,
                     isLeader: leaders.contains(agent.number),
                     isRunning: links[agent.machine] != .dead,
-                    meta: agent.identity.nodeMeta
+                    meta: agent.identity.nodeMeta,
+                    hasAlias: agent.configuration.sourceNode?.hasFailed == false
                 )
             }
         )
@@ -70,7 +71,8 @@ extension Cluster {
         }
 
         var resolver = SelectorResolver(at: directory, random: random.faults)
-        let target = try injection.fault.target(&resolver)
+        var target = try injection.fault.target(&resolver)
+        target.agents = withoutMachinesDownAsInSource(target.agents)
         try checkProcesses(of: target.agents, for: injection.fault)
 
         if case .transferLeadership = injection.fault {

@@ -18,8 +18,9 @@ extension Cluster {
             catalog.checks(ofService: "", onNode: node) + catalog.checks(ofService: instance.serviceID, onNode: node)
         let failing = checks.map(\.value).filter { $0.status != .passing }
         guard let worst = failing.first(where: { $0.status != .warning }) ?? failing.first else {
-            let hasMoved = listed.port != instance.port || listed.address != instance.address.description
-            return (.passing, hasMoved ? "Consul lists it at \(listed.address.withPort(listed.port))" : "")
+            let address = listed.address.isEmpty ? catalog.node(named: node)?.value.address ?? "" : listed.address
+            let location = address.withPort(listed.defaultPort)
+            return (.passing, instance.hasPort && location != instance.location ? "Consul lists it at \(location)" : "")
         }
 
         let output = worst.output.prefix(Self.maxOutputLength).prefix { !$0.isNewline }

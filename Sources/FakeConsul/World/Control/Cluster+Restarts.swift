@@ -44,6 +44,15 @@ extension Cluster {
         }
 
         self.restart(agents[number], wipingData: restart.wipesData)
+
+        // A copy's instances stay at the old address, so they can no longer rely on the node's.
+        if restart.hasNewAddress {
+            for instance in instances.all where instance.agent == number && instance.source != nil {
+                if instance.isRegistered {
+                    register(instance)
+                }
+            }
+        }
     }
 
     /// Removes a pending restart without starting anything. Its fault ends with the last of its restarts.

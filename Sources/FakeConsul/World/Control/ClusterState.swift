@@ -104,7 +104,8 @@ public struct InstanceState: Hashable, Sendable, JSONConvertible, JSONWritable {
         case notRegistered = "not_registered"
     }
 
-    /// The instance's name in selectors, such as `web-2`. It is also the ID of its registration.
+    /// The instance's name in selectors, such as `web-2`. Except in a copy of a real datacenter, it is also the ID of
+    /// its registration.
     public var name: String
     /// The name of its service.
     public var service: String

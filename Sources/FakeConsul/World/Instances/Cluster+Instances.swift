@@ -3,8 +3,7 @@
 /// The lifecycle of service instances: they start, register, hang, crash and leave.
 extension Cluster {
     /// Adds the configured instances, already running and registered.
-    func begin(_ groups: [InstanceSettings], at addresses: InstanceAddressRange) {
-        instances.useAddresses(addresses)
+    func begin(_ groups: [InstanceSettings]) {
         var hosts: [String: [Int]] = [:]
         for group in groups {
             let agents = hosts[group.datacenter] ?? instanceHosts(in: group.datacenter)
@@ -21,19 +20,33 @@ extension Cluster {
     /// - Parameter datacenter: empty for the first one.
     func instanceHosts(in datacenter: String) -> [Int] {
         let datacenter = datacenter.isEmpty ? agents[0].identity.datacenter : datacenter
-        let own = agents.filter { $0.identity.datacenter == datacenter }
+        let own = agents.filter { $0.identity.datacenter == datacenter && !isDownAsInSource($0) }
         let clients = own.filter { !$0.identity.isServer }
         return clients.isEmpty ? [own.first?.number ?? 0] : clients.map(\.number)
     }
 
     /// Adds an instance with the next number of its service.
     ///
-    /// - Parameter agent: the agent that registers it.
+    /// - Parameters:
+    ///   - agent: the agent that registers it.
+    ///   - model: a copied instance whose registration the new one imitates; nil to use that of the settings.
     @discardableResult
-    func addInstance(of settings: InstanceSettings, at agent: Int, isRunning: Bool = false) -> Instance {
-        let name = "\(settings.service)-\(instances.of(settings.service).count + 1)"
+    func addInstance(
+        of settings: InstanceSettings,
+        at agent: Int,
+        like model: SourceService? = nil,
+        isRunning: Bool = false
+    ) -> Instance {
+        // In a copy, a node or another instance can already have such a name.
+        var number = instances.of(settings.service).count + 1
+        while isTaken("\(settings.service)-\(number)", at: agent) {
+            number += 1
+        }
+
+        let name = "\(settings.service)-\(number)"
         let instance = instances.add(settings, name: name, serviceID: name, agent: agent, now: now)
         instance.tags = instances.deployedTags[group(of: instance)]
+        instance.source = model?.replica(id: name)
         links[instance.machine] = .dead
 
         if isRunning {
@@ -44,6 +57,11 @@ extension Cluster {
         }
 
         return instance
+    }
+
+    private func isTaken(_ name: String, at agent: Int) -> Bool {
+        instances.named(name) != nil || instances.instance(withServiceID: name, at: agent) != nil
+            || instances.reservedNames.contains(name)
     }
 
     // MARK: Scaling
@@ -57,14 +75,19 @@ extension Cluster {
         instances.of(group.service).filter { agents[$0.agent].identity.datacenter == group.datacenter }
     }
 
+    /// Returns the members that count towards a group's size. Those on a copy's failed agents can't run.
+    private func scalableMembers(of group: Instances.Group) -> [Instance] {
+        members(of: group).filter { !isDownAsInSource(agents[$0.agent]) }
+    }
+
     /// Returns the settings for new instances: those of the group, or of the service in another datacenter.
     private func settings(of group: Instances.Group) -> InstanceSettings {
         (members(of: group).first ?? instances.of(group.service).first)?.settings ?? InstanceSettings(group.service)
     }
 
-    /// Throws if the simulation has no room for this many instances of a group.
+    /// Throws if the simulation has no capacity for this many instances of a group.
     func checkCapacity(scaling group: Instances.Group, to count: Int) throws(FakeConsulError) {
-        let new = count - members(of: group).count
+        let new = count - scalableMembers(of: group).count
         if new > 0, let shortage = instances.shortage(adding: new, like: settings(of: group)) {
             throw FakeConsulError("count: " + shortage)
         }
@@ -72,7 +95,7 @@ extension Cluster {
 
     /// Starts or removes instances until there are this many. Those that could not listen try again.
     func scale(_ group: Instances.Group, to count: Int) {
-        let all = members(of: group)
+        let all = scalableMembers(of: group)
         let present = all.filter(\.exists)
         for instance in present.dropFirst(count) {
             deregister(instance)
@@ -94,9 +117,10 @@ extension Cluster {
         guard count > all.count else { return }
 
         let settings = settings(of: group)
+        let model = members(of: group).first?.source
         let hosts = instanceHosts(in: group.datacenter)
         for _ in all.count..<count {
-            addInstance(of: settings, at: hosts[instances.all.count % hosts.count])
+            addInstance(of: settings, at: hosts[instances.all.count % hosts.count], like: model)
         }
     }
 
@@ -120,7 +144,7 @@ extension Cluster {
         }
     }
 
-    private func markReady(_ instance: Instance) {
+    func markReady(_ instance: Instance) {
         instance.start = nil
         change(instance, to: .running)
         reportHealth(of: instance)
@@ -217,16 +241,8 @@ extension Cluster {
             guard instance.isRegistered else { return }
 
             do throws(ConsulError) {
-                var registration = try cluster.registration(of: instance, at: agent)
-                for index in registration.checks.indices where registration.checks[index].status.isEmpty {
-                    registration.checks[index].status = status
-                }
-
-                try cluster.withLocal(of: agent) { (local) throws(ConsulError) in
-                    try local.add(registration, at: cluster.now)
-                }
+                try cluster.register(instance, status: status, with: agent)
                 instance.registrationError = nil
-                instance.ttl = registration.checks.map(\.ttl).filter { $0 > .zero }.min()
             } catch {
                 let values: KeyValuePairs = ["service": instance.serviceID, "error": error.message]
                 cluster.withLocal(of: agent) { $0.log(.warn, "failed to register instance", values) }
@@ -236,6 +252,23 @@ extension Cluster {
             cluster.syncOnce(for: instance)
             cluster.reportHealth(of: instance)
         }
+    }
+
+    private func register(_ instance: Instance, status: String, with agent: Agent) throws(ConsulError) {
+        if let source = instance.source {
+            let token = registrationToken(configured: "", at: agent)
+            return try withLocal(of: agent) { (local) throws(ConsulError) in
+                try local.add(source, as: instance, token: token, keepsStatus: !status.isEmpty, at: now)
+            }
+        }
+
+        var registration = try registration(of: instance, at: agent)
+        for index in registration.checks.indices where registration.checks[index].status.isEmpty {
+            registration.checks[index].status = status
+        }
+
+        try withLocal(of: agent) { (local) throws(ConsulError) in try local.add(registration, at: now) }
+        instance.ttl = registration.checks.map(\.ttl).filter { $0 > .zero }.min()
     }
 
     /// Returns the service and the checks that an instance registers.

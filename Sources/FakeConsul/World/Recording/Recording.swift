@@ -3,7 +3,7 @@
 /// The recorded inputs of a world.
 package struct Recording {
     /// The first bytes of every recording, with the version of the format.
-    static let magic = Array("fake-consul recording 4\n".utf8)
+    static let magic = Array("fake-consul recording 5\n".utf8)
 
     var origin: WorldOrigin
     /// Each input with its virtual time and the trace's hash before it.
@@ -127,6 +127,11 @@ package struct Recording {
 
     /// The settings of all flags and configuration files, in the first process if there are several.
     package var settings: JSONValue { firstConfiguration.settings }
+
+    /// The real datacenter that the simulation copied, and its path or URL; nil if there was none.
+    package var copy: (datacenter: DatacenterCopy, source: String)? {
+        firstConfiguration.copy.map { ($0, settings["simulation"]?.text("from") ?? "") }
+    }
 
     private var firstConfiguration: ConfigurationRecord {
         joined.first?.configuration ?? origin.configuration

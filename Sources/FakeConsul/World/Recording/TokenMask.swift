@@ -101,6 +101,7 @@ struct TokenMask {
     private mutating func masked(_ record: ConfigurationRecord) -> ConfigurationRecord {
         var record = record
         record.settings = masked(record.settings)
+        record.copy?.replaceSecrets { placeholder(for: $0) }
         return record
     }
 

@@ -24,7 +24,7 @@ struct WorldOrigin: BinaryRecord {
         io(&data)
         io(&seed, &startsCold)
         io(&isDurable, &isMultiProcess, &now)
-        io(&instanceAddresses.block, &instanceAddresses.port)
+        io(&instanceAddresses.block, &instanceAddresses.port, &instanceAddresses.replacedPorts)
     }
 
     func plan() throws(FakeConsulError) -> (world: WorldPlan, cluster: ClusterPlan?) {
@@ -92,13 +92,15 @@ package struct ConfigurationRecord: BinaryRecord {
     var interfaces: [InterfaceAddress] = []
     var defaultInterface = ""
     var certificateEnd: Int64?
+    /// The datacenter that `simulation.from` names, so that a replay doesn't need the source.
+    var copy: DatacenterCopy?
     /// A release that overrides the recorded one. It is not stored.
     var release: ConsulRelease?
 
     mutating func fields(_ io: inout some BinaryFields) {
         io(&isDevMode, &settings)
         io(&hostName, &interfaces, &defaultInterface)
-        io(&certificateEnd)
+        io(&certificateEnd, &copy)
     }
 
     func load() throws(FormatError) -> AgentConfiguration {
@@ -106,7 +108,8 @@ package struct ConfigurationRecord: BinaryRecord {
         let inputs = AgentConfiguration.Inputs(
             flags: isDevMode ? .development() : AgentFlags(),
             files: [ConfigurationSource(name: "recording", format: .json, text: settings.json)],
-            environment: ConfigurationEnvironment(hostName: hostName, interfaces: interfaces)
+            environment: ConfigurationEnvironment(hostName: hostName, interfaces: interfaces),
+            copy: copy
         )
 
         do throws(FormatError) {
@@ -130,6 +133,7 @@ extension ConfigurationRecord {
         interfaces = configuration.environment.interfaces.addresses
         defaultInterface = configuration.environment.interfaces.defaultInterface
         certificateEnd = configuration.tls.certificateExpiry
+        copy = configuration.simulation.copy
         release = configuration.simulation.release
     }
 }
@@ -240,6 +244,16 @@ extension LocalFiles: BinaryCodable {
 extension LocalFile.Folder: BinaryCodable {}
 
 // MARK: Secrets
+
+extension DatacenterCopy {
+    mutating func replaceSecrets(_ placeholder: (String) -> String) {
+        state.acl.replaceSecrets(placeholder)
+        for var query in state.preparedQueries.all.map(\.query) where !query.token.isEmpty {
+            query.token = placeholder(query.token)
+            (try? StoredQuery(query)).map { state.preparedQueries.restore($0) }
+        }
+    }
+}
 
 extension ACLTables {
     fileprivate mutating func replaceSecrets(_ placeholder: (String) -> String) {

@@ -137,20 +137,16 @@ struct AgentConfigurationLoadingTests {
 
     @Test func simulation_isReadFromFilesAndFlags() throws {
         let json = #"{"simulation": {"ready_file": "/r", "seed": 7, "consul_version": "1.17.1"}}"#
-        try expectEqual(
-            load(["-dev"], json: [json]).configuration.simulation,
-            AgentConfiguration.Simulation(
-                readyFile: "/r",
-                seed: 7,
-                release: require(ConsulRelease("1.17.1"))
-            )
-        )
+        let fromFile = try load(["-dev"], json: [json]).configuration.simulation
+        expectEqual(fromFile.readyFile, "/r")
+        expectEqual(fromFile.seed, 7)
+        expectEqual(fromFile.release, ConsulRelease("1.17.1"))
 
         let flags = ["-dev", "-sim-seed=9", "-sim-ready-file", "/s", "-sim-consul-version=1.22"]
-        try expectEqual(
-            load(flags, json: [json]).configuration.simulation,
-            AgentConfiguration.Simulation(readyFile: "/s", seed: 9, release: .v1_22)
-        )
+        let fromFlags = try load(flags, json: [json]).configuration.simulation
+        expectEqual(fromFlags.readyFile, "/s")
+        expectEqual(fromFlags.seed, 9)
+        expectEqual(fromFlags.release, .v1_22)
         expectEqual(
             errorMessage(["-dev", "-sim-consul-version=1.15"]),
             "1 error occurred:\n\t* simulation.consul_version: must be \(ConsulRelease.expectedFormat), "

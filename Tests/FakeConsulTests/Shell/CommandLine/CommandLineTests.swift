@@ -241,7 +241,7 @@ struct CommandLineTests {
     @Test func impact_failsUnlessEveryOutageIsAllowed() async throws {
         let impact = ["impact", "-hcl", #"simulation { clients = 2  instance_counts = "web=2,db=1" }"#]
         let failed = try await run(impact + ["-allow", "consul"])
-        expectEqual(failed.status, 1, "\(failed)")
+        expectEqual(failed.status, 2, "\(failed)")
         expect(failed.output, contains: "Failed: 1 of 3 failures", "\(failed)")
 
         let passed = try await run(impact + ["-allow", "consul,db", "-json"])

@@ -7,6 +7,7 @@ extension Cluster {
     /// as a call.
     func checked(
         _ request: inout ProbeRequest,
+        for checkID: String,
         by agent: Agent
     ) -> (result: ProbeResult, after: Duration)? {
         guard !instances.isEmpty,
@@ -25,6 +26,11 @@ extension Cluster {
             return (ProbeResult(status: .critical, output: prefix + message), time)
         }
 
+        // While a copied instance responds, its checks have the results that they have in the source.
+        let sourceResult = instance.source?.checks.first { $0.id == checkID }.map {
+            ProbeResult(status: $0.status, output: $0.output)
+        }
+
         let isCut = !links.passesBothWays(between: agent.machine, and: instance.machine)
         if condition == .running, !isCut, !instance.settings.forward.isEmpty {
             request.pass(from: target.location, to: instance.settings.forward)
@@ -40,13 +46,8 @@ extension Cluster {
                 return fail("dial tcp \(target.location): i/o timeout", timeout)
             }
 
-            return (
-                ProbeResult(
-                    status: .passing,
-                    output: "TCP connect \(target.location): Success"
-                ),
-                time
-            )
+            let output = "TCP connect \(target.location): Success"
+            return (sourceResult ?? ProbeResult(status: .passing, output: output), time)
         }
 
         time += instance.settings.delay
@@ -55,6 +56,10 @@ extension Cluster {
                 "context deadline exceeded (Client.Timeout exceeded while awaiting headers)",
                 timeout
             )
+        }
+
+        if let sourceResult {
+            return (sourceResult, time)
         }
 
         let response = instance.response

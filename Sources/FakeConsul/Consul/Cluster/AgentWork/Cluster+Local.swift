@@ -347,7 +347,7 @@ extension Cluster {
             return
         }
 
-        if let (result, time) = checked(&request, by: agent) {
+        if let (result, time) = checked(&request, for: run.checkID, by: agent) {
             let input = LocalAgent.Input.probed(run, status: result.status, output: result.output)
             schedule(.input(input), to: agent, at: now + time)
             return

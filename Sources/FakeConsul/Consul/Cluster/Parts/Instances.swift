@@ -16,6 +16,9 @@ final class Instance {
     let settings: InstanceSettings
     /// The number of the agent that has the instance's registration.
     let agent: Int
+    /// The real instance that this one stands in for, if the simulation is a copy. It replaces the service definition
+    /// of `settings`.
+    var source: SourceService?
     var tags: [String]?
     /// The address on which the current process listens. A deployment changes it.
     var address: IPAddress
@@ -43,6 +46,8 @@ final class Instance {
     var staleCalls = CallCount()
 
     var machine: MachineID { MachineID(number) }
+    /// False for the copy of a service that has no port, and so doesn't listen.
+    var hasPort: Bool { port != 0 }
     var location: String { address.description(port: port) }
 
     init(
@@ -116,6 +121,8 @@ final class Instances {
     private var allocationCounts: [String: Int] = [:]
     /// The tags of each group's latest deployment. Instances that are added later get them, too.
     var deployedTags: [Group: [String]] = [:]
+    /// The names of a copy's agents, which new instances must not get.
+    var reservedNames: Set<String> = []
     private(set) var addressRange = InstanceAddressRange()
     /// The agents that are about to sync, because instances have registered or deregistered.
     private var changedAgents: Set<Int> = []
@@ -147,7 +154,7 @@ final class Instances {
         byService[service] ?? []
     }
 
-    /// Returns why there is no room for more instances with these settings, or nil if there is.
+    /// Returns why there is no capacity for more instances with these settings, or nil if there is.
     func shortage(adding count: Int, like settings: InstanceSettings) -> String? {
         let total = all.count + count
         if total > InstanceSettings.maxInstances {
@@ -174,7 +181,17 @@ final class Instances {
     }
 
     /// Adds an instance, which has no process yet.
-    func add(_ settings: InstanceSettings, name: String, serviceID: String, agent: Int, now: Instant) -> Instance {
+    ///
+    /// - Parameter address: the address to use if its port is free there; nil for an address of its own.
+    func add(
+        _ settings: InstanceSettings,
+        name: String,
+        serviceID: String,
+        agent: Int,
+        preferring address: IPAddress? = nil,
+        now: Instant
+    ) -> Instance {
+        let preferred = address.flatMap { byLocation[$0.description(port: settings.port)] == nil ? $0 : nil }
         counts[settings.address, default: 0] += 1
         let instance = Instance(
             number: Instance.first + all.count,
@@ -182,7 +199,7 @@ final class Instances {
             name: name,
             serviceID: serviceID,
             agent: agent,
-            at: allocateAddress(for: settings),
+            at: preferred.map { ($0, settings.port) } ?? allocateAddress(for: settings),
             now: now
         )
 
@@ -230,6 +247,8 @@ struct InstanceAddressRange: Equatable, Sendable {
     var block: UInt64 = 0x7f40_0000
     /// The first port, if they share an address. Otherwise zero.
     var port = 0
+    /// The ports that a copy's instances use instead of real ones that are not available on this machine.
+    var replacedPorts: [Int: Int] = [:]
 
     static let size = 1 << 16
     /// The number of ports if all instances share an address. The last one is the next simulation's lock.
@@ -238,7 +257,17 @@ struct InstanceAddressRange: Equatable, Sendable {
     private static let sparePorts = 100
 
     /// False if no simulation can have these addresses, which can happen in a corrupt recording.
-    var isValid: Bool { block <= UInt64(UInt32.max) - UInt64(Self.size) && (0...65_535).contains(port) }
+    var isValid: Bool {
+        block <= UInt64(UInt32.max) - UInt64(Self.size)
+            && ([port] + replacedPorts.values).allSatisfy((0...65_535).contains)
+    }
+
+    /// Returns the address of one of a copy's nodes, at which its instances can listen. Nil if instances share an
+    /// address. Nodes take addresses from the end of the block, and other instances from its start.
+    func address(ofNode number: Int) -> IPAddress? {
+        guard port == 0 else { return nil }
+        return IPAddress(v4: UInt32(block) + UInt32((255 - number / 254) << 8 + number % 254 + 1))
+    }
 
     /// Returns why this many instances don't fit, or nil if they do.
     fileprivate func shortage(for count: Int) -> String? {

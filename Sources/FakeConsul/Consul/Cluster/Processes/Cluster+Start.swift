@@ -200,7 +200,8 @@ extension Cluster {
     }
 
     func makeServer(_ plan: AgentPlan, _ random: SeededRandom, isDurable: Bool) -> Server {
-        var durable = plan.durable?.raft ?? RaftDurableState()
+        let stored = plan.durable ?? plan.initialState
+        var durable = stored?.raft ?? RaftDurableState()
         if plan.losesLog {
             // Both formats keep their snapshots in the same folder.
             let snapshot = durable.log.snapshot
@@ -230,7 +231,7 @@ extension Cluster {
             server.store.virtualRange = range
         }
 
-        server.incoming = plan.durable?.state
+        server.incoming = stored?.state
         return server
     }
 

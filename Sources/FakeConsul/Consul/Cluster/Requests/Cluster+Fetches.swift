@@ -20,6 +20,12 @@ extension Cluster {
             }
         }
 
+        // The URL may be one of production.
+        if leader.configuration.sourceNode != nil {
+            let error = "Get \(GoQuote.quote(request.url)): a copy of a datacenter doesn't contact other hosts"
+            return completion(self, FetchResult(requestError: error))
+        }
+
         if !requests.fetch(request, at: leader.number, for: replyTarget.caller.id, then: completion) {
             let error = "Get \(GoQuote.quote(request.url)): socket: too many open files"
             completion(self, FetchResult(requestError: error))

@@ -5,7 +5,7 @@ extension AgentConfiguration {
     package static let controlPorts = 8400...8409
 
     /// The `simulation` stanza, which real Consul does not have, and the `-sim-` flags.
-    package struct Simulation: Sendable, Equatable, ConfigurationPart {
+    package struct Simulation: Sendable, ConfigurationPart {
         /// The file to write once the agents are ready; empty for none.
         package var readyFile = ""
         /// The random seed; nil for a new one at every start.
@@ -15,6 +15,10 @@ extension AgentConfiguration {
         var agentReleases: [String: ConsulRelease] = [:]
         /// The agents of the cluster; nil for a single agent.
         var shape: ClusterShape?
+        /// The snapshot, topology file or URL of the datacenter to copy; empty for none.
+        var source = ""
+        /// The datacenter that `source` names.
+        @Boxed package var copy: DatacenterCopy? = nil
         /// The simulated service instances.
         package var instances: [InstanceSettings] = []
         package var startsCold = false
@@ -41,6 +45,7 @@ extension AgentConfiguration {
         static let keys: [ConfigurationKey<Self>] = [
 .string("ready_file", \.readyFile),
 .string("token", \.token),
+.string("from", \.source),
 .string("record", \.recording),
 .uint("record_limit", \.recordingLimit),
 .bool("record_tokens", \.recordsTokens),
@@ -116,7 +121,8 @@ let expected = sides.count == 2 ? ConsulRelease.expectedFormat : "like s1=2.0,c1
     /// Throws if `agent_versions` names an unknown agent, or a release that rejects the settings.
     func checkAgentReleases() throws(FormatError) {
         for (name, release) in simulation.agentReleases.sorted(by: { $0.key < $1.key }) {
-            guard simulation.isCluster, simulation.shape?.hasAgent(name) == true else {
+            let isKnown = simulation.copy?.agents.contains { $0.node.name == name } ?? simulation.shape?.hasAgent(name)
+            guard simulation.isCluster, isKnown == true else {
                 throw FormatError("simulation.agent_versions: unknown agent \(GoQuote.quote(name))")
             }
             if let message = validationError(by: release) {

@@ -42,7 +42,7 @@ extension StateSnapshot {
 
     /// Derives the tables that snapshots don't contain from services and configuration entries: upstreams, services
     /// behind gateways, and names by kind.
-    private mutating func deriveMesh() {
+    mutating func deriveMesh() {
         let store = StateStore(.newest)
         store.restore(self)
 

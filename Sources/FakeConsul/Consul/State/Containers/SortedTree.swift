@@ -262,3 +262,6 @@ extension BinaryWriter {
         }
     }
 }
+
+// As with an array, storage that several copies share never changes.
+extension SortedTree: @unchecked Sendable where Key: Sendable, Value: Sendable {}

@@ -8,6 +8,8 @@ package struct AgentPlan {
     package var identity: AgentIdentity
     /// The state that the server's last process stored; nil if nothing is stored (`-dev`, client agents).
     package var durable: DurableState?
+    /// The state with which the server of a copied datacenter starts; nil for other agents.
+    var initialState: DurableState?
     package var registrations = LocalFiles()
     /// True if the agent's process keeps running, and only moves to a new cluster that replaces its old one.
     var isResumed = false
@@ -123,16 +125,19 @@ extension AgentConfiguration {
     /// - Parameters:
     ///   - defaults: settings in HCL, which `text` overrides.
     ///   - simulation: settings for the `simulation` stanza, which override those in `text`.
+    ///   - readDatacenter: reads the source of a copy; nil if there can't be one.
     static func development(
         _ text: String,
         defaults: String = "",
-        simulation: [String: ConfigurationTree.Value] = [:]
+        simulation: [String: ConfigurationTree.Value] = [:],
+        readDatacenter: DatacenterCopy.Reader? = nil
     ) throws(FormatError) -> AgentConfiguration {
         let format = ConfigurationFormat(guessing: text)
         let source = ConfigurationSource(name: "configuration", format: format, text: Array(text.utf8))
         let base = ConfigurationSource(name: "options", format: .hcl, text: Array(defaults.utf8))
         let files = defaults.isEmpty ? [source] : [base, source]
-        let context = ConfigurationEnvironment(hostName: "node1", interfaces: NetworkInterfaces(addresses: []))
+        var context = ConfigurationEnvironment(hostName: "node1", interfaces: NetworkInterfaces(addresses: []))
+        context.readDatacenter = readDatacenter ?? context.readDatacenter
         let flags = AgentFlags.development(simulation: simulation)
         return try load(Inputs(flags: flags, files: files, environment: context)).configuration
     }

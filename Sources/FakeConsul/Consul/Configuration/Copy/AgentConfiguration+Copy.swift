@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: MIT
+
+extension DatacenterCopy {
+    var shape: ClusterShape {
+        let count = servers.count
+        return ClusterShape(datacenters: [.init(name: datacenter, servers: count, clients: agents.count - count)])
+    }
+}
+
+extension ConfigurationTree {
+    /// Fills in the settings that a copy needs. A snapshot has no agent configuration, so these are guesses that the
+    /// user's own settings override.
+    mutating func complete(for copy: DatacenterCopy, _ report: ConfigurationReport) throws(FormatError) {
+        let simulation = table("simulation")
+        try reject(if: simulation.has("datacenters"), "simulation.from cannot be combined with simulation.datacenters")
+        try reject(
+            if: simulation.bool("cold_start") == true,
+            "simulation.from cannot be combined with simulation.cold_start"
+        )
+        try reject(
+            if: string("datacenter").map { $0.lowercased() != copy.datacenter } ?? false,
+            "datacenter must be \(GoQuote.quote(copy.datacenter)), as in the source"
+        )
+
+        for key in ["servers", "clients"] where simulation.has(key) {
+            report.warn("simulation.\(key) has no effect, because the agents are those of the source")
+        }
+
+        guard table("acl").bool("enabled") ?? copy.hasACLs else { return }
+
+        let token = table("acl").table("tokens").string("initial_management") ?? ACLToken.simulationSecret
+        var defaults = ConfigurationTree()
+        defaults.set(["acl", "enabled"], to: .bool(true))
+        defaults.set(["acl", "default_policy"], to: .string("deny"))
+        for name in ["initial_management", "agent", "config_file_service_registration", "dns"] {
+            defaults.set(["acl", "tokens", name], to: .string(token))
+        }
+
+        defaults.merge(self)
+        self = defaults
+    }
+}
+
+extension ACLToken {
+    /// The secret of the management token that a simulation creates if it enables ACLs itself.
+    static let simulationSecret = "00000000-0000-4000-8000-00000000c0de"
+}
+
+extension AgentConfiguration.Simulation {
+    /// Gives each of a copy's agents the release that it has in the source, unless `agent_versions` names it.
+    mutating func useReleasesOfSource() {
+        var releases: [String: ConsulRelease?] = [:]
+        for source in copy?.agents ?? [] where agentReleases[source.node.name] == nil {
+            let own = releases[source.version] ?? source.release
+            releases[source.version] = own
+            agentReleases[source.node.name] = own == release ? nil : own
+        }
+    }
+}
+
+extension AgentConfiguration {
+    /// True if `ACLToken.simulationSecret` is a management token.
+    package var usesSimulationToken: Bool { acl.isEnabled && acl.tokens.initialManagement == ACLToken.simulationSecret }
+
+    /// Makes this the configuration of one of a copy's agents.
+    mutating func adopt(_ source: SourceNode) {
+        sourceNode = source
+        identity.nodeName = source.node.name
+        identity.nodeID = source.node.id.lowercased()
+        identity.locality = source.node.locality
+        ports.server = source.serverPort ?? ports.server
+
+        for (key, value) in source.node.meta?.pairs ?? [] {
+            identity.nodeMeta[key] = value
+        }
+    }
+}

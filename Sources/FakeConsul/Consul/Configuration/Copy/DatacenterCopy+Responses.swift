@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: MIT
+
+extension DatacenterCopy {
+    /// What a running datacenter reveals to a token that may not save a snapshot. Each list has the elements of one
+    /// or more responses.
+    package struct Responses {
+        /// From `/v1/catalog/nodes`.
+        package var nodes: [JSONValue] = []
+        /// From `/v1/health/state/any`.
+        package var checks: [JSONValue] = []
+        /// From `/v1/health/service/NAME`.
+        package var instances: [JSONValue] = []
+        /// From `/v1/kv/?recurse`.
+        package var keys: [JSONValue] = []
+        /// From `/v1/config/KIND`.
+        package var configEntries: [JSONValue] = []
+        /// From `/v1/query`.
+        package var preparedQueries: [JSONValue] = []
+
+        package static var configKinds: [String] { ConfigKind.all(.newest).map(\.rawValue) }
+
+        package init() {}
+    }
+
+    package init(_ responses: Responses) throws(FormatError) {
+        func read<Value: GoStruct>(_ document: JSONValue?) throws(FormatError) -> Value {
+            try JSONObjectReader.read(document ?? .null, Value.shape, rejectsUnknown: false, release: .newest) {
+                Value(&$0)
+            }
+        }
+
+        var state = StateSnapshot()
+        for node in responses.nodes {
+            state.catalog.put(try read(node) as Node)
+        }
+
+        // The responses are from different times, so those for a service also bring its nodes and checks.
+        for check in responses.checks + responses.instances.flatMap({ $0.list("Checks") }) {
+            state.catalog.put(try read(check) as HealthCheck)
+        }
+
+        for instance in responses.instances {
+            try reject(if: instance["Service"]?["Namespace"] != nil, "Consul Enterprise can't be simulated")
+            let node: Node = try read(instance["Node"])
+            state.catalog.put(node)
+
+            // Responses repeat the default of several named ports as `Port`.
+            var service: NodeService = try read(instance["Service"])
+            service.port = service.hasNamedPorts ? 0 : service.port
+            state.catalog.put(ServiceRecord(node: node.name, service: service))
+        }
+
+        for document in responses.keys {
+            guard let value = try? Base64.standard.decode(document.text("Value")) else {
+                throw FormatError("the value of the key \(GoQuote.quote(document.text("Key"))) is not Base64")
+            }
+
+            var pair = KVPair(key: KVKey(document.text("Key")), value: value, createIndex: 1, modifyIndex: 1)
+            pair.flags = UInt64(document.text("Flags")) ?? 0
+            pair.lockIndex = UInt64(document.text("LockIndex")) ?? 0
+            state.kv.restore(pair)
+        }
+
+        for document in responses.configEntries {
+            var entry = try ConfigEntry.decode(document, .newest)
+            entry.indexes = RaftIndexes(create: 1, modify: 1)
+            state.configEntries.insert(entry, index: 1)
+        }
+
+        for document in responses.preparedQueries {
+            var query = try JSONObjectReader.read(document, PreparedQuery.shape, rejectsUnknown: false) {
+                PreparedQuery(&$0)
+            }
+            // Consul hides the token, and the copy has no ACLs.
+            query.token = ""
+            query.indexes = RaftIndexes(create: 1, modify: 1)
+            state.preparedQueries.insert(try StoredQuery(query), index: 1)
+        }
+
+        try self.init(state)
+    }
+}

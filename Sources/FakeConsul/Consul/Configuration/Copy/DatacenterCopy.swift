@@ -1,0 +1,182 @@
+// SPDX-License-Identifier: MIT
+
+/// A real datacenter that a simulation starts from: `simulation { from = "prod.snap" }`.
+///
+/// Every kind of source is converted to this value, and validated completely, before anything starts.
+package struct DatacenterCopy: BinaryRecord, Sendable {
+    /// Reads the datacenter at a path or URL.
+    package typealias Reader = @Sendable (_ source: String) throws(FormatError) -> DatacenterCopy
+
+    private(set) var datacenter = ""
+    /// The nodes that have an agent: servers first, and failed agents last within each role.
+    private(set) var agents: [SourceNode] = []
+    private(set) var externalNodes: [SourceNode] = []
+    /// The state with which the servers start. Its catalog has only the external nodes, because agents register
+    /// themselves and their services.
+    var state = StateSnapshot()
+    /// What the user must know about the differences from the source, as sentences.
+    package var notes: [String] = []
+
+    mutating func fields(_ io: inout some BinaryFields) {
+        io(&datacenter, &agents, &externalNodes)
+        io(&state, &notes)
+    }
+
+    package static let reportWarning = "This report shows the nodes and services of a real datacenter."
+    package static let recordingWarning =
+        "The recording contains a real datacenter, with its keys and config entries. Keep it as safe as a snapshot."
+
+    var servers: [SourceNode] { agents.filter { $0.role == .server } }
+    var hasACLs: Bool { state.acl.token(secret: ACLToken.anonymousSecret) != nil }
+
+    /// The oldest release among the servers.
+    var release: ConsulRelease { servers.compactMap(\.release).min() ?? .defaultRelease }
+
+    /// The size of the copy, such as `dc1: 5 servers, 35 client agents, ... Consul 1.20.6`, followed by its notes.
+    package var summary: [String] {
+        let services = (agents + externalNodes).flatMap { $0.services.map(\.service.name) }
+        let counts = [
+            counted(servers.count, "server"),
+            counted(agents.count - servers.count, "client agent"),
+            externalNodes.isEmpty ? nil : counted(externalNodes.count, "external node"),
+            counted(Set(services).count, "service"),
+            counted(services.count, "instance"),
+            counted(state.kv.pairs.count, "key"),
+        ]
+        return ["\(datacenter): \(counts.compactMap { $0 }.joined(separator: ", ")). Consul \(release)"] + notes
+    }
+}
+
+extension DatacenterCopy {
+    /// Leaves room for the entries that follow the source's last one.
+    private static let maxIndex: UInt64 = 1 << 62
+
+    /// Reads a snapshot or a topology file.
+    package init(file: [UInt8]) throws(FormatError) {
+        if file.starts(with: [0x1f, 0x8b]) {
+            try self.init(snapshot: file)
+        } else if file.first(where: { $0 > UInt8(ascii: " ") }) == UInt8(ascii: "{") {
+            try self.init(topology: try JSONValue(parsing: file))
+        } else {
+            throw FormatError(file.isEmpty ? "the file is empty" : "neither a Consul snapshot nor a topology file")
+        }
+    }
+
+    private init(snapshot file: [UInt8]) throws(FormatError) {
+        let archive: SnapshotArchive
+        do {
+            archive = try SnapshotArchive.read(file)
+        } catch {
+            throw FormatError("the snapshot is incomplete or corrupt: " + error.message)
+        }
+
+        let time = Instant(nanoseconds: 0)
+        try self.init(StateSnapshot(records: archive.state, index: archive.metadata.index, at: time))
+    }
+
+    /// Copies the state of a real server.
+    init(_ source: StateSnapshot) throws(FormatError) {
+        let nodes = source.catalog.nodes.map { SourceNode($0.value.value, in: source.catalog) }
+        let datacenter = nodes.first { $0.role == .server && !$0.node.datacenter.isEmpty }?.node.datacenter
+        try self.init(datacenter: datacenter ?? "dc1", nodes: nodes, data: source)
+    }
+
+    /// - Parameter source: the keys, ACLs and other data. Its nodes, services and checks are ignored.
+    init(datacenter: String, nodes: [SourceNode], data source: StateSnapshot) throws(FormatError) {
+        try AgentConfiguration.checkBasicName("datacenter", datacenter.lowercased())
+        try reject(if: source.appliedIndex > Self.maxIndex, "its Raft index is too high")
+
+        self.datacenter = datacenter.lowercased()
+        let ordered = nodes.filter { !$0.hasFailed } + nodes.filter(\.hasFailed)
+        agents = ordered.filter { $0.role == .server } + ordered.filter { $0.role == .client }
+        externalNodes = nodes.filter { $0.role == .external }
+        try validate()
+
+        state = try initialState(from: source)
+        notes = differences(from: source)
+    }
+
+    private func validate() throws(FormatError) {
+        let instanceCount = agents.reduce(0) { $0 + $1.services.count }
+        let (maxAgents, maxInstances) = (ClusterShape.maxAgentCount, InstanceSettings.maxInstances)
+        try reject(if: servers.isEmpty, "it has no servers")
+        try reject(if: servers.count(where: \.hasFailed) * 2 >= servers.count, "too many of its servers have failed")
+        try reject(if: agents.count > maxAgents, "it has \(agents.count) agents, and the limit is \(maxAgents)")
+        try reject(
+            if: instanceCount > maxInstances,
+            "it has \(instanceCount) service instances, and the limit is \(maxInstances)"
+        )
+
+        var names: Set<String> = []
+        var ids: Set<String> = []
+        for source in agents + externalNodes {
+            let node = source.node
+            do throws(FormatError) {
+                try source.validate()
+                try reject(if: !names.insert(node.name.lowercased()).inserted, "duplicate name")
+                try reject(if: !node.id.isEmpty && !ids.insert(node.id.lowercased()).inserted, "duplicate ID")
+            } catch {
+                throw FormatError("node \(GoQuote.quote(node.name)): \(error.message)")
+            }
+        }
+    }
+
+    /// Picks the tables to copy. The others would connect the copy to production: with the source's CA, for example,
+    /// it would issue certificates that real proxies trust.
+    private func initialState(from source: StateSnapshot) throws(FormatError) -> StateSnapshot {
+        var state = StateSnapshot(appliedIndex: source.appliedIndex + 1)
+        state.acl = source.acl
+        state.autopilot = source.autopilot
+        state.configEntries = source.configEntries
+        state.catalog.virtualIPs = source.catalog.virtualIPs
+        state.catalog.mesh.manualVIPs = source.catalog.mesh.manualVIPs
+
+        for (_, var pair) in source.kv.pairs {
+            pair.session = ""
+            state.kv.restore(pair)
+        }
+
+        for stored in source.preparedQueries.all {
+            var query = stored.query
+            query.session = ""
+            state.preparedQueries.insert(try StoredQuery(query), index: source.preparedQueries.index)
+        }
+
+        state.deriveMesh()
+        let store = StateStore(.newest)
+        store.restore(state)
+        for node in externalNodes {
+            for command in node.registrations(in: datacenter) {
+                try store.ensureRegistration(command, index: state.appliedIndex)
+            }
+        }
+
+        return store.snapshot
+    }
+
+    private func differences(from source: StateSnapshot) -> [String] {
+        let sessionCount = source.sessions.all.count
+        let failed = agents.filter(\.hasFailed).map(\.node.name)
+        let unsupported = agents.first { !$0.version.isEmpty && $0.release?.description != $0.versionNumber }
+        var notes: [String] = []
+
+        if let unsupported {
+            notes.append("Consul \(unsupported.version) is not supported, so \(unsupported.release ?? release) runs.")
+        }
+        if !failed.isEmpty {
+            let names = failed.prefix(5).joined(separator: ", ") + (failed.count > 5 ? ", ..." : "")
+            notes.append("\(counted(failed.count, "agent")) down, as in the source: \(names).")
+        }
+        if sessionCount > 0 {
+            notes.append("Sessions and locks are not copied. The source has \(counted(sessionCount, "session")).")
+        }
+        if !source.peerings.all.isEmpty {
+            notes.append("Peerings and imported services are not copied.")
+        }
+        if !externalNodes.isEmpty {
+            notes.append("External nodes keep their real addresses, so a client can reach the real service.")
+        }
+
+        return notes
+    }
+}

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: MIT
+
+/// Reads the source of a copy, which `simulation.from` names: a snapshot, a topology file or the URL of an agent.
+package enum DatacenterSource {
+    /// Reads a running datacenter. The command sets this, because the library has no HTTP client for it.
+    package static let liveReader = Locked<DatacenterCopy.Reader?>(nil)
+
+    /// The maximum size of a file or a response, in bytes.
+    package static let maxSize = 1 << 30
+
+    /// The last copy. A search over a thousand seeds must not contact a real datacenter a thousand times.
+    private static let cache = Locked<(key: String, copy: DatacenterCopy)?>(nil)
+
+    /// - Throws: an error that names the source, if it can't be read or copied.
+    package static func read(_ source: String) throws(FormatError) -> DatacenterCopy {
+        let key = Files.fingerprint(of: source)
+        let result = cache { cache in
+            Result { () throws(FormatError) -> DatacenterCopy in
+                if let cache, cache.key == key {
+                    return cache.copy
+                }
+
+                let copy = try source.contains("://") ? fetch(source) : load(source)
+                cache = (key, copy)
+                return copy
+            }
+        }
+
+        return try result.mapError { FormatError("cannot copy \(source): \($0.message)") }.get()
+    }
+
+    /// Makes the next reads of a source return this copy.
+    package static func provide(_ copy: DatacenterCopy, as source: String) {
+        cache { $0 = (Files.fingerprint(of: source), copy) }
+    }
+
+    private static func fetch(_ url: String) throws(FormatError) -> DatacenterCopy {
+        guard let read = liveReader({ $0 }) else {
+            throw FormatError("only the command reads a running datacenter; save a snapshot or a topology file first")
+        }
+        return try read(url)
+    }
+
+    private static func load(_ path: String) throws(FormatError) -> DatacenterCopy {
+        let file: [UInt8]?
+        do {
+            file = try Files.read(path, limit: maxSize)
+        } catch {
+            throw FormatError(error.message)
+        }
+
+        guard let file else { throw FormatError("no such file" + (path.contains(":") ? "; URLs need a scheme" : "")) }
+        return try DatacenterCopy(file: file)
+    }
+}

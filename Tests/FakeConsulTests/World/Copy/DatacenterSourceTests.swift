@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsulTestSupport
+import Testing
+
+@testable import FakeConsul
+@testable import Scenarios
+
+/// Tests how snapshots and topology files are read, and where a copy can be used.
+struct DatacenterSourceTests {
+    private let snapshot = DatacenterCopyTests.snapshot()
+
+    private func errorMessage(reading file: [UInt8]) -> String {
+        do {
+            _ = try DatacenterCopy(file: file)
+            return "no error"
+        } catch {
+            return error.message
+        }
+    }
+
+    // MARK: Snapshots
+
+    @Test func truncatedSnapshot_isRejected() throws {
+        let file = try require(Files.read(snapshot))
+        for count in [2, 100, file.count / 2, file.count - 1] {
+            expect(errorMessage(reading: Array(file.prefix(count))), hasPrefix: "the snapshot is incomplete or corrupt")
+        }
+
+        expectEqual(errorMessage(reading: []), "the file is empty")
+        expectEqual(errorMessage(reading: Array("servers = 3".utf8)), "neither a Consul snapshot nor a topology file")
+    }
+
+    @Test func enterpriseSnapshot_isRejected() throws {
+        var archive = try SnapshotArchive.read(require(Files.read(snapshot)))
+        archive.state += [65, 0xc0]
+        expect(errorMessage(reading: archive.bytes(modified: 0)), contains: "is a Consul Enterprise log entry")
+    }
+
+    // MARK: Topology files
+
+    @Test func topology_hasNoSecrets_andDescribesTheSameDatacenter() throws {
+        let text = try DatacenterSource.read(snapshot).topology.prettyJSON
+        for secret in ["aaaaaaaa-", "greeting", "http://", "Output", "local_connect_timeout_ms"] {
+            expect(!text.contains(secret), secret)
+        }
+
+        let copy = try DatacenterCopy(file: Array(text.utf8))
+        expectEqual(copy.topology.prettyJSON, text)
+
+        let original = TestWorld(try DatacenterCopyTests.plan())
+        let world = TestWorld(try DatacenterCopyTests.plan(copy))
+        for service in ["web", "api", "api-sidecar-proxy", "billing", "cache", "cron", "db", "egress"] {
+            let name = service + ".service.consul"
+            let answers = [original, world].map { $0.queryDNS(name, .srv, at: "app-1")?.answers.sorted() }
+            expectEqual(answers[0], answers[1], service)
+        }
+    }
+
+    @Test func topology_mayHaveOneServer_andMixedReleases() throws {
+        let file = #"{"Datacenter": "East", "Nodes": [{"Node": "only", "Role": "server", "Version": "1.9.3"}]}"#
+        let copy = try DatacenterCopy(file: Array(file.utf8))
+        expectEqual(copy.notes, ["Consul 1.9.3 is not supported, so 1.16.4 runs."])
+
+        let nodes = try TestWorld(DatacenterCopyTests.plan(copy)).json("GET", "/v1/catalog/nodes", at: "only").elements
+        expectEqual(nodes.map { $0.text("Node") + "." + $0.text("Datacenter") }, ["only.east"])
+
+        let mixed = #"""
+            {"Nodes": [{"Node": "a", "Role": "server", "Version": "2.0.1"}, {"Node": "b", "Version": "1.20.6-dev"}]}
+            """#
+        let plan = try DatacenterCopyTests.plan(DatacenterCopy(file: Array(mixed.utf8)))
+        expectEqual(plan.agents.map(\.identity.release.description), ["2.0.1", "1.20.6"])
+    }
+
+    @Test(arguments: [
+        (#""Role": "leader""#, #"Role must be server, client or external, not "leader""#),
+        (#""Rack": "r1""#, #"json: unknown field "Rack""#),
+        (#""ID": "7""#, "Bad node ID: uuid string is wrong length"),
+        (#""Version": "new""#, #"Version must be like 1.22.0, not "new""#),
+        (#""Version": "1.22.0+ent""#, "it runs Consul Enterprise, which can't be simulated"),
+        (#""Services": {}"#, "Services must be a list"),
+        (#""Services": [{"Service": "a", "Tgas": []}]"#, #"json: unknown field "Tgas""#),
+        (#""Services": [{"Service": "a"}, {"Service": "A"}]"#, #"service "A": duplicate or reserved ID"#),
+        (#""Services": [{"Service": "a", "Port": 70000}]"#, #"service "a": invalid port"#),
+        (#""Checks": [{"CheckID": "c", "Interval": "often"}]"#, #"check "c": time: invalid duration "often""#),
+        (#""Checks": [{"Name": "disk"}]"#, #"check "": missing, duplicate or reserved ID"#),
+        (#""Checks": [{"CheckID": "c", "Status": "ok"}]"#, #"check "c": status must be passing, warning or critical"#),
+    ])
+    func invalidNode_isRejectedByName(fields: String, message: String) {
+        let file = #"{"Nodes": [{"Node": "s", "Role": "server"}, {"Node": "n", \#(fields)}]}"#
+        expectEqual(errorMessage(reading: Array(file.utf8)), #"node "n": "# + message)
+    }
+
+    @Test func topology_needsAQuorum_andUniqueNames() {
+        expectEqual(errorMessage(reading: Array(#"{"Nodes": [{"Node": "a"}]}"#.utf8)), "it has no servers")
+        let half = #"{"Nodes": [{"Node": "a", "Role": "server"}, {"Node": "b", "Role": "server", "Failed": true}]}"#
+        expectEqual(errorMessage(reading: Array(half.utf8)), "too many of its servers have failed")
+        expectEqual(
+            errorMessage(reading: Array(#"{"Nodes": [{"Node": "a", "Role": "server"}, {"Node": "A"}]}"#.utf8)),
+            #"node "A": duplicate name"#
+        )
+    }
+
+    // MARK: Uses
+
+    @Test func scenario_runsOnACopy_withACLsAndAFailedAgent() throws {
+        var scenario = try Scenario(named: "leader-loss")
+        scenario.copyOf = snapshot
+        let run = try scenario.run(seed: 1)
+        expect(run.passed, "\(run)")
+        expectEqual(try Scenario(parsing: scenario.text).copyOf, snapshot)
+    }
+
+    @Test func recordedScenario_copiesTheSameSource() throws {
+        let settings = ["from": ConfigurationTree.Value.string(snapshot)]
+        let configuration = try AgentConfiguration.development(
+            "",
+            simulation: settings,
+            readDatacenter: DatacenterSource.read
+        )
+
+        let recorded = RecordedWorld(WorldPlan(configuration, seed: 1))
+        recorded.send("POST", "/sim/v1/faults", #"{"kind":"crash","selector":"web/app-1,app-2"}"#)
+        let scenario = try Scenario(Recording(recorded.bytes))
+        expectEqual(scenario.copyOf, snapshot)
+        expect(scenario.text, contains: #"crash = "web/app-1,app-2""#)
+    }
+
+    @Test func impact_findsTheServicesThatLiveInOneRack() throws {
+        let source: JSONValue = ["from": .string(snapshot)]
+        let configuration = try Testbed.configuration("", simulation: source, readDatacenter: DatacenterSource.read)
+        let analysis = try ImpactAnalysis(by: ["rack"]) { Testbed(configuration, seed: 1, isObserved: false) }
+        let lost = Dictionary(uniqueKeysWithValues: analysis.failures.map { ($0.value, $0.servicesDown) })
+        expectEqual(lost, ["r1": ["api-sidecar-proxy", "web"], "r2": ["billing"], "r3": ["cron", "egress"]])
+    }
+
+    @Test(.live) func swiftAPI_startsACopy() async throws {
+        try await withFakeConsul(.init(copyOf: snapshot, clock: .manual)) { consul in
+            expectEqual(consul.servers.map(\.info.name), ["server-1", "server-2", "server-3"])
+            expectEqual(await consul.instances.count, 15)
+        }
+    }
+
+    @Test func missingSource_isNamedInTheError() async {
+        do {
+            await (try FakeConsul.start(.init(copyOf: "no-such.snap"))).stop()
+            Issue.record("the simulation started")
+        } catch {
+            expectEqual(error.description, "cannot copy no-such.snap: no such file")
+        }
+    }
+}
