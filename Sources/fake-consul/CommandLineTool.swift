@@ -8,7 +8,8 @@ extension Subcommand {
     ///
     /// A group's subcommands are only included if the command line names the group, so that agents start faster.
     static func all(for words: [String]) -> [Subcommand] {
-        [agent, alerts, exam, impact, keygen, replay, run, scenario, sim, upgrade, validate, version] + consul
+        [agent, alerts, exam, impact, keygen, replay, run, scenario, sim, topology, upgrade, validate, version]
+            + consul
             + (words.contains("sim") ? simulation : []) + (words.contains("scenario") ? scenarios : [])
             + (words.contains("alerts") ? alertCommands : [])
     }
@@ -71,6 +72,7 @@ enum CommandLineTool {
             return 0
         }
 
+        DatacenterSource.liveReader { $0 = LiveDatacenter.reader(ofURLsIn: arguments) }
         let commands = Subcommand.all(for: arguments)
         let command = { name in commands.first { $0.name == name } }
         switch Invocation(arguments, commands: commands.map(\.name)) {

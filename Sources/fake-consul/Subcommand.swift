@@ -250,7 +250,7 @@ struct CommandCall {
     var values: [String: String] = [:]
     private var all: [(flag: String, value: String)] = []
 
-    fileprivate init(command: [String]?, usage: @escaping () -> String) {
+    init(command: [String]? = nil, usage: @escaping () -> String = { "" }) {
         self.command = command
         self.usage = usage
     }

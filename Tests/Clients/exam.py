@@ -32,6 +32,8 @@ ONLY_CALLS = "baseline,dead-instance,returned-instance,silent-instance,refusing-
 # The good program shows that the other test cases cause no false alarms.
 TEST_CASES = {kind: "empty-list" if kind == "trusts-empty" else ONLY_CALLS for kind in CALLS}
 
+INCONCLUSIVE = 3
+
 
 def hold(kind, folder):
     flags = ["-only", TEST_CASES[kind]] if kind in TEST_CASES else []
@@ -48,6 +50,11 @@ def examine(programs):
         exams = {kind: hold(kind, folder) for kind in programs}
         for kind, (report, process) in exams.items():
             output = process.communicate()[0]
+            if process.returncode == INCONCLUSIVE:
+                # The machine was overloaded, perhaps by the other exams.
+                report, process = hold(kind, folder)
+                output = process.communicate()[0]
+
             with open(report) as file:
                 found = json.load(file)
             findings = sorted(finding["rule"] for finding in found["findings"])

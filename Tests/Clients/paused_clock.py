@@ -144,6 +144,7 @@ NOT_CLIENTS = [
     "snapshot decode",
     "snapshot inspect",
     "tls",
+    "topology",
     "upgrade",
     "validate",
     "version",

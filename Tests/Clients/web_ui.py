@@ -32,9 +32,9 @@ HOSTILE = [
 USE_HOST_NAMES = r"""
 const parse = JSON.parse;
 JSON.parse = text => parse(text
-  .replace(/"web-(\d+)"/g, '"c$1/web"')
-  .replace(/"([sc])(\d+)(?=["/])/g, (_, role, number) =>
-    `"ip-10-20-${role === "s" ? 10 : 30}-${number}.eu-west-1.compute.internal`));
+  .replace(/"web-(\d+)"/g, '"web/c$1"')
+  .replace(/("|"web\/)([sc])(\d+)(?=")/g, (_, start, role, number) =>
+    `${start}ip-10-20-${role === "s" ? 10 : 30}-${number}.eu-west-1.compute.internal`));
 """
 
 FIND_OVERFLOWING_LABELS = """
@@ -354,7 +354,7 @@ def show_host_names(browser, cluster):
     browser.open("http://%s/?hosts" % cluster.sim_addr)
     browser.click(".node", "ip-10-20-30-2.eu-west-1.compute.internal")
     browser.find("h2", "Inject a fault into ip-10-20-30-2.eu-west-1.compute.internal")
-    browser.find("#cluster [role=option]", "ip-10-20-30-2/web")
+    browser.find("#cluster [role=option]", "web/ip-10-20-30-2")
 
     overflowing = browser.run(FIND_OVERFLOWING_LABELS)
     check("the names fit into the map's boxes", not overflowing, overflowing)

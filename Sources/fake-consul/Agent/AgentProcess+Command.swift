@@ -23,6 +23,11 @@ extension AgentProcess {
             return 1
         }
 
+        host.copyWarnings.forEach(printError)
+        if configuration.simulation.copy != nil, !configuration.simulation.recording.isEmpty {
+            printError(DatacenterCopy.recordingWarning)
+        }
+
         log.writesToOutput = false
         loop.add(log)
 

@@ -178,13 +178,6 @@ extension Files {
         let names = isDirectory(path) ? (try? names(in: path)) ?? [] : []
         return [fingerprint(of: path)] + names.map { fingerprint(of: path + "/" + $0) }
     }
-
-    private static func fingerprint(of path: String) -> String {
-        var status = stat()
-        guard stat(path, &status) == 0 else { return path }
-        let time = Platform.modificationTime(of: status)
-        return "\(path) \(status.st_ino) \(status.st_size) \(time.tv_sec).\(time.tv_nsec)"
-    }
 }
 
 extension DataDirectory {

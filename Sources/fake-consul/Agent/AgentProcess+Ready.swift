@@ -104,6 +104,17 @@ extension Host {
             .joined()
     }
 
+    /// The description of the datacenter that the simulation copies; empty if there is none.
+    private var copyLines: String {
+        guard var lines = plan.copy?.summary else { return "" }
+
+        lines += copyWarnings
+        if plan.agents[0].configuration.usesSimulationToken {
+            lines.append("ACLs are enabled. For full access: export CONSUL_HTTP_TOKEN=\(FakeConsul.managementToken)")
+        }
+        return "==> Copy of " + lines.joined(separator: "\n    ") + "\n"
+    }
+
     /// The line that shows the `raft_multiplier`. Empty for a single client agent, which holds no elections.
     private var timingLine: String {
         guard let server = plan.agents.first(where: \.identity.isServer) else { return "" }
@@ -123,7 +134,7 @@ extension Host {
                 + "To use `fake-consul sim` with this one, set:"
             : "To use `fake-consul sim` from another shell, set:"
 
-        return timingLine + instanceLines + """
+        return timingLine + instanceLines + copyLines + """
             ==>\u{20}
             ==> Web UI (inspect the cluster, inject faults): http://\(listeners.controlAddress)
             ==> \(shell)

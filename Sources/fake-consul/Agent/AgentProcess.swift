@@ -58,6 +58,10 @@ final class AgentProcess {
             throw FakeConsulError(.startFailed, error.message)
         }
 
+        if let error = host.world.copyError {
+            throw FakeConsulError(.startFailed, error)
+        }
+
         do throws(IOError) {
             try listen()
             try host.startReplication(configuration)

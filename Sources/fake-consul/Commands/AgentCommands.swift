@@ -114,7 +114,7 @@ enum AgentCommand {
             scenarios: .library,
             configurationPaths: flags.configurationPaths,
             watchStarter: AgentWatches.start
-        ) { try Machine.load(flags).configuration }
+        ) { try Machine.load(flags, copy: configuration.simulation.copy).configuration }
     }
 
     static func describe(_ error: any Error) -> String {

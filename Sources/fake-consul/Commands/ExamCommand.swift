@@ -121,7 +121,11 @@ private enum ExamRunner {
     private static func configure(_ exam: inout Exam, from call: CommandCall) throws {
         exam.setupCommand = call.values["setup"] ?? ""
         exam.stateCommand = call.values["state"] ?? ""
-        exam.source = call.values["from"]
+        exam.copyOf = call.values["from"]
+        if let source = exam.copyOf {
+            try Subcommand.announceCopy(of: source, call)
+        }
+
         exam.configuration = try call.values["config-file"].map(read) ?? ""
         exam.consulVersion = try (call.values["sim-consul-version"] ?? Environment[ConsulRelease.environmentVariable])
             .map {

@@ -15,11 +15,16 @@ extension Subcommand {
             throw CommandError("-seed: must not be negative")
         }
 
+        if let source = call.values["from"] {
+            try announceCopy(of: source, call)
+        }
+
         let configuration: AgentConfiguration
         do throws(FakeConsulError) {
             configuration = try Testbed.configuration(
                 call.list("hcl").joined(separator: "\n"),
-                simulation: .object(call.values["from"].map { [("from", .string($0))] } ?? [])
+                simulation: .object(call.values["from"].map { [("from", .string($0))] } ?? []),
+                readDatacenter: DatacenterSource.read
             )
         } catch {
             throw CommandError(error.reason)
@@ -37,7 +42,7 @@ extension Subcommand {
         let lines = call.isJSON ? [analysis.json] : Terminal.table(analysis.table) + [""] + analysis.notes
         lines.forEach(Terminal.print)
         if !analysis.passed {
-            throw CommandError("")
+            throw CommandError("", status: 2)
         }
     }
 }

@@ -28,6 +28,10 @@ extension Subcommand {
         let recording = try Recording(path: path)
         let replay = try Replay(recording)
         Terminal.print("Replaying \(path): \(replay.summary)")
+        if recording.copy != nil {
+            Terminal.printError(DatacenterCopy.recordingWarning)
+        }
+
         try run(replay, upTo: limit, text: call.values["until-trace"], rate: rate)
 
         if rate == nil {

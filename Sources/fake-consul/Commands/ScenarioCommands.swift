@@ -49,6 +49,12 @@ extension Subcommand {
 
     private static let recordScenario: Subcommand = Subcommand("scenario record") { call in
         let recording = try Recording(path: call.requiredArgument("a recording file"))
+
+        // The trial run must not depend on a source that may have moved, or be a running datacenter.
+        if let (datacenter, source) = recording.copy {
+            DatacenterSource.provide(datacenter, as: source)
+        }
+
         Terminal.print(String(try Scenario(recording).text.dropLast()))
     }
 
@@ -65,6 +71,11 @@ enum ScenarioCommand {
         let environment = scenario.consulVersion == nil ? Environment[ConsulRelease.environmentVariable] : nil
         if let text = call.values["sim-consul-version"] ?? environment {
             scenario.consulVersion = try Subcommand.release(text, of: "sim-consul-version")
+        }
+
+        scenario.copyOf = call.values["from"] ?? scenario.copyOf
+        if !scenario.copyOf.isEmpty {
+            try Subcommand.announceCopy(of: scenario.copyOf, call)
         }
 
         let seed = try call.integer("seed").map { number in
@@ -160,6 +171,10 @@ enum ScenarioCommand {
 
         let seeds = try call.values["seeds"].map(range).map { UInt64($0.0)...UInt64($0.1) } ?? seed...seed
         let variations = try call.list("vary").map { text in
+            if !scenario.copyOf.isEmpty, text.hasPrefix("servers=") || text.hasPrefix("clients=") {
+                throw CommandError("-vary: a copy has the agents of its source")
+            }
+
             do {
                 return try Variation(text, in: scenario)
             } catch {

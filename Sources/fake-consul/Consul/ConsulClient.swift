@@ -27,6 +27,8 @@ struct ConsulClient {
     private let client: AgentClient
     /// Parameters of every request: the datacenter, the namespace, the partition.
     private let parameters: Query
+    /// True if requests have no token, or the anonymous one.
+    let isAnonymous: Bool
 
     /// Sends a GET request. Returns nil if the status is 404.
     func find(_ path: String, _ query: Query = []) throws -> JSONValue? {
@@ -82,11 +84,12 @@ struct ConsulClient {
         _ query: Query,
         _ body: [UInt8],
         timeout: Duration,
+        limit: Int = .max,
         onChunk: ((ArraySlice<UInt8>) -> Bool)? = nil
     ) throws(CommandError) -> ConsulResponse {
         let target = Self.target(path, parameters + query)
         do {
-            let response = try client.send(method, target, body, timeout: timeout, onChunk: onChunk)
+            let response = try client.send(method, target, body, timeout: timeout, limit: limit, onChunk: onChunk)
             guard [301, 307].contains(response.status),
                 let location = response.header("Location"),
                 location.hasPrefix("/")
@@ -96,7 +99,7 @@ struct ConsulClient {
 
             // The agent redirects paths that contain a double slash. After a 301, Go repeats any request as a GET.
             let (method, body) = response.status == 307 ? (method, body) : ("GET", [])
-            return try client.redirected.send(method, location, body, timeout: timeout, onChunk: onChunk)
+            return try client.redirected.send(method, location, body, timeout: timeout, limit: limit, onChunk: onChunk)
         } catch {
             let verb = method.prefix(1) + method.dropFirst().lowercased()
             throw CommandError("\(verb) \"\(client.url(of: target))\": \(error)")
@@ -117,9 +120,18 @@ struct ConsulClient {
 }
 
 extension ConsulClient {
+    /// Creates a client for an agent, with the token and the certificates of the environment.
+    init(address: String) throws {
+        var call = CommandCall()
+        call.values["http-addr"] = address
+        try self.init(call)
+    }
+
     init(_ call: CommandCall) throws {
         var headers: Query = []
-        if let token = try Self.token(call) {
+        let token = try Self.token(call)
+        isAnonymous = token == nil || token == "anonymous"
+        if let token {
             headers.append(("X-Consul-Token", token))
         }
 

@@ -29,8 +29,8 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line(
         "markers",
-        "fake_consul(servers, clients, datacenters, instances, consul_version, seed, paused, "
-        "options): start a separate simulation with these arguments of fake_consul.start().",
+        "fake_consul(servers, clients, datacenters, copy_of, instances, consul_version, seed, "
+        "paused, options): start a separate simulation with these arguments of fake_consul.start().",
     )
 
 

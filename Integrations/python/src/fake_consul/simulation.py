@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import json
+import os
 import secrets
 import time
 from collections.abc import Mapping, Sequence
@@ -315,6 +316,7 @@ def start(
     servers: int = 1,
     clients: int | None = None,
     datacenters: Mapping[str, int | str] | None = None,
+    copy_of: str | os.PathLike[str] | None = None,
     instances: Mapping[str, int] | None = None,
     consul_version: str | None = None,
     seed: int | None = None,
@@ -331,6 +333,8 @@ def start(
 
     - `datacenters`: replaces `servers` and `clients`. `{"dc1": 3, "dc2": "3+1"}` has three servers
       in each datacenter, and a client agent in dc2.
+    - `copy_of`: a snapshot, a topology file or the URL of an agent. The simulation is then a copy
+      of that datacenter, and `servers` and `clients` are ignored.
     - `instances`: the number of simulated instances per service: `{"web": 5, "db": 2}`.
     - `consul_version`: the Consul release to simulate, such as `"1.22"`.
     - `seed`: reproduces a run. Random by default.
@@ -342,10 +346,14 @@ def start(
             "-sim-datacenters",
             ",".join(f"{name}={size}" for name, size in datacenters.items()),
         ]
-    else:
+    elif copy_of is None:
         clients = int(servers > 1) if clients is None else clients
         topology = ["-sim-servers", str(servers), "-sim-clients", str(clients)]
+    else:
+        topology = []
 
+    if copy_of is not None:
+        topology += ["-sim-from", os.fspath(copy_of)]
     if instances:
         topology += [
             "-sim-instances",

@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+import FakeConsulLibC
+
+/// Reads a running datacenter for a copy. It only sends GET requests that allow stale results, one at a time.
+struct LiveDatacenter {
+    /// The pause before each request, in microseconds. It allows at most 20 requests a second.
+    private static let pause: useconds_t = 50_000
+    private static let timeout = Duration.seconds(60)
+
+    private let consul: ConsulClient
+
+    /// Returns a function that reads the datacenter of the agent at a URL, with the token and the TLS settings of the
+    /// environment. The URL must be on the command line, so that somebody else's file can't send the token elsewhere.
+    static func reader(ofURLsIn arguments: [String]) -> DatacenterCopy.Reader {
+        { (url) throws(FormatError) in
+            guard arguments.contains(where: { $0 == url || $0.hasSuffix("from=" + url) }) else {
+                throw FormatError("a URL is only accepted as the value of -from or -sim-from")
+            }
+
+            do {
+                return try LiveDatacenter(consul: ConsulClient(address: url)).read()
+            } catch {
+                throw FormatError(AgentCommand.describe(error))
+            }
+        }
+    }
+
+    private func read() throws -> DatacenterCopy {
+        let snapshot = try get("/v1/snapshot", accepting: [200, 403])
+        if snapshot.status == 200 {
+            return try DatacenterCopy(file: snapshot.body)
+        }
+
+        // Consul doesn't tell an anonymous client when it hides data.
+        guard !consul.isAnonymous else { throw CommandError("ACLs are enabled; set CONSUL_HTTP_TOKEN") }
+        return try readEndpoints()
+    }
+
+    /// Reads what a token sees that may not save a snapshot.
+    private func readEndpoints() throws -> DatacenterCopy {
+        var responses = DatacenterCopy.Responses()
+        responses.nodes = try catalog("/v1/catalog/nodes").elements
+        responses.checks = try catalog("/v1/health/state/any").elements
+
+        let services = try catalog("/v1/catalog/services").members
+        try ProgressReporter.show(Progress(total: services.count, unit: "service")) { progress in
+            for (number, service) in services.enumerated() {
+                responses.instances += try catalog("/v1/health/service/" + service.name.escaped).elements
+                progress.record(completed: number + 1)
+            }
+        }
+
+        var incomplete: [String] = []
+        func list(_ what: String, _ path: String, _ query: ConsulClient.Query = []) throws -> [JSONValue] {
+            let response = try get(path, query, accepting: [200, 403, 404])
+            if response.status == 403 || response.isFiltered, !incomplete.contains(what) {
+                incomplete.append(what)
+            }
+            return response.status == 200 ? try JSONValue(parsing: response.body).elements : []
+        }
+
+        responses.keys = try list("keys", "/v1/kv/", [("recurse", "")])
+        responses.preparedQueries = try list("prepared queries", "/v1/query")
+        for kind in DatacenterCopy.Responses.configKinds {
+            do {
+                responses.configEntries += try list("config entries", "/v1/config/" + kind)
+            } catch let error as ConsulClient.StatusError where error.text.contains("invalid config entry kind") {
+                // The source's release doesn't have this kind.
+            }
+        }
+
+        var copy = try DatacenterCopy(responses)
+        copy.notes.append("ACLs are not copied, because that needs a token with acl = \"write\".")
+        if !incomplete.isEmpty {
+            copy.notes.append("The token may not read all \(incomplete.joined(separator: ", ")), so some are missing.")
+        }
+        return copy
+    }
+
+    /// Reads a part of the catalog. Throws if the token can't see all of it.
+    private func catalog(_ path: String) throws -> JSONValue {
+        let response = try get(path, accepting: [200])
+        guard !response.isFiltered else {
+            throw CommandError(
+                "the token sees only part of the catalog (\(path)); it needs read access to "
+                    + #"node_prefix "" and service_prefix """#
+            )
+        }
+        return try JSONValue(parsing: response.body)
+    }
+
+    private func get(_ path: String, _ query: ConsulClient.Query = [], accepting: [Int]) throws -> ConsulResponse {
+        usleep(Self.pause)
+        let query = query + [("stale", "")]
+        let response = try consul.exchange(
+            "GET",
+            path,
+            query,
+            [],
+            timeout: Self.timeout,
+            limit: DatacenterSource.maxSize
+        )
+        guard accepting.contains(response.status) else {
+            throw ConsulClient.StatusError(status: response.status, text: response.text)
+        }
+        return response
+    }
+}
+
+extension ConsulResponse {
+    fileprivate var isFiltered: Bool { header("X-Consul-Results-Filtered-By-ACLs") == "true" }
+}
