@@ -28,6 +28,21 @@ extension Cluster {
         return (worst.status == .warning ? .warning : .critical, reason)
     }
 
+    /// Returns the first node or instance of a copy that has not made it into the catalog, or nil if all have. The
+    /// user's settings can prevent that, for example with an agent token that the source doesn't have.
+    func difference(from copy: DatacenterCopy) -> String? {
+        let catalog = newestStore(of: copy.datacenter)?.catalog
+        let prefix = "the copy differs from its source, probably because of the agents' settings: "
+
+        // The leader also registers nodes, but only their agents add the tagged addresses.
+        if let agent = agents.first(where: { catalog?.node(named: $0.name)?.value.taggedAddresses == nil }) {
+            return prefix + "the agent \(agent.name) could not register its node"
+        }
+
+        let missing = instances.all.first { catalog?.service($0.serviceID, onNode: agents[$0.agent].name) == nil }
+        return missing.map { prefix + "\($0.name) is missing, because \(health(of: $0, in: catalog).reason)" }
+    }
+
     private func reasonForAbsence(of instance: Instance) -> String {
         let agent = agents[instance.agent]
         if !instance.isRegistered {
