@@ -223,7 +223,11 @@ def test_faults_and_actions_are_those_that_the_simulation_describes(consul):
     sent = defaultdict(set)
 
     class Listener:
-        def call(self, _method, _path, fault):
+        def call(self, method, _path, fault=None):
+            # After scaling, the helper asks whether the instances could listen.
+            if method == "GET":
+                return []
+
             sent[fault["kind"]] |= {name for name, value in fault.items() if value is not None}
             return {"id": "f1", "kind": fault["kind"], "agents": []}
 
