@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
 extension DatacenterCopy {
-    /// What a running datacenter reveals to a token that may not save a snapshot. Each list has the elements of one
-    /// or more responses.
+    /// The API responses from which a datacenter is copied if the token may not save a snapshot. Each list has the
+    /// elements of one or more responses.
     package struct Responses {
         /// From `/v1/catalog/nodes`.
         package var nodes: [JSONValue] = []

@@ -14,7 +14,7 @@ package struct DatacenterCopy: BinaryRecord, Sendable {
     /// The state with which the servers start. Its catalog has only the external nodes, because agents register
     /// themselves and their services.
     var state = StateSnapshot()
-    /// What the user must know about the differences from the source, as sentences.
+    /// Sentences that tell the user how the copy differs from its source.
     package var notes: [String] = []
 
     mutating func fields(_ io: inout some BinaryFields) {

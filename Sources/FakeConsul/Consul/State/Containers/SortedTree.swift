@@ -263,5 +263,5 @@ extension BinaryWriter {
     }
 }
 
-// As with an array, storage that several copies share never changes.
+// The tree is copy-on-write, so shared storage never changes.
 extension SortedTree: @unchecked Sendable where Key: Sendable, Value: Sendable {}
