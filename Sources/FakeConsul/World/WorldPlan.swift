@@ -99,9 +99,9 @@ extension WorldPlan {
             return .zero
         }
 
-        let hasFailedAgents = copy?.agents.contains(where: \.hasFailed) ?? false
         let settleTime = electableServers.map(timeToSettle).max() ?? .zero
-        return settleTime + (hasFailedAgents ? Cluster.failureDetectionTime : copy == nil ? .zero : Cluster.syncTime)
+        guard let copy else { return settleTime }
+        return settleTime + (copy.agents.contains(where: \.hasFailed) ? Cluster.failureDetectionTime : Cluster.syncTime)
     }
 
     /// The servers that will elect a leader without intervention.

@@ -65,8 +65,10 @@ extension ImpactAnalysis {
             lines.append("No healthy instance to begin with: \(Self.list(unhealthyServices)).")
         }
 
-        for key in keys where !nodes(without: key).isEmpty {
-            lines.append("Nodes without a \(key), which no \(key) failure includes: \(Self.list(nodes(without: key))).")
+        for key in keys {
+            let names = nodes(without: key)
+            guard !names.isEmpty else { continue }
+            lines.append("Nodes without a \(key), which no \(key) failure includes: \(Self.list(names)).")
         }
 
         let down = Set(failures.flatMap { $0.servicesDown + ($0.keepsQuorum ? [] : [Self.consul]) })

@@ -319,9 +319,8 @@ extension Subcommand {
         guard let restart = JSONValue.reading(response.body) else { return }
 
         Terminal.print(fault(restart))
-        let get = call.read
-        while try get("faults").elements.contains(where: { $0.text("id") == restart.text("id") }) {
-            if try get("clock").text("mode") == "paused" {
+        while try call.read("faults").elements.contains(where: { $0.text("id") == restart.text("id") }) {
+            if try call.read("clock").text("mode") == "paused" {
                 return Terminal.print("The clock is paused: run `sim advance` to continue the restart")
             }
             usleep(50_000)
@@ -333,7 +332,6 @@ extension Subcommand {
         guard var upgrade = JSONValue.reading(response.body) else { return }
 
         let id = upgrade.text("id")
-        let get = call.read
         Terminal.print(fault(.object(upgrade.members.filter { $0.name != "waits_for" })))
         var printedAdvisories = 0
         var blocker = ""
@@ -350,14 +348,14 @@ extension Subcommand {
             printedAdvisories = upgrade.list("advisories").count
             blocker = upgrade.text("waits_for")
 
-            if try get("clock").text("mode") == "paused" {
+            if try call.read("clock").text("mode") == "paused" {
                 return Terminal.print(
                     "The clock is paused: continue the upgrade with `sim advance`, and check it with `sim faults`"
                 )
             }
 
             usleep(100_000)
-            guard let next = try get("faults").elements.first(where: { $0.text("id") == id }) else {
+            guard let next = try call.read("faults").elements.first(where: { $0.text("id") == id }) else {
                 break
             }
 
@@ -366,11 +364,11 @@ extension Subcommand {
 
         let chosen = Set(upgrade.list("agents").map(\.text))
         let release = upgrade.text("to")
-        let rest = try get("cluster").list("agents").filter {
+        let rest = try call.read("cluster").list("agents").filter {
             chosen.contains($0.text("name")) && $0.text("consul_version") != release
         }
         guard let first = rest.first?.text("name") else {
-            let outage = longestTimeWithoutLeader(during: id, in: try get("history"))
+            let outage = longestTimeWithoutLeader(during: id, in: try call.read("history"))
             let tenths = Int((outage * 10).rounded())
             return Terminal.print(
                 "upgrade finished: \(counted(chosen.count, "agent")) on \(release), "

@@ -47,10 +47,9 @@ extension Cluster {
 
         // A copy's instances stay at the old address, so they can no longer rely on the node's.
         if restart.hasNewAddress {
-            for instance in instances.all where instance.agent == number && instance.source != nil {
-                if instance.isRegistered {
-                    register(instance)
-                }
+            for instance in instances.all
+            where instance.agent == number && instance.source != nil && instance.isRegistered {
+                register(instance)
             }
         }
     }

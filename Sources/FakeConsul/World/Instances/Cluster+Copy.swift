@@ -65,7 +65,7 @@ extension Cluster {
         for (agent, node) in nodes {
             // Unlike the node's other checks, this one is not from the configuration, so that it can be removed.
             if let check = node.checks.first(where: \.isMaintenance) {
-                let token = agent.configuration.acl.isEnabled ? simulationToken : ""
+                let token = registrationToken(configured: "", at: agent)
                 withLocal(of: agent) { $0.setMaintenance(true, reason: check.notes, token: token, at: now) }
             }
 

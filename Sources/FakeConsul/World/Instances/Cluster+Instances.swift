@@ -296,7 +296,7 @@ extension Cluster {
     }
 
     /// Returns an instance's registration token. Without a configured token, it gets one with all permissions.
-    private func registrationToken(configured token: String, at agent: Agent) -> String {
+    func registrationToken(configured token: String, at agent: Agent) -> String {
         token.isEmpty && agent.configuration.acl.isEnabled ? simulationToken : token
     }
 

@@ -59,11 +59,7 @@ extension DatacenterCopy {
         }
 
         let nodes = try file.nodes.map { (document) throws(FormatError) in
-            do throws(FormatError) {
-                return try SourceNode(document)
-            } catch {
-                throw FormatError("node \(GoQuote.quote(document.text("Node"))): \(error.message)")
-            }
+            try attempt(SourceNode(document), failure: "node \(GoQuote.quote(document.text("Node")))")
         }
 
         try self.init(datacenter: file.datacenter.isEmpty ? "dc1" : file.datacenter, nodes: nodes, data: .init())
@@ -104,11 +100,7 @@ extension SourceNode {
         try documents.map { (document) throws(FormatError) in
             var check = try JSONObjectReader.readStrictly(document, "Check") { HealthCheck(&$0) }
             for text in [check.interval, check.timeout] where !text.isEmpty {
-                do throws(FormatError) {
-                    _ = try GoDuration.parse(text)
-                } catch {
-                    throw FormatError("check \(GoQuote.quote(check.id)): \(error.message)")
-                }
+                _ = try attempt(GoDuration.parse(text), failure: "check \(GoQuote.quote(check.id))")
             }
 
             check.node = node.name

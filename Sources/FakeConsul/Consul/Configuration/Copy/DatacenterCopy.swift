@@ -63,13 +63,7 @@ extension DatacenterCopy {
     }
 
     private init(snapshot file: [UInt8]) throws(FormatError) {
-        let archive: SnapshotArchive
-        do {
-            archive = try SnapshotArchive.read(file)
-        } catch {
-            throw FormatError("the snapshot is incomplete or corrupt: " + error.message)
-        }
-
+        let archive = try attempt(SnapshotArchive.read(file), failure: "the snapshot is incomplete or corrupt")
         let time = Instant(nanoseconds: 0)
         try self.init(StateSnapshot(records: archive.state, index: archive.metadata.index, at: time))
     }
