@@ -3,7 +3,9 @@ import PackageDescription
 
 // Tests use debug builds, so these must be fast too. See "Debug builds" in ARCHITECTURE.md.
 let lean: [SwiftSetting] = [
-    .unsafeFlags(["-enforce-exclusivity=unchecked", "-Xfrontend", "-gline-tables-only"], .when(configuration: .debug))
+    .unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .debug)),
+    .unsafeFlags(["-Xfrontend", "-gline-tables-only"], .when(configuration: .debug)),
+    .unsafeFlags(["-Xfrontend", "-disable-debugger-shadow-copies"], .when(configuration: .debug)),
 ]
 let optimized: [SwiftSetting] = lean + [.unsafeFlags(["-O", "-assert-config", "Debug"], .when(configuration: .debug))]
 // Lets other targets specialize Raft. `-cross-module-optimization` would ignore `package` symbols. Only one target can

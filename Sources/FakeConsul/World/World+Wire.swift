@@ -12,7 +12,7 @@ struct Wire {
     mutating func removeCompleted(after effect: Effect) {
         switch effect {
         case .respond(let id, _), .end(let id), .hangUp(let id, _, _), .drop(let id):
-            waiting[id] = nil
+            waiting.removeValue(forKey: id)
         case .refuseConnections(let agent), .closePort(let agent):
             waiting = waiting.filter { $0.value.agent != agent }
         default:

@@ -23,11 +23,8 @@ package struct KVKey: Hashable, Comparable, Sendable, ExpressibleByStringLiteral
         bytes.reserveCapacity(names.reduce(names.count) { $0 + $1.utf8.count })
 
         for name in names {
-            if name.utf8.allSatisfy({ $0 < 0x80 }) {
-                bytes += name.utf8.lazy.map(\.lowercasedASCII)
-            } else {
-                bytes += name.lowercased().utf8
-            }
+            let isLowercase = name.utf8.allSatisfy { $0 < 0x80 && $0 == $0.lowercasedASCII }
+            bytes += (isLowercase ? name : name.lowercased()).utf8
             bytes.append(0)
         }
 

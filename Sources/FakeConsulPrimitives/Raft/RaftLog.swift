@@ -7,11 +7,12 @@ package struct RaftLog<Command: Sendable>: Sendable {
     private var entries: [LogEntry<Command>] = []
     /// The index of the first entry held, or of the next entry if there is none.
     package private(set) var firstIndex: LogIndex = 1
+    /// Stored, because a debug build would look up the type of the entries to count them.
+    package private(set) var lastIndex: LogIndex = 0
 
     init() {}
 
     package var isEmpty: Bool { entries.isEmpty && snapshot == nil }
-    package var lastIndex: LogIndex { firstIndex + LogIndex(entries.count) - 1 }
     package var lastTerm: Term { entries.last?.term ?? snapshot?.term ?? 0 }
     package var snapshotIndex: LogIndex { snapshot?.index ?? 0 }
 
@@ -65,11 +66,13 @@ package struct RaftLog<Command: Sendable>: Sendable {
     package mutating func append(_ entry: LogEntry<Command>) {
         precondition(entry.index == lastIndex + 1, "entry \(entry.index) appended after \(lastIndex)")
         entries.append(entry)
+        lastIndex = entry.index
     }
 
     package mutating func truncate(from index: LogIndex) {
         guard holds(index) else { return }
         entries.removeLast(Int(lastIndex - index) + 1)
+        lastIndex = index - 1
     }
 
     /// Records a snapshot of the log's own state, and removes the entries that it covers, except the last few.
@@ -101,6 +104,7 @@ package struct RaftLog<Command: Sendable>: Sendable {
         snapshot = meta
         entries.removeAll()
         firstIndex = meta.index + 1
+        lastIndex = meta.index
     }
 }
 

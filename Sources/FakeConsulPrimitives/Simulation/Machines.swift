@@ -49,7 +49,7 @@ package final class Machines<Context: AnyObject> {
 
         switch event.machine.map({ links[$0] }) ?? .running {
         case .running:
-            event.run(context)
+            event.work.run(context)
         case .frozen:
             var held = event
             held.id = event.id ?? id
@@ -57,7 +57,7 @@ package final class Machines<Context: AnyObject> {
                 waiting[machine, default: []].append(held)
             }
         case .dead:
-            event.dropped?(context)
+            event.dropped?.run(context)
         }
 
         return true
@@ -70,13 +70,13 @@ package final class Machines<Context: AnyObject> {
         on machine: MachineID? = nil,
         _ run: @escaping Work
     ) -> EventID {
-        queue.schedule(at: time, MachineEvent(machine: machine, run: erased(run)))
+        queue.schedule(at: time, MachineEvent(machine: machine, work: erased(run)))
     }
 
     /// Schedules a timer of a process. A process that resumes fires its overdue timers before it reads its sockets.
     @discardableResult
     package func setTimer(at time: Instant, on machine: MachineID, _ run: @escaping Work) -> EventID {
-        queue.schedule(at: time, MachineEvent(machine: machine, isTimer: true, run: erased(run)))
+        queue.schedule(at: time, MachineEvent(machine: machine, isTimer: true, work: erased(run)))
     }
 
     package func cancel(_ event: EventID) {
@@ -95,7 +95,7 @@ package final class Machines<Context: AnyObject> {
     /// Sends a message through the network. It arrives at the machine after the delay.
     package func send(to machine: MachineID, after delay: Duration, _ arrived: @escaping Work) {
         messageCount += 1
-        queue.schedule(at: now + delay, MachineEvent(machine: machine, isMessage: true, run: erased(arrived)))
+        queue.schedule(at: now + delay, MachineEvent(machine: machine, isMessage: true, work: erased(arrived)))
     }
 
     package func travelTime(from source: MachineID, to target: MachineID) -> Duration {
@@ -105,7 +105,7 @@ package final class Machines<Context: AnyObject> {
     /// Holds work for a frozen process until the process resumes.
     package func hold(on machine: MachineID, _ run: @escaping Work, dropped: Work? = nil) {
         waiting[machine, default: []].append(
-            MachineEvent(machine: machine, run: erased(run), dropped: dropped.map(erased))
+            MachineEvent(machine: machine, work: erased(run), dropped: dropped.map(erased))
         )
     }
 
@@ -133,14 +133,20 @@ package final class Machines<Context: AnyObject> {
     /// Discards the held events of a process that has exited.
     package func drop(_ machine: MachineID, in context: Context) {
         for event in waiting.removeValue(forKey: machine) ?? [] {
-            event.dropped?(context)
+            event.dropped?.run(context)
         }
     }
 
-    /// Events only ever get the context that `runNext` and `drop` receive, so the cast can't fail.
-    private func erased(_ work: @escaping Work) -> (AnyObject) -> Void {
-        { work(unsafeDowncast($0, to: Context.self)) }
+    /// Erases the type of the context without allocating a second closure. All objects are passed in the same way, and
+    /// events only ever get the context that `runNext` and `drop` receive.
+    private func erased(_ work: @escaping Work) -> Callback<AnyObject> {
+        unsafeBitCast(Callback(run: work), to: Callback<AnyObject>.self)
     }
+}
+
+/// A closure in a struct, because the compiler would wrap a bare closure to cast it.
+struct Callback<Context: AnyObject> {
+    let run: (Context) -> Void
 }
 
 /// An event of `Machines`. It isn't generic, so that a debug build needn't look up its layout.
@@ -151,9 +157,9 @@ struct MachineEvent {
     var isMessage = false
     /// True if the event runs before all other waiting events when its frozen process resumes.
     var isTimer = false
-    let run: (AnyObject) -> Void
+    let work: Callback<AnyObject>
     /// Called if the process exits before the event has run.
-    var dropped: ((AnyObject) -> Void)?
+    var dropped: Callback<AnyObject>?
     /// The event's original ID. Set once the event has been held for a frozen process.
     var id: EventID?
 }

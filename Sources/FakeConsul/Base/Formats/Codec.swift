@@ -61,9 +61,8 @@ package protocol CodecRepresentable: Sendable {
 extension CodecRepresentable {
     /// The names of all kinds, in the order of their codecs.
     package static var names: [String] {
-        codecs.indices
-            .filter { index in !codecs[..<index].contains { $0.name == codecs[index].name } }
-            .map { codecs[$0].name }
+        var seen: Set<String> = []
+        return codecs.map { $0.name }.filter { seen.insert($0).inserted }
     }
 
     private var codec: Codec<Self> {

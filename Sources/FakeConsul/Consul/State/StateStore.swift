@@ -94,7 +94,10 @@
 
     /// Adopts the state of another store that was identical before the entry. The two stores then share memory.
     func adopt(_ entry: AppliedEntry, index: UInt64, at time: Instant) -> CommandResult {
-        entry.touched.forEach(touch)
+        for key in entry.touched {
+            touch(key)
+        }
+
         switch entry.tables {
         case .kv(let kv):
             tables.kv = kv

@@ -186,7 +186,7 @@ extension Cluster {
     private func raftTimerFired(_ timer: RaftTimer, of agent: Agent) {
         guard let server = agent.server else { return }
 
-        server.timers[timer] = nil
+        server.timers.removeValue(forKey: timer)
         if case .heartbeat(let follower) = timer {
             if quiesce(agent, with: follower) {
                 return
@@ -206,7 +206,9 @@ extension Cluster {
         _ server: Server,
         _ callbacks: inout [(Cluster) -> Void]
     ) {
-        for index in range {
+        // A debug build iterates only a `Range<Int>` quickly.
+        for offset in 0..<Int(range.upperBound - range.lowerBound) + 1 {
+            let index = range.lowerBound + LogIndex(offset)
             guard let entry = server.raft.log[index] else {
                 preconditionFailure("the log of agent \(agent.number) has no entry \(index)")
             }

@@ -29,22 +29,19 @@ extension Cluster {
                 cluster.withRaft(agent) { $0.sendFailed(message, to: id, reason: reason) }
             }
         case .delivered(let delay):
-            // The snapshot's state travels with the message. It is in an array, because an optional would make every
-            // message as large as a state.
-            let snapshot: [StateSnapshot] =
-                if case .installSnapshot = message, let state = server.snapshotState {
-                    [state]
-                } else {
-                    []
-                }
+            // The snapshot's state travels with the message. It is boxed, so that other messages stay small.
+            var snapshot: Boxed<StateSnapshot>?
+            if case .installSnapshot = message {
+                snapshot = server.snapshotState.map(Boxed.init)
+            }
 
             let source = server.id
             let incarnation = target.incarnation
-            let deliver = { (cluster: Cluster) in
+            let deliver = { [snapshot] (cluster: Cluster) in
                 guard target.incarnation == incarnation, let receiver = target.server else { return }
 
-                for state in snapshot {
-                    receiver.incoming = state
+                if let snapshot {
+                    receiver.incoming = snapshot.wrappedValue
                 }
 
                 cluster.withRaft(target) { $0.receive(message, from: source) }

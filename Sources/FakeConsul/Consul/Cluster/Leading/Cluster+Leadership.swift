@@ -129,7 +129,7 @@ extension Cluster {
 
         server.leadership?.forEachRoutine { $0.applied(command, result) }
         // The leader watches the mesh gateways with consistent reads; any change of a service wakes it.
-        if server.store.catalog.indexes.services == server.store.appliedIndex {
+        if server.store.tables.catalog.indexes.services == server.store.tables.appliedIndex {
             agent.metrics.count(.raftVerifyLeader, at: now)
             agent.metrics.measure(.rpcConsistentRead, since: now, at: now)
         }

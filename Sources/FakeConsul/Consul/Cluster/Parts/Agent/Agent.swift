@@ -93,6 +93,16 @@
 
     // Key paths are slow in debug builds, so the most frequently used properties have direct accessors.
 
+    var isTerminating: Bool {
+        get { memory.isTerminating }
+        set { memory.isTerminating = newValue }
+    }
+
+    var isLeaving: Bool {
+        get { memory.isLeaving }
+        set { memory.isLeaving = newValue }
+    }
+
     var bodies: BodyCache {
         get { memory.bodies }
         _modify { yield &memory.bodies }

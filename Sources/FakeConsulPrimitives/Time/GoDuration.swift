@@ -7,7 +7,7 @@ package enum GoDuration {
         .nanoseconds(try nanoseconds(text))
     }
 
-    static func nanoseconds(_ text: String) throws(FormatError) -> Int64 {
+    package static func nanoseconds(_ text: String) throws(FormatError) -> Int64 {
         var rest = Array(text.utf8)[...]
         let isNegative = rest.first == UInt8(ascii: "-")
         if isNegative || rest.first == UInt8(ascii: "+") {
@@ -104,7 +104,7 @@ package enum GoDuration {
     }
 
     /// Quotes a string like Go's `time` package: control characters and non-ASCII bytes become `\xNN`.
-    static func quoted(_ text: some Sequence<UInt8>) -> String {
+    package static func quoted(_ text: some Sequence<UInt8>) -> String {
         var result = "\""
         for byte in text {
             switch byte {
@@ -122,7 +122,7 @@ package enum GoDuration {
         format(nanoseconds: duration.nanoseconds)
     }
 
-    static func format(nanoseconds: Int64) -> String {
+    package static func format(nanoseconds: Int64) -> String {
         let magnitude = nanoseconds.magnitude
         let sign = nanoseconds < 0 ? "-" : ""
         switch magnitude {

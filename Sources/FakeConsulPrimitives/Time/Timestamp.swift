@@ -2,10 +2,10 @@
 
 /// Formats and parses UTC timestamps: RFC 3339, Go's `Time.String` and HTTP dates. Times are Unix nanoseconds.
 package enum Timestamp {
-    static let zero = "0001-01-01T00:00:00Z"
+    package static let zero = "0001-01-01T00:00:00Z"
 
     /// Formats a time like Go's `RFC3339Nano`: `2026-11-24T10:00:00.123Z`, without trailing zeros in the fraction.
-    static func rfc3339(nanoseconds: Int64) -> String {
+    package static func rfc3339(nanoseconds: Int64) -> String {
         let time = CivilTime(nanoseconds: nanoseconds)
         return "\(time.date)T\(time.clock)\(fraction(UInt64(time.nanosecond), digits: 9))Z"
     }
@@ -23,11 +23,11 @@ package enum Timestamp {
     }
 
     /// Formats a time for HTTP's `Date` header (RFC 9110 §5.6.7): `Tue, 24 Nov 2026 10:00:00 GMT`.
-    static func httpDate(nanoseconds: Int64) -> String {
+    package static func httpDate(nanoseconds: Int64) -> String {
         httpDate(CivilTime(nanoseconds: nanoseconds))
     }
 
-    static func httpDate(_ time: CivilTime) -> String {
+    package static func httpDate(_ time: CivilTime) -> String {
         let weekday = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"][time.weekday]
         let month = monthNames[time.month - 1]
         return "\(weekday), \(padded(time.day, 2)) \(month) \(padded(time.year, 4)) \(time.clock) GMT"
@@ -38,7 +38,7 @@ package enum Timestamp {
     ]
 
     /// Returns a fraction of a second with its point, without trailing zeros. Returns an empty string for zero.
-    static func fraction(_ value: UInt64, digits: Int) -> String {
+    package static func fraction(_ value: UInt64, digits: Int) -> String {
         guard value != 0 else { return "" }
 
         var value = value
@@ -51,7 +51,7 @@ package enum Timestamp {
         return "." + padded(Int(value), digits)
     }
 
-    static func padded(_ value: Int, _ width: Int) -> String {
+    package static func padded(_ value: Int, _ width: Int) -> String {
         let text = String(value)
         return String(repeating: "0", count: max(0, width - text.utf8.count)) + text
     }
@@ -59,15 +59,15 @@ package enum Timestamp {
 
 /// A date and time in UTC (proleptic Gregorian calendar).
 package struct CivilTime {
-    var year = 1970
+    package var year = 1970
     package var month = 1
     package var day = 1
-    var hour = 0
-    var minute = 0
-    var second = 0
-    var nanosecond = 0
+    package var hour = 0
+    package var minute = 0
+    package var second = 0
+    package var nanosecond = 0
     /// 0 is Sunday.
-    var weekday = 4
+    package var weekday = 4
 
     package init(nanoseconds: Int64) {
         var (seconds, remainder) = nanoseconds.quotientAndRemainder(dividingBy: 1_000_000_000)
@@ -81,7 +81,7 @@ package struct CivilTime {
     }
 
     /// Converts seconds since 1970, which may be outside the range of nanoseconds.
-    init(seconds: Int64) {
+    package init(seconds: Int64) {
         var (days, clock) = Int(seconds).quotientAndRemainder(dividingBy: 86_400)
         if clock < 0 {
             days = days - 1
@@ -109,7 +109,7 @@ package struct CivilTime {
     }
 
     /// Returns the number of days from 1970-01-01 to a date in the years 0 to 9999.
-    static func daysSinceEpoch(year: Int, month: Int, day: Int) -> Int {
+    package static func daysSinceEpoch(year: Int, month: Int, day: Int) -> Int {
         let marchYear = month <= 2 ? year - 1 : year
         let era = (marchYear >= 0 ? marchYear : marchYear - 399) / 400
         let yearOfEra = marchYear - era * 400
@@ -118,14 +118,14 @@ package struct CivilTime {
         return era * 146_097 + dayOfEra - 719_468
     }
 
-    static func daysIn(month: Int, of year: Int) -> Int {
+    package static func daysIn(month: Int, of year: Int) -> Int {
         if month != 2 {
             return [4, 6, 9, 11].contains(month) ? 30 : 31
         }
         return year % 4 == 0 && (year % 100 != 0 || year % 400 == 0) ? 29 : 28
     }
 
-    var date: String {
+    package var date: String {
         "\(Timestamp.padded(year, 4))-\(Timestamp.padded(month, 2))-\(Timestamp.padded(day, 2))"
     }
 
@@ -139,7 +139,7 @@ extension Timestamp {
     /// 2262).
     ///
     /// Throws Go's errors: `parsing time "x" as "2006-01-02T15:04:05Z07:00": cannot parse "x" as "2006"`.
-    static func parseRFC3339(_ text: String) throws(FormatError) -> Int64 {
+    package static func parseRFC3339(_ text: String) throws(FormatError) -> Int64 {
         var reader = RFC3339Reader(text: Array(text.utf8))
         return try reader.read()
     }
