@@ -134,7 +134,7 @@ extension Call {
         }
 
         if let text = nonEmpty(query["index"]) {
-            guard text.utf8.allSatisfy(\.isASCIIDigit),
+            guard text.utf8.allSatisfy({ $0.isASCIIDigit }),
                 let index = UInt64(text)
             else {
                 throw .invalidIndex

@@ -46,7 +46,7 @@ enum Metadata {
         if key.isEmpty {
             return "Key cannot be blank"
         }
-        if !key.utf8.allSatisfy(\.isNameByte) {
+        if !key.utf8.allSatisfy({ $0.isNameByte }) {
             return "Key contains invalid characters"
         }
         if key.utf8.count > maxKeyLength {
