@@ -116,8 +116,10 @@ final class InstanceDeployment {
         }
 
         let state = cluster.agents[instance.agent].local.state
-        if state.service(instance.serviceID) == nil {
-            return "\(instance.name), which is not registered"
+        // A real agent rejects a bad token at once, so an orchestrator would not continue.
+        if state.service(instance.serviceID) == nil || instance.isRegistrationDenied {
+            let reason = instance.registrationError.map { "whose registration failed: \($0)" }
+            return "\(instance.name), \(reason ?? "which is not registered")"
         }
 
         let failing = state.checks(ofService: instance.serviceID).first { $0.status != .passing }

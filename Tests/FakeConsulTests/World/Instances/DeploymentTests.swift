@@ -99,6 +99,14 @@ struct DeploymentTests {
         expectEqual(tags, [[.string("v2")], [.string("v2")], [.string("v2")]])
     }
 
+    @Test func deployment_waits_whileTheRegistrationIsDenied() throws {
+        let acl = #""acl":{"enabled":true,"default_policy":"deny","tokens":{"initial_management":"root"}}"#
+        let world = try TestWorld(servers: 1, json: #"{\#(acl),"simulation":{"instances":{"web":{"token":"wrong"}}}}"#)
+        try world.inject(.deploy("web"))
+        world.advance(by: .seconds(60))
+        expectEqual(world.cluster.state.faults.first?.waitsFor, "web-1, whose registration failed: ACL not found")
+    }
+
     @Test func deployment_saysWhichCheckItWaitsFor() throws {
         let world = try InstanceTests.world(#""instances":{"web":{"status":503}}"#)
         let deployment = try world.inject(.deploy("web"))

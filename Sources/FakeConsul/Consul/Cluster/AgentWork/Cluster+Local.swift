@@ -114,10 +114,15 @@ extension Cluster {
             from: agent,
             as: token(for: write, of: agent)
         ) { cluster, result in
-            if case .service(let id) = write.target {
-                cluster.instances.instance(withServiceID: id, at: agent.number)?.registrationError = result.errorMessage
+            let outcome = cluster.outcome(result, of: write, from: agent)
+            if case .service(let id) = write.target,
+                let instance = cluster.instances.instance(withServiceID: id, at: agent.number)
+            {
+                instance.registrationError = result.errorMessage
+                instance.isRegistrationDenied = if case .denied = outcome { true } else { false }
             }
-            cluster.schedule(.wrote(write, cluster.outcome(result, of: write, from: agent)), to: agent)
+
+            cluster.schedule(.wrote(write, outcome), to: agent)
         }
     }
 

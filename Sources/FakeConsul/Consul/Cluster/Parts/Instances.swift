@@ -32,6 +32,8 @@ final class Instance {
     var listenError: String?
     /// The reason why the agent or the servers rejected the last registration; nil if they accepted it.
     var registrationError: String?
+    /// True if the servers rejected the last registration because of its token.
+    var isRegistrationDenied = false
     /// The instance that a deployment is waiting for, and the reason; nil if no deployment is waiting.
     var deploymentBlocker: String?
     /// The event at which the starting process becomes ready; nil if no process is starting.
