@@ -167,12 +167,7 @@ public actor FakeConsul {
     }
 
     package static func checkMemory(for configuration: AgentConfiguration) throws(FakeConsulError) {
-        let bytes = Memory.minimumBytes(
-            agents: configuration.simulation.shape?.agentCount ?? 1,
-            instancesAndClients: Double(configuration.simulation.instances.reduce(0) { $0 + $1.count })
-        )
-
-        if let shortage = Memory.shortage(of: bytes) {
+        if let shortage = Memory.shortage(of: Memory.minimumBytes(for: configuration.simulation)) {
             throw FakeConsulError(.startFailed, shortage)
         }
     }

@@ -65,6 +65,12 @@ extension Testbed {
         !cluster.instances.of(service).isEmpty
     }
 
+    /// Returns true if a service's instances don't all listen on the same port.
+    package func hasSeveralPorts(_ service: String) -> Bool {
+        let instances = cluster.instances.of(service)
+        return instances.contains { $0.port != instances[0].port }
+    }
+
     /// Calls an instance of a service at an address, such as `127.64.0.1:7380`. Without a port, it takes the service's.
     package func call(
         _ address: String,
@@ -74,7 +80,7 @@ extension Testbed {
         completion: @escaping (ConsulResponse) -> Void
     ) {
         let port = { [cluster] in
-            cluster.instances.of(service).first?.settings.port ?? 0
+            cluster.instances.of(service).first?.port ?? 0
         }
         let location = address.contains(":") ? address : "\(address):\(port())"
         guard let instance = cluster.instances.instance(at: location),

@@ -216,6 +216,12 @@ extension Testbed {
         return (try? resolver.agents(selector)) ?? []
     }
 
+    /// Returns the node that a name such as `s2` or `c1` stands for in a copy; nil for any other name.
+    package func nodeName(aliased alias: String) -> String? {
+        guard let letter = alias.first, "sc".contains(letter), Int(alias.dropFirst()) != nil else { return nil }
+        return agents(for: AgentSelector(stringLiteral: alias)).first.map { cluster.agents[$0].identity.nodeName }
+    }
+
     /// The first running client agent, or else the first running server.
     package var runningAgent: Int {
         let running = agents.indices.filter { cluster.links[cluster.agents[$0].machine] == .running }

@@ -230,6 +230,7 @@ extension ExamReport: CustomStringConvertible {
         JUnit.xml(
             "exam of \(program)",
             raftMultipliers: raftMultipliers,
+            isOfCopy: isOfCopy,
             testCases.map { testCase in
                 let details = testCase.ruleResults
                     .filter { $0.verdict == .bad }

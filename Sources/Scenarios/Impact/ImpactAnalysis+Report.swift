@@ -68,7 +68,7 @@ extension ImpactAnalysis {
         for key in keys {
             let names = nodes(without: key)
             guard !names.isEmpty else { continue }
-            lines.append("Nodes without a \(key), which no \(key) failure includes: \(Self.list(names)).")
+            lines.append("Nodes without the key \(key), which no \(key) failure includes: \(Self.list(names)).")
         }
 
         let down = Set(failures.flatMap { $0.servicesDown + ($0.keepsQuorum ? [] : [Self.consul]) })
@@ -97,6 +97,7 @@ extension ImpactAnalysis {
     package var json: String {
         let report: JSONValue = [
             "passed": .bool(passed),
+            "warning": isOfCopy ? .string(DatacenterCopy.reportWarning) : .null,
             "raft_multiplier": .number(raftMultiplier),
             "unhealthy_services": Self.array(unhealthyServices),
             "nodes_without_key": .object(keys.filter { $0 != "node" }.map { ($0, Self.array(nodes(without: $0))) }),

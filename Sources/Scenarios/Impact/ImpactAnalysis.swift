@@ -31,6 +31,8 @@ package struct ImpactAnalysis: Sendable {
     /// The services that may go down, in lowercase.
     let allowed: Set<String>
     let raftMultiplier: Int
+    /// True if the cluster is a copy of a real datacenter.
+    let isOfCopy: Bool
     /// The services that have no healthy instance before any failure.
     private(set) var unhealthyServices: [String] = []
     /// All failures, worst first.
@@ -69,6 +71,7 @@ package struct ImpactAnalysis: Sendable {
         self.allowed = Set(allowed.map { $0.lowercased() })
         self.start = start
         raftMultiplier = testbed.raftMultiplier
+        isOfCopy = testbed.copy != nil
 
         if let key = self.keys.isEmpty ? "" : self.keys.first(where: { !known.contains($0) }) {
             let names = abbreviated(known.sorted()) { $0 }

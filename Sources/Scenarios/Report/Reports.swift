@@ -7,14 +7,18 @@ enum JUnit {
     /// A test case, with its failure if it failed, and the reason if it was skipped.
     typealias Case = (name: String, failure: (message: String, details: String)?, skipped: String?)
 
-    /// - Parameter raftMultipliers: the multipliers of the clusters that the tests ran on.
-    static func xml(_ title: String, raftMultipliers: [Int], _ cases: [Case]) -> String {
+    /// - Parameters:
+    ///   - raftMultipliers: the multipliers of the clusters that the tests ran on.
+    ///   - isOfCopy: true if those clusters were copies of a real datacenter.
+    static func xml(_ title: String, raftMultipliers: [Int], isOfCopy: Bool = false, _ cases: [Case]) -> String {
         let title = escape(title)
-        var xml = """
-            <?xml version="1.0" encoding="UTF-8"?>
-            <testsuite name="\(title)" tests="\(cases.count)" failures="\(cases.count { $0.failure != nil })">
+        var xml = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
+        if isOfCopy {
+            xml += "<!-- \(DatacenterCopy.reportWarning) -->\n"
+        }
 
-            """
+        let failureCount = cases.count { $0.failure != nil }
+        xml += "<testsuite name=\"\(title)\" tests=\"\(cases.count)\" failures=\"\(failureCount)\">\n"
 
         if !raftMultipliers.isEmpty {
             let value = Set(raftMultipliers).sorted().map(String.init).joined(separator: ",")
@@ -101,6 +105,7 @@ extension ScenarioRun {
         return JUnit.xml(
             title,
             raftMultipliers: [raftMultiplier],
+            isOfCopy: !scenario.copyOf.isEmpty,
             (expected + others).map { ($0.name, $0.found.map { ($0, description) }, $0.gap) }
         )
     }

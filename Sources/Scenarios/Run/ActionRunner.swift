@@ -292,13 +292,28 @@ final class ActionRunner {
             }
         case .request(let line, let body, let to, let token):
             guard let (method, target) = Action.parts(of: line) else { return [] }
-            var request = ActionRequest(method, target, Array(body.utf8))
+            var request = ActionRequest(method, target, resolvingNode(in: Array(body.utf8)))
             request.agent = to.flatMap { testbed.agents(for: $0).first }
             request.token = token
             return [request]
         case .fault, .fail, .wire, .heal, .stop, .advance, .run, .save, .restore:
             return []
         }
+    }
+
+    /// In a copy, replaces `"Node": "c1"` by the name of the first client agent. Otherwise, Consul would ignore the
+    /// deregistration of that node, and the scenario would pass without its fault.
+    private func resolvingNode(in body: [UInt8]) -> [UInt8] {
+        guard testbed.copy != nil,
+            let members = JSONValue.reading(body)?.members,
+            let alias = members.first(where: { $0.name == "Node" })?.value.text,
+            let node = testbed.nodeName(aliased: alias)
+        else {
+            return body
+        }
+
+        let resolved = JSONValue.object(members.map { $0.name == "Node" ? ($0.name, .string(node)) : $0 })
+        return Array(resolved.orderedJSON.utf8)
     }
 
     private func numbers(of service: String, upTo count: Int?) -> ArraySlice<Int> {
@@ -404,8 +419,7 @@ final class ActionRunner {
         let token = request.isForSimulation ? "" : request.token ?? run.scenario.token
         let limit = Duration.seconds(15)
         let completion = run.ifAlive { [self] (response: ConsulResponse) in
-            let isTransient = response.status == 0 || response.status == 429 || response.status >= 500
-            let shouldRetry = isTransient || request.isForSimulation && response.status >= 400
+            let shouldRetry = response.isTransientError || request.isForSimulation && response.status >= 400
             if attemptsLeft == 0 || !shouldRetry {
                 return then(response)
             }
@@ -469,5 +483,12 @@ extension Fault {
         case .restart(_, _, _, _, let down) where !isInstantaneous: (down ?? .zero) + .seconds(3600)
         default: nil
         }
+    }
+}
+
+extension ConsulResponse {
+    fileprivate var isTransientError: Bool {
+        // Servers that have lost their data know no tokens until their new leader has created the initial ones.
+        status == 0 || status == 429 || status >= 500 || status == 403 && text.contains("must be bootstrapped")
     }
 }

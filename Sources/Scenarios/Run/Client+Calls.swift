@@ -24,12 +24,18 @@ extension Client {
     }
 
     private func resolveOnce(_ service: String) {
-        resolve(service + ".service.consul") { [self] found, _ in
-            targets = found ?? []
+        resolve(service: service, within: .seconds(5)) { [self] found in
+            targets = found
             if targets.isEmpty {
                 wait(.seconds(1)) { [self] in resolveOnce(service) }
             }
         }
+    }
+
+    /// Looks up the instances in DNS. A records have no ports, so they suffice only if all instances have the same.
+    private func resolve(service: String, within limit: Duration, then: @escaping ([String]) -> Void) {
+        let type = run.testbed.hasSeveralPorts(service) ? "SRV" : "A"
+        resolve(service + ".service.consul", type, within: limit) { found, _ in then(found ?? []) }
     }
 
     /// Calls at a fixed rate, because the client's own users don't wait for each other.
@@ -45,8 +51,8 @@ extension Client {
         let sent = run.record(self, nil)
 
         if resolvesFirst {
-            return resolve(service + ".service.consul", within: limit) { [self] found, _ in
-                call(found?.first, of: service, sent, limit)
+            return resolve(service: service, within: limit) { [self] found in
+                call(found.first, of: service, sent, limit)
             }
         }
 
@@ -95,8 +101,9 @@ extension String {
 }
 
 extension JSONValue {
-    /// The address of an instance in a `/v1/health/service/` response.
+    /// The address of an instance in a `/v1/health/service/` response. Without its own, it has its node's.
     var target: String {
-        "\(self["Service"]?.text("Address") ?? ""):\(self["Service"]?.text("Port") ?? "")"
+        let host = ["Service", "Node"].lazy.compactMap { self[$0]?.text("Address") }.first { !$0.isEmpty }
+        return "\(host ?? ""):\(self["Service"]?.text("Port") ?? "")"
     }
 }

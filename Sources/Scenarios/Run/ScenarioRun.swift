@@ -231,8 +231,10 @@ extension Scenario {
 
     /// The minimum memory that a run needs, in bytes.
     var minimumMemory: Int {
+        // A source that can't be read is reported when the configuration is loaded.
+        let copy = copyOf.isEmpty ? nil : try? DatacenterSource.read(copyOf)
         let counts = datacenters.split { ",=+".contains($0) }.compactMap { UInt16($0) }
-        let agents = datacenters.isEmpty ? servers &+ clients : counts.reduce(0) { $0 + Int($1) }
+        let agents = copy?.agentCount ?? (datacenters.isEmpty ? servers &+ clients : counts.reduce(0) { $0 + Int($1) })
         let registered = (given.map { ($0.action, 1) } + steps.map { ($0.action, $0.times) }).map { action, times in
             if case .register(_, let count, _) = action {
                 Double(count) * Double(times)
@@ -242,7 +244,8 @@ extension Scenario {
         }
 
         let clients = loads.reduce(0) { $0 + Double($1.clients.count) }
-        return Memory.minimumBytes(agents: agents, instancesAndClients: registered.reduce(clients, +))
+        let copied = Double(copy?.instanceCount ?? 0)
+        return Memory.minimumBytes(agents: agents, instancesAndClients: registered.reduce(clients + copied, +))
     }
 
     /// The settings of the cluster, as in the `simulation` stanza.

@@ -142,7 +142,7 @@ struct ImpactAnalysisTests {
             analysis.notes,
             [
                 "No healthy instance to begin with: broken.",
-                "Nodes without a rack, which no rack failure includes: c2, c3.",
+                "Nodes without the key rack, which no rack failure includes: c2, c3.",
                 "Allowed to go down, and not shown: db.",
                 "Allowed to go down, but no failure takes them down: wbe.",
                 "Times were measured with raft_multiplier 5.",

@@ -11,6 +11,11 @@ package enum Memory {
         Int(max(0, min(Double(agents) * 27_000 + instancesAndClients * 4_000, 1e15)))
     }
 
+    static func minimumBytes(for simulation: AgentConfiguration.Simulation) -> Int {
+        let instances = simulation.instances.reduce(simulation.copy?.instanceCount ?? 0) { $0 + $1.count }
+        return minimumBytes(agents: simulation.shape?.agentCount ?? 1, instancesAndClients: Double(instances))
+    }
+
     /// Returns an error message with advice if `bytes` exceeds the memory limit, or nil.
     package static func shortage(of bytes: Int) -> String? {
         // Small simulations start without reading any file.

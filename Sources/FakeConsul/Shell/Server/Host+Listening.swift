@@ -235,6 +235,9 @@ extension Host {
         if error.message.contains("assign requested address") {
             return prefix + "Set address in \(stanza) to a local address, or omit it"
         }
+        if instance.source != nil {
+            return prefix + "Stop the program that uses the port"
+        }
 
         return prefix + "Stop the program that uses the port, or choose another: -sim-instances "
             + "\(instance.settings.label)=\(instance.settings.count):PORT, or port in \(stanza)"

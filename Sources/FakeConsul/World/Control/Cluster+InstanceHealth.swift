@@ -34,12 +34,23 @@ extension Cluster {
         let catalog = newestStore(of: copy.datacenter)?.catalog
         let prefix = "the copy differs from its source, probably because of the agents' settings: "
 
+        // Autopilot may have removed a failed server already, as it is about to in the source.
+        func mayBeRemoved(_ agent: Agent) -> Bool {
+            agent.identity.isServer && isDownAsInSource(agent)
+        }
+
         // The leader also registers nodes, but only their agents add the tagged addresses.
-        if let agent = agents.first(where: { catalog?.node(named: $0.name)?.value.taggedAddresses == nil }) {
+        let unregistered = agents.first {
+            !mayBeRemoved($0) && catalog?.node(named: $0.name)?.value.taggedAddresses == nil
+        }
+        if let agent = unregistered {
             return prefix + "the agent \(agent.name) could not register its node"
         }
 
-        let missing = instances.all.first { catalog?.service($0.serviceID, onNode: agents[$0.agent].name) == nil }
+        let missing = instances.all.first { instance in
+            let agent = agents[instance.agent]
+            return !mayBeRemoved(agent) && catalog?.service(instance.serviceID, onNode: agent.name) == nil
+        }
         return missing.map { prefix + "\($0.name) is missing, because \(health(of: $0, in: catalog).reason)" }
     }
 

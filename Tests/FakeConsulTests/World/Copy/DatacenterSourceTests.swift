@@ -57,6 +57,33 @@ struct DatacenterSourceTests {
         }
     }
 
+    @Test func failedServer_ofATopology_staysInTheRaftGroup() throws {
+        let copy = try DatacenterCopy(file: Self.topologyWithFailedServer)
+        let world = TestWorld(try DatacenterCopyTests.plan(copy))
+        expectEqual(world.world.copyError, nil)
+
+        world.advance(by: .seconds(300))
+        expectEqual(try world.json("GET", "/v1/status/peers", at: "a").elements.count, 3)
+    }
+
+    @Test func failedServer_thatAutopilotRemoves_doesNotPreventTheStart() throws {
+        var copy = try DatacenterCopy(file: Self.topologyWithFailedServer)
+        copy.state.autopilot = AutopilotConfiguration(cleanupDeadServers: true)
+        let world = TestWorld(try DatacenterCopyTests.plan(copy))
+        expectEqual(world.world.copyError, nil)
+        expectEqual(try world.json("GET", "/v1/status/peers", at: "a").elements.count, 2)
+    }
+
+    private static let topologyWithFailedServer = Array(
+        """
+        {"Nodes": [
+          {"Node": "a", "Role": "server"},
+          {"Node": "b", "Role": "server"},
+          {"Node": "c", "Role": "server", "Failed": true, "Services": [{"Service": "cron"}]}
+        ]}
+        """.utf8
+    )
+
     @Test func topology_mayHaveOneServer_andMixedReleases() throws {
         let file = #"{"Datacenter": "East", "Nodes": [{"Node": "only", "Role": "server", "Version": "1.9.3"}]}"#
         let copy = try DatacenterCopy(file: Array(file.utf8))
@@ -109,6 +136,63 @@ struct DatacenterSourceTests {
         let run = try scenario.run(seed: 1)
         expect(run.passed, "\(run)")
         expectEqual(try Scenario(parsing: scenario.text).copyOf, snapshot)
+        for report in [run.json, run.html, run.junit] {
+            expect(report, contains: DatacenterCopy.reportWarning)
+        }
+    }
+
+    /// The instances have different ports, and no addresses of their own.
+    @Test(arguments: ["dns", "dns once", "blocking query", "traefik"])
+    func callers_reachTheInstancesOfACopy(discovery: String) throws {
+        let topology = """
+            {"Nodes": [
+              {"Node": "a", "Role": "server", "Services": [{"Service": "web", "Port": 29100}]},
+              {"Node": "b", "Services": [{"Service": "web", "Port": 29101}]}
+            ]}
+            """
+        let directory = TemporaryDirectory()
+        directory.write(Array(topology.utf8), to: "topology.json")
+
+        var scenario = try Scenario(
+            parsing: """
+                duration = "20s"
+                load "shop" { callers = 2  service = "web"  rate = "2/s"  discovery = "\(discovery)" }
+                expect { that = "errors of shop = 0" }
+                """
+        )
+        scenario.copyOf = directory.path + "/topology.json"
+        let run = try withExtendedLifetime(directory) { try scenario.run(seed: 1) }
+        expect(run.passed, "\(run)")
+    }
+
+    @Test func request_namesANodeOfTheCopy_byItsAlias() throws {
+        var scenario = try Scenario(
+            parsing: """
+                step { at = "1s"  request = "PUT /v1/catalog/deregister"  body = { Node = "c1" } }
+                expect { always = "instances of web >= 1" }
+                """
+        )
+        scenario.copyOf = snapshot
+        let run = try scenario.run(seed: 1)
+        expectEqual(run.outcome, .failed, "\(run)")
+    }
+
+    @Test func restore_waitsForTheTokens_ofServersThatLostTheirData() throws {
+        var scenario = try Scenario(named: "snapshot-restore")
+        scenario.copyOf = snapshot
+        let run = try scenario.run(seed: 1)
+        expect(run.passed, "\(run)")
+    }
+
+    @Test func memoryEstimate_countsTheAgentsAndInstancesOfTheCopy() throws {
+        let expected = Memory.minimumBytes(agents: 8, instancesAndClients: 15)
+        let source: JSONValue = ["from": .string(snapshot)]
+        let configuration = try Testbed.configuration("", simulation: source, readDatacenter: DatacenterSource.read)
+        expectEqual(Memory.minimumBytes(for: configuration.simulation), expected)
+
+        var scenario = try Scenario(parsing: #"step { crash = "leader" }"#)
+        scenario.copyOf = snapshot
+        expectEqual(scenario.minimumMemory, expected)
     }
 
     @Test func recordedScenario_copiesTheSameSource() throws {
@@ -132,6 +216,7 @@ struct DatacenterSourceTests {
         let analysis = try ImpactAnalysis(by: ["rack"]) { Testbed(configuration, seed: 1, isObserved: false) }
         let lost = Dictionary(uniqueKeysWithValues: analysis.failures.map { ($0.value, $0.servicesDown) })
         expectEqual(lost, ["r1": ["api-sidecar-proxy", "web"], "r2": ["billing"], "r3": ["cron", "egress"]])
+        expect(analysis.json, contains: DatacenterCopy.reportWarning)
     }
 
     @Test(.live) func swiftAPI_startsACopy() async throws {

@@ -27,6 +27,9 @@ package struct DatacenterCopy: BinaryRecord, Sendable {
         "The recording contains a real datacenter, with its keys and config entries. Keep it as safe as a snapshot."
 
     var servers: [SourceNode] { agents.filter { $0.role == .server } }
+    package var agentCount: Int { agents.count }
+    /// The number of service instances on the nodes that have an agent.
+    package var instanceCount: Int { agents.reduce(0) { $0 + $1.services.count } }
     var hasACLs: Bool { state.acl.token(secret: ACLToken.anonymousSecret) != nil }
 
     /// The oldest release among the servers.
@@ -91,7 +94,6 @@ extension DatacenterCopy {
     }
 
     private func validate() throws(FormatError) {
-        let instanceCount = agents.reduce(0) { $0 + $1.services.count }
         let (maxAgents, maxInstances) = (ClusterShape.maxAgentCount, InstanceSettings.maxInstances)
         try reject(if: servers.isEmpty, "it has no servers")
         try reject(if: servers.count(where: \.hasFailed) * 2 >= servers.count, "too many of its servers have failed")
@@ -120,7 +122,7 @@ extension DatacenterCopy {
     private func initialState(from source: StateSnapshot) throws(FormatError) -> StateSnapshot {
         var state = StateSnapshot(appliedIndex: source.appliedIndex + 1)
         state.acl = source.acl
-        state.autopilot = source.autopilot
+        state.autopilot = source.autopilot ?? guessedAutopilot
         state.configEntries = source.configEntries
         state.catalog.virtualIPs = source.catalog.virtualIPs
         state.catalog.mesh.manualVIPs = source.catalog.mesh.manualVIPs
@@ -148,6 +150,12 @@ extension DatacenterCopy {
         return store.snapshot
     }
 
+    /// A source that still lists a failed server evidently doesn't remove dead servers. If the copy did, it would need
+    /// a smaller quorum, and survive failures that the source doesn't.
+    private var guessedAutopilot: AutopilotConfiguration? {
+        servers.contains(where: \.hasFailed) ? AutopilotConfiguration(cleanupDeadServers: false) : nil
+    }
+
     private func differences(from source: StateSnapshot) -> [String] {
         let sessionCount = source.sessions.all.count
         let failed = agents.filter(\.hasFailed).map(\.node.name)
@@ -158,7 +166,7 @@ extension DatacenterCopy {
             notes.append("Consul \(unsupported.version) is not supported, so \(unsupported.release ?? release) runs.")
         }
         if !failed.isEmpty {
-            let names = failed.prefix(5).joined(separator: ", ") + (failed.count > 5 ? ", ..." : "")
+            let names = abbreviated(failed, to: 5) { $0 }
             notes.append("\(counted(failed.count, "agent")) down, as in the source: \(names).")
         }
         if sessionCount > 0 {
