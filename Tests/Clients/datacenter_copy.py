@@ -485,9 +485,10 @@ def check_commands(folder):
     expect("the topology of a topology file", command("topology", topology).stdout, text)
 
     for source in (snapshot, topology):
-        listing = command("run", "-sim-from", source, "--", BINARY, "catalog", "services").stdout
+        done = command("run", "-sim-from", source, "--", BINARY, "catalog", "services")
+        expect_text("the notes of run", done.stderr, "External nodes keep their real addresses")
         services = "api api-sidecar-proxy billing cache consul cron db egress reports web"
-        expect(f"the services of {source.name}", listing.split(), services.split())
+        expect(f"the services of {source.name}", done.stdout.split(), services.split())
 
         report = folder / f"report of {source.stem}.json"
         done = command("scenario", "run", "leader-loss", "-from", source, "-report", report)

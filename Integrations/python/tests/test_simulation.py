@@ -318,6 +318,17 @@ def test_datacenters():
         assert [agent.datacenter for agent in consul.agents.values()] == ["dc1", "dc2", "dc2"]
 
 
+def test_a_copy_warns_if_it_differs_from_its_source(tmp_path):
+    source = tmp_path / "topology.json"
+    nodes = [{"Node": "alpha", "Role": "server"}, {"Node": "beta", "Failed": True}]
+    source.write_text(json.dumps({"Nodes": nodes}))
+    with pytest.warns(UserWarning, match="1 agent down, as in the source: beta"):
+        consul = fake_consul.start(copy_of=source)
+
+    with consul:
+        assert consul.servers[0].name == "alpha"
+
+
 def test_the_module_is_the_command():
     command = [sys.executable, "-m", "fake_consul", "version"]
     assert subprocess.check_output(command, text=True).startswith("Consul v")

@@ -183,7 +183,9 @@ final class AgentProcess {
     ///
     /// - Returns: the exit status for the process.
     func run() -> Int32 {
-        let banner = cluster.isSingleAgent ? configuration.banner(ending: host.bannerFooter) : host.banner(seed: seed)
+        // The agent of a copy takes its name and ID from the source, not from this configuration.
+        let isPlainAgent = cluster.isSingleAgent && configuration.simulation.copy == nil
+        let banner = isPlainAgent ? configuration.banner(ending: host.bannerFooter) : host.banner(seed: seed)
         _ = try? Files.write(STDOUT_FILENO, Array((banner + "\n").utf8), "stdout")
 
         if let errorMessage = startBackgroundWork() {

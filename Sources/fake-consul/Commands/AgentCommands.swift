@@ -152,7 +152,9 @@ enum RunCommand {
     /// Runs the command against a new simulation. Returns its exit status.
     static func run(_ command: [String], _ flags: AgentFlags) -> Int32 {
         do {
-            return try AgentCommand.start(flags).run(command)
+            let process = try AgentCommand.start(flags)
+            process.configuration.simulation.copy?.summary.forEach(Terminal.printError)
+            return process.run(command)
         } catch {
             Terminal.printError("==> \(AgentCommand.describe(error))")
             return 1

@@ -52,6 +52,9 @@ extension Subcommand {
 
         // The trial run must not depend on a source that may have moved, or be a running datacenter.
         if let (datacenter, source) = recording.copy {
+            if source.contains("://") || (try? DatacenterSource.read(source)) == nil {
+                Terminal.printError("The scenario can't read \(source) by itself. Run it with -from SOURCE.")
+            }
             DatacenterSource.provide(datacenter, as: source)
         }
 

@@ -31,7 +31,8 @@ extension Subcommand {
         }
 
         return services.sorted { $0.key < $1.key }.flatMap { service, group in
-            let running = group.count { $0.text("process") == "running" }
+            // An instance of a copy keeps running if there is no file descriptor for its listener.
+            let running = group.count { $0.text("process") == "running" && $0.text("listen_error").isEmpty }
             let counts = ["passing", "warning", "critical", "not registered"].compactMap { status in
                 let count = group.count { health(of: $0) == status }
                 return count == 0 ? nil : "\(count) \(status)"

@@ -7,6 +7,7 @@ import json
 import select
 import subprocess
 import tempfile
+import warnings
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
@@ -73,6 +74,12 @@ class Process:
                 raise FakeConsulError(f"The simulation did not start: {self.log_tail()}")
 
             self.ready = json.loads(ready.read_text())
+
+        # A line describes a copy. Any others say how it differs from its source.
+        self._log.seek(0)
+        lines = self._log.read().decode(errors="replace").splitlines()
+        if "-sim-from" in options and len(lines) > 1:
+            warnings.warn("\n".join(lines), stacklevel=1)
 
     @property
     def has_died(self) -> bool:
