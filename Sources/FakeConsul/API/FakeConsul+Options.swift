@@ -53,6 +53,8 @@ extension FakeConsul {
         var startsIsolated = false
         /// The datacenters of a scenario, such as `dc1=3+2,dc2=3`, because `KeyValuePairs` can only be literals.
         package var datacenterList: String?
+        /// Settings in HCL or JSON that `configuration` overrides.
+        package var baseConfiguration = ""
 
         /// Creates options. The defaults describe a single agent, like `consul agent -dev`.
         public init(
@@ -153,7 +155,7 @@ extension FakeConsul.Options {
         do throws(FormatError) {
             return try .development(
                 configuration,
-                defaults: aclConfiguration,
+                defaults: [aclConfiguration, baseConfiguration],
                 simulation: simulation,
                 readDatacenter: DatacenterSource.read
             )

@@ -24,7 +24,7 @@ public struct Exam: Sendable {
     public var baselineDuration = Duration.seconds(15)
     /// The maximum number of test cases that run concurrently.
     public var jobs = 30
-    /// Consul configuration, in HCL or JSON, for all test cases.
+    /// Consul configuration, in HCL or JSON, for all test cases. It overrides their own.
     public var configuration = ""
     /// A snapshot or topology file whose datacenter every test case runs on; nil for a generated cluster.
     public var copyOf: String?
@@ -132,19 +132,22 @@ public struct Exam: Sendable {
         return jobEnds[jobEnds.count - 1]
     }
 
+    /// Returns the options of a test case's own cluster, overridden by those of the exam.
+    package func options(for testCase: Scenario, seed: UInt64) -> FakeConsul.Options {
+        var testCase = testCase
+        testCase.copyOf = copyOf ?? testCase.copyOf
+
+        var options = testCase.options
+        options.baseConfiguration = options.configuration
+        options.configuration = configuration
+        options.consulVersion = consulVersion ?? options.consulVersion
+        options.seed = seed
+        return options
+    }
+
     private func runTestCase(_ number: Int) async throws -> ExamReport.ExamCase {
         let testCase = testCases[number]
-        let copyOf = copyOf ?? (testCase.copyOf.isEmpty ? nil : testCase.copyOf)
-        let options = FakeConsul.Options(
-            servers: copyOf == nil ? testCase.servers : nil,
-            clients: copyOf == nil ? testCase.clients : nil,
-            copyOf: copyOf,
-            configuration: configuration,
-            seed: UInt64(number + 1),
-            consulVersion: consulVersion ?? testCase.consulVersion
-        )
-
-        let consul = try await FakeConsul.start(options)
+        let consul = try await FakeConsul.start(options(for: testCase, seed: UInt64(number + 1)))
         let agent = consul.agents.first { !$0.isServer } ?? consul.agents[0]
         let isCancelled = Locked(false)
         let result: ExamReport.ExamCase? = await withTaskCancellationHandler {

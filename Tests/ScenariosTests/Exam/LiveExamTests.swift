@@ -33,6 +33,27 @@ struct LiveExamTests {
         expectEqual(report.testCases[0].skipReason, nil, "\(report)")
     }
 
+    @Test func testCase_runsOnItsOwnCluster_withTheSettingsOfTheExamOnTop() async throws {
+        var exam = Exam(command: ["true"])
+        exam.configuration = #"node_meta { owner = "exam" }"#
+        let testCase = try Scenario(
+            parsing: """
+                datacenters = "east=1+0,west=1+0"
+                config { node_meta { owner = "case"  rack = "r1" } }
+                instances "web" { count = 2 }
+                """
+        )
+
+        try await withFakeConsul(exam.options(for: testCase, seed: 1)) { consul in
+            expectEqual(consul.agents.map(\.datacenter), ["east", "west"])
+            expectEqual(await consul.instances.count, 2)
+
+            let response = try AgentClient(address: consul.agents[0].address).send("GET", "/v1/agent/self")
+            let meta = try require(JSONValue.reading(response.body)?["Meta"])
+            expectEqual([meta.text("owner"), meta.text("rack")], ["exam", "r1"])
+        }
+    }
+
     @Test func programThatDoesNotStart_failsTheExam_withItsLastOutput() async throws {
         var exam = Exam(command: ["sh", "-c", "echo no such port; exit 3"])
         exam.testCases = [short]

@@ -123,19 +123,20 @@ extension AgentConfiguration {
     /// Returns the configuration for in-process agents: `-dev`, overridden by `text` in HCL or JSON.
     ///
     /// - Parameters:
-    ///   - defaults: settings in HCL, which `text` overrides.
+    ///   - defaults: settings in HCL or JSON, which `text` overrides.
     ///   - simulation: settings for the `simulation` stanza, which override those in `text`.
     ///   - readDatacenter: reads the source of a copy; nil if there can't be one.
     static func development(
         _ text: String,
-        defaults: String = "",
+        defaults: [String] = [],
         simulation: [String: ConfigurationTree.Value] = [:],
         readDatacenter: DatacenterCopy.Reader? = nil
     ) throws(FormatError) -> AgentConfiguration {
-        let format = ConfigurationFormat(guessing: text)
-        let source = ConfigurationSource(name: "configuration", format: format, text: Array(text.utf8))
-        let base = ConfigurationSource(name: "options", format: .hcl, text: Array(defaults.utf8))
-        let files = defaults.isEmpty ? [source] : [base, source]
+        func source(_ name: String, _ text: String) -> ConfigurationSource {
+            ConfigurationSource(name: name, format: ConfigurationFormat(guessing: text), text: Array(text.utf8))
+        }
+
+        let files = defaults.filter { !$0.isEmpty }.map { source("options", $0) } + [source("configuration", text)]
         var context = ConfigurationEnvironment(hostName: "node1", interfaces: NetworkInterfaces(addresses: []))
         context.readDatacenter = readDatacenter ?? context.readDatacenter
         let flags = AgentFlags.development(simulation: simulation)
