@@ -135,7 +135,10 @@ public struct Exam: Sendable {
     /// Returns the options of a test case's own cluster, overridden by those of the exam.
     package func options(for testCase: Scenario, seed: UInt64) -> FakeConsul.Options {
         var testCase = testCase
-        testCase.copyOf = copyOf ?? testCase.copyOf
+        if let copyOf {
+            testCase.copyOf = copyOf
+            testCase.datacenters = ""
+        }
 
         var options = testCase.options
         options.baseConfiguration = options.configuration

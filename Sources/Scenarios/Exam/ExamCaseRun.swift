@@ -79,7 +79,10 @@ final class ExamCaseRun {
     }
 
     func begin() {
-        if testCase.servers > 1, testbed.agents.count(where: \.isServer) == 1 {
+        if testbed.copy != nil, !testCase.datacenters.isEmpty {
+            return end(with: .skipped("it needs its own datacenters, so it can't run on a copy"))
+        }
+        if testCase.datacenters.isEmpty, testCase.servers > 1, testbed.agents.count(where: \.isServer) == 1 {
             return end(with: .skipped("the cluster has only one server"))
         }
 

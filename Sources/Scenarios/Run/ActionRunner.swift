@@ -305,15 +305,15 @@ final class ActionRunner {
     /// deregistration of that node, and the scenario would pass without its fault.
     private func resolvingNode(in body: [UInt8]) -> [UInt8] {
         guard testbed.copy != nil,
-            let members = JSONValue.reading(body)?.members,
-            let alias = members.first(where: { $0.name == "Node" })?.value.text,
-            let node = testbed.nodeName(aliased: alias)
+            var members = JSONValue.reading(body)?.members,
+            let index = members.firstIndex(where: { $0.name.lowercased() == "node" }),
+            let node = testbed.nodeName(aliased: members[index].value.text)
         else {
             return body
         }
 
-        let resolved = JSONValue.object(members.map { $0.name == "Node" ? ($0.name, .string(node)) : $0 })
-        return Array(resolved.orderedJSON.utf8)
+        members[index].value = .string(node)
+        return Array(JSONValue.object(members).orderedJSON.utf8)
     }
 
     private func numbers(of service: String, upTo count: Int?) -> ArraySlice<Int> {

@@ -54,6 +54,20 @@ struct LiveExamTests {
         }
     }
 
+    @Test func testCase_withItsOwnDatacenters_isSkippedOnlyOnACopy() async throws {
+        var exam = Exam(command: ["sh", "-c", "exit 3"])
+        exam.testCases = [try Scenario(parsing: #"datacenters = "east=1+1"  duration = "1s""#)]
+        expectEqual(try await exam.run().testCases[0].skipReason, nil)
+
+        let topology = FileManager.default.temporaryDirectory.appendingPathComponent("\(UUID()).json")
+        try Data(#"{"Nodes": [{"Node": "only", "Role": "server"}]}"#.utf8).write(to: topology)
+        defer { try? FileManager.default.removeItem(at: topology) }
+
+        exam.copyOf = topology.path
+        let reason = try await exam.run().testCases[0].skipReason
+        expectEqual(reason, "it needs its own datacenters, so it can't run on a copy")
+    }
+
     @Test func programThatDoesNotStart_failsTheExam_withItsLastOutput() async throws {
         var exam = Exam(command: ["sh", "-c", "echo no such port; exit 3"])
         exam.testCases = [short]

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import json
+import os
 import select
 import subprocess
 import tempfile
@@ -75,11 +76,12 @@ class Process:
 
             self.ready = json.loads(ready.read_text())
 
-        # A line describes a copy. Any others say how it differs from its source.
-        self._log.seek(0)
-        lines = self._log.read().decode(errors="replace").splitlines()
-        if "-sim-from" in options and len(lines) > 1:
-            warnings.warn("\n".join(lines), stacklevel=1)
+        if notes := " ".join(self.ready["notes"]):
+            try:
+                warnings.warn(f"The copy differs from its source. {notes}", stacklevel=1)
+            except UserWarning:  # Warnings are errors.
+                self.stop()
+                raise
 
     @property
     def has_died(self) -> bool:
@@ -99,8 +101,9 @@ class Process:
 
     def log_tail(self) -> str:
         """Returns the last log lines, without the usage text that precedes an error."""
-        self._log.seek(0)
-        _, _, text = self._log.read().decode(errors="replace").rpartition("==> ")
+        # The process shares the file's offset, which must stay at the end.
+        log = os.pread(self._log.fileno(), os.fstat(self._log.fileno()).st_size, 0)
+        _, _, text = log.decode(errors="replace").rpartition("==> ")
         return "\n".join(text.splitlines()[-10:])
 
     def stop(self) -> None:

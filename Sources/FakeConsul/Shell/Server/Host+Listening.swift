@@ -102,6 +102,7 @@ extension Host {
             "agents": plan.agents.indices.filter { listeners.deferredAddresses(of: $0) == nil }.map(describe),
             "instances": world.cluster.instanceStates.map(describe),
             "addresses": JSONValue.object(world.cluster.copiedAddresses.map { ($0.real, .string($0.simulated)) }),
+            "notes": JSONValue.array(((plan.copy?.notes ?? []) + copyWarnings).map(JSONValue.string)),
             "sim_addr": listeners.controlAddress,
             "leader": leaders.first?.address ?? "",
             "leaders": JSONValue.object(leaders.map { ($0.name, .string($0.address)) }),

@@ -240,6 +240,7 @@ extension Cluster {
             // The instance may have been deregistered while the agent was down.
             guard instance.isRegistered else { return }
 
+            instance.isRegistrationDenied = false
             do throws(ConsulError) {
                 try cluster.register(instance, status: status, with: agent)
                 instance.registrationError = nil

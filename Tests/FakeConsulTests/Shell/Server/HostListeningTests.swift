@@ -289,7 +289,7 @@ struct HostListeningTests {
                 + #"{"name":"c1","node":"c1","datacenter":"dc1","server":false,"address":"127.0.0.2","#
                 + #""http":["127.0.0.1:\#(ports[1])"],"https":[],"dns":[]},"#
                 + #"{"name":"s1.dc2","node":"s1","datacenter":"dc2","server":true,"address":"127.0.0.3","#
-                + #""http":["127.0.0.1:\#(ports[2])"],"https":[],"dns":[]}],"instances":[],"addresses":{},"#
+                + #""http":["127.0.0.1:\#(ports[2])"],"https":[],"dns":[]}],"instances":[],"addresses":{},"notes":[],"#
                 + #""sim_addr":"\#(control)","leader":"127.0.0.1:8300","#
                 + #""leaders":{"dc1":"127.0.0.1:8300","dc2":"127.0.0.3:8300"}}"#
         )

@@ -67,9 +67,8 @@ struct DatacenterSourceTests {
     }
 
     @Test func failedServer_thatAutopilotRemoves_doesNotPreventTheStart() throws {
-        var copy = try DatacenterCopy(file: Self.topologyWithFailedServer)
-        copy.state.autopilot = AutopilotConfiguration(cleanupDeadServers: true)
-        let world = TestWorld(try DatacenterCopyTests.plan(copy))
+        let copy = try DatacenterCopy(file: Self.topologyWithFailedServer)
+        let world = TestWorld(try DatacenterCopyTests.plan(copy, "autopilot { cleanup_dead_servers = true }"))
         expectEqual(world.world.copyError, nil)
         expectEqual(try world.json("GET", "/v1/status/peers", at: "a").elements.count, 2)
     }
@@ -165,10 +164,11 @@ struct DatacenterSourceTests {
         expect(run.passed, "\(run)")
     }
 
-    @Test func request_namesANodeOfTheCopy_byItsAlias() throws {
+    @Test(arguments: ["Node", "node"])
+    func request_namesANodeOfTheCopy_byItsAlias(key: String) throws {
         var scenario = try Scenario(
             parsing: """
-                step { at = "1s"  request = "PUT /v1/catalog/deregister"  body = { Node = "c1" } }
+                step { at = "1s"  request = "PUT /v1/catalog/deregister"  body = { \(key) = "c1" } }
                 expect { always = "instances of web >= 1" }
                 """
         )

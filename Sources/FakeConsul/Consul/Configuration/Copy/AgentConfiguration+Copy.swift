@@ -26,6 +26,12 @@ extension ConfigurationTree {
             report.warn("simulation.\(key) has no effect, because the agents are those of the source")
         }
 
+        // A source that lists a failed server evidently doesn't remove it. If the copy did, it would need a smaller
+        // quorum, and survive failures that the source doesn't. A snapshot's own autopilot settings take precedence.
+        if copy.servers.contains(where: \.hasFailed), !table("autopilot").has("cleanup_dead_servers") {
+            set(["autopilot", "cleanup_dead_servers"], to: .bool(false))
+        }
+
         guard table("acl").bool("enabled") ?? copy.hasACLs else { return }
 
         let token = table("acl").table("tokens").string("initial_management") ?? ACLToken.simulationSecret

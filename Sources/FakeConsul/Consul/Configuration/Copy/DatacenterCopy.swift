@@ -122,7 +122,7 @@ extension DatacenterCopy {
     private func initialState(from source: StateSnapshot) throws(FormatError) -> StateSnapshot {
         var state = StateSnapshot(appliedIndex: source.appliedIndex + 1)
         state.acl = source.acl
-        state.autopilot = source.autopilot ?? guessedAutopilot
+        state.autopilot = source.autopilot
         state.configEntries = source.configEntries
         state.catalog.virtualIPs = source.catalog.virtualIPs
         state.catalog.mesh.manualVIPs = source.catalog.mesh.manualVIPs
@@ -148,12 +148,6 @@ extension DatacenterCopy {
         }
 
         return store.snapshot
-    }
-
-    /// A source that still lists a failed server evidently doesn't remove dead servers. If the copy did, it would need
-    /// a smaller quorum, and survive failures that the source doesn't.
-    private var guessedAutopilot: AutopilotConfiguration? {
-        servers.contains(where: \.hasFailed) ? AutopilotConfiguration(cleanupDeadServers: false) : nil
     }
 
     private func differences(from source: StateSnapshot) -> [String] {
