@@ -326,7 +326,7 @@ def test_a_copy_warns_if_it_differs_from_its_source(tmp_path):
         consul = fake_consul.start(copy_of=source)
 
     with consul:
-        assert consul.servers[0].name == "alpha"
+        assert list(consul.agents) == ["alpha", "beta"]
 
 
 def test_the_module_is_the_command():
