@@ -7,6 +7,7 @@ usage: deployment.py BINARY
 import json
 import os
 import socket
+import statistics
 import subprocess
 import sys
 import tempfile
@@ -18,13 +19,15 @@ from simulated_cluster import Cluster
 CALLERS = 20
 RATE = 10
 LASTS = 40
-INSTANCES = 'instances "web" { count = 24  starts_in = "3s"  check { interval = "2s" } }'
+PARALLEL = 24
+# Each instance fails calls until its next check, which comes at a random time. Many instances average that out.
+INSTANCES = 'instances "web" { count = 96  starts_in = "3s"  check { interval = "2s" } }'
 SCENARIO = f"""
 servers  = 3
 duration = "{LASTS}s"
 {INSTANCES}
 load "shop" {{ callers = {CALLERS}  service = "web"  discovery = "dns"  rate = "{RATE}/s" }}
-step {{ at = "2s"  deploy = "web"  deregister = false  parallel = 6 }}
+step {{ at = "2s"  deploy = "web"  deregister = false  parallel = {PARALLEL} }}
 """
 
 
@@ -74,7 +77,7 @@ def real_failures(binary):
             caller.start()
 
         time.sleep(2)
-        cluster.sim("deploy", "web", "-json", "-deregister=false", "-parallel", "6")
+        cluster.sim("deploy", "web", "-json", "-deregister=false", "-parallel", str(PARALLEL))
         for caller in callers:
             caller.join()
 
@@ -84,35 +87,25 @@ def real_failures(binary):
 def virtual_failures(binary, folder):
     """Runs the same deployment as a scenario, and returns the median number of failed calls."""
     scenario = os.path.join(folder, "scenario.hcl")
-    table = os.path.join(folder, "table.json")
+    report = os.path.join(folder, "report.json")
     with open(scenario, "w") as file:
         file.write(SCENARIO)
 
-    subprocess.run(
-        [
-            binary,
-            "scenario",
-            "run",
-            scenario,
-            "-vary",
-            f"load.shop.rate={RATE}/s",
-            "-seeds",
-            "1..10",
-            "-report",
-            table,
-        ],
-        check=True,
-    )
-    with open(table) as file:
-        median = json.load(file)[0]["median"]
+    errors = []
+    for seed in range(1, 12):
+        command = [binary, "scenario", "run", scenario, "-seed", str(seed), "-report", report]
+        subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
+        with open(report) as file:
+            errors.append(json.load(file)["loads"][0]["errors"])
 
-    # Callers query Consul before each call.
-    return median["shop failed"] * median["requests to Consul"] / 100
+    return statistics.median(errors)
 
 
 binary = os.path.abspath(sys.argv[1])
 failed, calls = real_failures(binary)
 print(f"real time: {failed} of {calls} calls failed", flush=True)
+# On a busy machine, the callers skip some calls.
+failed *= CALLERS * RATE * LASTS / calls
 with tempfile.TemporaryDirectory() as folder:
     virtual = virtual_failures(binary, folder)
 
