@@ -104,11 +104,12 @@ def virtual_failures(binary, folder):
 binary = os.path.abspath(sys.argv[1])
 failed, calls = real_failures(binary)
 print(f"real time: {failed} of {calls} calls failed", flush=True)
-# On a busy machine, the callers skip some calls.
-failed *= CALLERS * RATE * LASTS / calls
 with tempfile.TemporaryDirectory() as folder:
     virtual = virtual_failures(binary, folder)
 
 print(f"virtual time: {virtual:.0f}")
 assert min(failed, virtual) >= 100, "too few calls failed to compare them"
-assert 2 / 3 <= failed / virtual <= 3 / 2, "the numbers differ by more than a third"
+
+# On a busy machine, the callers skip some calls.
+real = failed * CALLERS * RATE * LASTS / calls
+assert 2 / 3 <= real / virtual <= 3 / 2, "the numbers differ by more than a third"
