@@ -7,7 +7,6 @@ usage: deployment.py BINARY
 import json
 import os
 import socket
-import statistics
 import subprocess
 import sys
 import tempfile
@@ -87,18 +86,31 @@ def real_failures(binary):
 def virtual_failures(binary, folder):
     """Runs the same deployment as a scenario, and returns the median number of failed calls."""
     scenario = os.path.join(folder, "scenario.hcl")
-    report = os.path.join(folder, "report.json")
+    table = os.path.join(folder, "table.json")
     with open(scenario, "w") as file:
         file.write(SCENARIO)
 
-    errors = []
-    for seed in range(1, 12):
-        command = [binary, "scenario", "run", scenario, "-seed", str(seed), "-report", report]
-        subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
-        with open(report) as file:
-            errors.append(json.load(file)["loads"][0]["errors"])
+    subprocess.run(
+        [
+            binary,
+            "scenario",
+            "run",
+            scenario,
+            "-vary",
+            f"load.shop.rate={RATE}/s",
+            "-seeds",
+            "1..10",
+            "-report",
+            table,
+        ],
+        check=True,
+    )
+    with open(table) as file:
+        median = json.load(file)[0]["median"]
 
-    return statistics.median(errors)
+    # The callers go on for ten seconds after the scenario's duration.
+    calls = CALLERS * RATE * (LASTS + 10)
+    return median["shop failed"] * calls / 100
 
 
 binary = os.path.abspath(sys.argv[1])
