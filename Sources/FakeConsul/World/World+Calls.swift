@@ -78,7 +78,7 @@ extension World {
 
     private func respond(to id: RequestID, with response: Response, from instance: Instance) {
         cluster.record(.responded(agent: instance.number, status: response.status.code))
-        if id.slot == RequestID.tunnelSlot, response.status.code < 500 {
+        if id.isFrom(.tunnel), response.status.code < 500 {
             // The connection is open until its end is reported, or the instance crashes.
             cluster.requests.await(id, at: instance.number)
             return cluster.effects.append(.begin(id, response))

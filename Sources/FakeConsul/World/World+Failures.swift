@@ -240,9 +240,6 @@ extension World {
 
     // MARK: Internal requests
 
-    /// The slot of requests whose responses are ignored.
-    private static let slot: Int32 = -4
-
     /// The agent that clients use: the first client agent, or the first server if there is none.
     private var defaultAgent: Int { cluster.agents.firstIndex { !$0.identity.isServer } ?? 0 }
 
@@ -262,7 +259,7 @@ extension World {
         lastInternalRequest += 1
         var request = request
         request.headers.add(.consulToken, cluster.simulationToken)
-        dispatch(request, id: RequestID(slot: Self.slot, serial: lastInternalRequest), at: agent ?? defaultAgent)
+        dispatch(request, id: RequestID(.failureMode, serial: lastInternalRequest), at: agent ?? defaultAgent)
         cluster.settle()
     }
 

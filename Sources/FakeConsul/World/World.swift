@@ -173,7 +173,7 @@ package final class World {
             cluster.probed(id, result)
         case .command(let id, let event):
             cluster.commandReported(id, event)
-        case .relay(let id, let answer?) where id.slot == RequestID.tunnelSlot:
+        case .relay(let id, let answer?) where id.isFrom(.tunnel):
             tunnelClosed(id, answer)
         case .relay(let id, let answer):
             cluster.relayed(id, answer)

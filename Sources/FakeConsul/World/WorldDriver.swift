@@ -166,8 +166,6 @@ package final class DirectRequests {
 
     private var waiting: [RequestID: Waiter] = [:]
     private var lastSerial: UInt64 = 0
-    /// The slot in the IDs of these requests. No connection has it.
-    private static let slot: Int32 = -1
 
     private var questions: [RequestID: ([UInt8]?) -> Void] = [:]
     /// Starts high, so that it never collides with the serials of queries that arrive over sockets.
@@ -182,7 +180,7 @@ package final class DirectRequests {
         completion: @escaping Completion
     ) -> RequestID {
         lastSerial += 1
-        let id = RequestID(slot: Self.slot, serial: lastSerial)
+        let id = RequestID(.driver, serial: lastSerial)
         waiting[id] = Waiter(agent: agent, onChunk: onChunk, completion: completion)
         return id
     }
@@ -195,7 +193,7 @@ package final class DirectRequests {
     /// Adds a DNS query and returns its ID. The completion receives nil if there is no response.
     func addQuestion(completion: @escaping ([UInt8]?) -> Void) -> RequestID {
         lastQuestion += 1
-        let id = RequestID(slot: RequestID.dnsSlot, serial: lastQuestion)
+        let id = RequestID(.dns, serial: lastQuestion)
         questions[id] = completion
         return id
     }
@@ -217,18 +215,18 @@ package final class DirectRequests {
     /// Performs an effect if it concerns one of these requests. Otherwise returns false.
     func perform(_ effect: Effect, of world: World) -> Bool {
         switch effect {
-        case .respond(let id, let response) where id.slot == Self.slot:
+        case .respond(let id, let response) where id.isFrom(.driver):
             complete(id, response)
-        case .begin(let id, let head) where id.slot == Self.slot:
+        case .begin(let id, let head) where id.isFrom(.driver):
             begin(id, head, of: world)
-        case .send(let id, let chunk) where id.slot == Self.slot:
+        case .send(let id, let chunk) where id.isFrom(.driver):
             waiting[id]?.partial?.body += chunk
             waiting[id]?.onChunk?(id, chunk)
-        case .end(let id) where id.slot == Self.slot:
+        case .end(let id) where id.isFrom(.driver):
             complete(id, waiting[id]?.partial)
-        case .hangUp(let id, let mode, let response) where id.slot == Self.slot:
+        case .hangUp(let id, let mode, let response) where id.isFrom(.driver):
             complete(id, mode.deliveredPart(of: response))
-        case .drop(let id) where id.slot == Self.slot:
+        case .drop(let id) where id.isFrom(.driver):
             complete(id, nil)
         case .respondDNS(let id, let message) where questions[id] != nil:
             questions.removeValue(forKey: id)?(message)

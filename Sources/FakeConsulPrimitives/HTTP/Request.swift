@@ -144,7 +144,7 @@ extension Request {
 
 /// Identifies a request from its arrival until its response. A process never reuses an ID.
 package struct RequestID: FastHashable, Sendable {
-    /// The index of the request's connection in the shell. Negative for requests from other sources.
+    /// The index of the request's connection in the shell, or the raw value of its `Source`.
     package let slot: Int32
     package let serial: UInt64
 
@@ -155,10 +155,28 @@ package struct RequestID: FastHashable, Sendable {
 
     package var digest: UInt64 { UInt64(truncatingIfNeeded: slot) << 40 ^ serial }
 
-    package static let internalSlot: Int32 = -2
-    package static let dnsSlot: Int32 = -3
-    /// The slot of connections that service instances tunnel to external programs.
-    package static let tunnelSlot: Int32 = -4
+    /// The slots of requests without an HTTP connection. Each source counts its own serials, so it needs its own slot.
+    package enum Source: Int32, Sendable {
+        /// Clients in the same process.
+        case driver = -1
+        /// The agents' own work.
+        case agent = -2
+        case dns = -3
+        /// Connections that service instances tunnel to external programs.
+        case tunnel = -4
+        /// Requests that produce or end a failure mode. Their responses are ignored.
+        case failureMode = -5
+        /// Rejected writes that a rerun under another release executes anyway.
+        case rerun = -6
+    }
+
+    package init(_ source: Source, serial: UInt64) {
+        self.init(slot: source.rawValue, serial: serial)
+    }
+
+    package func isFrom(_ source: Source) -> Bool {
+        slot == source.rawValue
+    }
 }
 
 /// Identifies an address that the shell listens on.

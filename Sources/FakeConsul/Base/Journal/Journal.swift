@@ -71,7 +71,7 @@ final class Journal {
 
     /// Records a failed attempt to connect to a service instance.
     func recordFailedConnection(_ reason: String, from client: String, at agent: Int, now: Instant) {
-        let id = RequestID(slot: RequestID.dnsSlot, serial: 0)
+        let id = RequestID(.dns, serial: 0)
         add(id) { number in
             JournalRecord(
                 number: number,

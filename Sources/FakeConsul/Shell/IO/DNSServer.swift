@@ -128,7 +128,7 @@ final class DNSServer {
     private func register(_ replyTarget: ReplyTarget) -> RequestID {
         lastSerial += 1
         waiting[lastSerial] = replyTarget
-        return RequestID(slot: RequestID.dnsSlot, serial: lastSerial)
+        return RequestID(.dns, serial: lastSerial)
     }
 
     /// Responds to a query. With nil, sends nothing.

@@ -228,7 +228,7 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
     }
 
     private func drop(_ id: RequestID) {
-        if id.slot == RequestID.dnsSlot {
+        if id.isFrom(.dns) {
             listeners.dns.respond(id, nil)
         } else {
             audit?.discardRequest(id)

@@ -39,7 +39,7 @@ final class InstanceTunnels {
 
         request.remoteAddress = client.text
         lastSerial += 1
-        let id = RequestID(slot: RequestID.tunnelSlot, serial: lastSerial)
+        let id = RequestID(.tunnel, serial: lastSerial)
         let tunnel = Tunnel(descriptor, to: instance.settings.forward, on: loop) { [weak self] in self?.ended(id, $0) }
         tunnel.isPaused = true
         entries[id] = Entry(tunnel: tunnel, instance: instance)

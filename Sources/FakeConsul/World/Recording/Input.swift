@@ -61,7 +61,7 @@ package indirect enum Input {
         var json = JSONWriter()
         write(&json)
         let request = Request(method: method, target: target, headers: [], body: json.bytes)
-        return request.map { .request($0, RequestID(slot: -1, serial: 0), agent: nil) }
+        return request.map { .request($0, RequestID(.driver, serial: 0), agent: nil) }
     }
 }
 

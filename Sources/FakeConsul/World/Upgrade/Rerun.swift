@@ -36,7 +36,7 @@ package final class Rerun {
     /// How long clients wait for a response that they already had at this point of the recording.
     private static let responseTimeout = Duration.seconds(1)
     /// The ID of a write that is executed although it was rejected.
-    private static let forcedID = RequestID(slot: .min, serial: 1)
+    private static let forcedID = RequestID(.rerun, serial: 1)
 
     /// Runs a recording.
     ///

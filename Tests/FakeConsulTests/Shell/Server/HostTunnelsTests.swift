@@ -57,6 +57,26 @@ struct HostTunnelsTests {
         await consul.stop()
     }
 
+    @Test func connection_staysOpen_whenAFailureModeSendsARequest() async throws {
+        let listener = try ListenAddress.tcp(ip: "127.0.0.1", port: 0).open()
+        defer { closeDescriptor(listener) }
+        let (consul, instances) = try await start(forward: require(SocketAddress(boundTo: listener)).text)
+        let client = try TestClient(to: instances[0])
+        try client.send("request")
+        let program = try TestClient(acceptedBy: listener)
+        expectEqual(program.read(until: "request"), "request")
+
+        // The first connection and the first request of a failure mode have the same serial.
+        try await consul.inject(FailureMode.maintenance)
+        try await consul.wait(until: "the node is in maintenance mode", within: .unlimited) {
+            try await consul.send("GET", "/v1/health/state/critical").text.contains("_node_maintenance")
+        }
+
+        try program.send("response")
+        expectEqual(client.read(until: "response"), "response")
+        await consul.stop()
+    }
+
     @Test func journal_saysWhatToDo_whenNoProgramListens() async throws {
         let (consul, instances) = try await start(forward: "127.0.0.1:1")
         try expect(TestClient(to: instances[0]).isReset())

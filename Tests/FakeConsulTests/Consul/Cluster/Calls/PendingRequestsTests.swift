@@ -61,6 +61,6 @@ struct PendingRequestsTests {
         let agent = try TestWorld().cluster.agents[0]
         let ids = ["first", "second"].map { requests.internalCaller(agent, purpose: $0).id }
         expectEqual(Set(ids).count, 2)
-        expect(ids.allSatisfy { $0.slot == RequestID.internalSlot })
+        expect(ids.allSatisfy { $0.isFrom(.agent) })
     }
 }

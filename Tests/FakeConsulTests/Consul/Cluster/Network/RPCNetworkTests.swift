@@ -38,7 +38,7 @@ struct RPCNetworkTests {
 
     /// Calls the target, which responds immediately.
     private func call(timeout: Duration = .zero) {
-        let id = RequestID(slot: RequestID.internalSlot, serial: 1)
+        let id = RequestID(.agent, serial: 1)
         let caller = Caller.internalCaller(source, id: id, purpose: "test", at: machines.now)
         network.call(target, from: source, for: caller, timeout: timeout) { cluster, reply in
             reply(cluster, .success(.init(.empty, readInfo: nil)))

@@ -60,7 +60,7 @@ struct ResponseFormat: Hashable, Sendable {
 }
 
 extension Caller {
-    var isClient: Bool { id.slot != RequestID.internalSlot }
+    var isClient: Bool { !id.isFrom(.agent) }
 
     /// True for requests for certificates, which the agent always serves from a cache.
     var usesMeshCache: Bool { path.hasPrefix("/v1/agent/connect/") }

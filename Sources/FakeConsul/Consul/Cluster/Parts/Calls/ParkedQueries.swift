@@ -55,7 +55,7 @@ final class ParkedQueries {
 
     var isEmpty: Bool { queries.isEmpty }
     /// The number of client requests that are parked.
-    var waiterCount: Int { byWaiter.keys.count { $0.slot != RequestID.internalSlot } }
+    var waiterCount: Int { byWaiter.keys.count { !$0.isFrom(.agent) } }
 
     /// True if a non-blocking read is waiting for the first result of a materialized view.
     var hasPendingViewRead: Bool {

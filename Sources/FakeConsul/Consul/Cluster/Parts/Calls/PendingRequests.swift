@@ -57,7 +57,7 @@ final class PendingRequests {
     /// Returns the caller for an agent's internal request, with a new ID.
     func internalCaller(_ agent: Agent, purpose: String) -> Caller {
         internalCount += 1
-        let id = RequestID(slot: RequestID.internalSlot, serial: internalCount)
+        let id = RequestID(.agent, serial: internalCount)
         return .internalCaller(agent, id: id, purpose: purpose, at: now)
     }
 
