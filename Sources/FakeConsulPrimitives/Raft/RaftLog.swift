@@ -81,6 +81,7 @@ package struct RaftLog<Command: Sendable>: Sendable {
             meta.index <= lastIndex,
             "a snapshot at \(meta.index) of a log that ends at \(lastIndex)"
         )
+        precondition(meta.index >= snapshotIndex, "a snapshot at \(meta.index) replaces one at \(snapshotIndex)")
 
         snapshot = meta
         let last = lastIndex

@@ -210,6 +210,7 @@ extension RaftNode {
     }
 
     mutating func setTerm(_ newTerm: Term, votedFor vote: ServerID?) {
+        precondition(newTerm > term, "term \(newTerm) follows term \(term)")
         term = newTerm
         votedFor = vote
         effects.append(.persistVote(term: newTerm, votedFor: vote))

@@ -92,8 +92,15 @@ extension RaftNode {
     mutating func commit(upTo index: LogIndex) {
         guard index > commitIndex else { return }
         effects.append(.apply((commitIndex + 1)...index))
-        commitIndex = index
+        setCommitIndex(index)
         membership.committed(upTo: index)
+    }
+
+    /// The commit index only rises, even when a snapshot is restored. A server that restarts gets a new node.
+    private mutating func setCommitIndex(_ index: LogIndex) {
+        precondition(index > commitIndex, "entry \(index) committed after \(commitIndex)")
+        precondition(index <= log.lastIndex, "entry \(index) committed in a log that ends at \(log.lastIndex)")
+        commitIndex = index
     }
 
     /// True if enough entries were appended since the last snapshot to take the next one.
@@ -165,7 +172,7 @@ extension RaftNode {
         )
 
         log.reset(to: meta)
-        commitIndex = meta.index
+        setCommitIndex(meta.index)
         effects.append(.persistSnapshot(meta))
         effects.append(.restore(meta))
         append(.noop)
@@ -211,7 +218,7 @@ extension RaftNode {
 
     private mutating func install(_ meta: RaftSnapshotMeta) {
         log.install(meta)
-        commitIndex = meta.index
+        setCommitIndex(meta.index)
         membership = RaftMembership(of: log)
         effects.append(.persistSnapshot(meta))
         effects.append(.restore(meta))

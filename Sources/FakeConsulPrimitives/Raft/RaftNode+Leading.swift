@@ -80,6 +80,7 @@ extension RaftNode {
         let held = indexHeldByQuorum()
         guard held > commitIndex, held >= firstOwnIndex else { return }
 
+        precondition(log.term(at: held) == term, "the leader of term \(term) counts replicas of another term's entry")
         let hadChange = !membership.isStable
         commit(upTo: held)
 

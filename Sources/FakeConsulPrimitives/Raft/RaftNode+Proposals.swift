@@ -93,6 +93,7 @@ extension RaftNode {
     }
 
     private mutating func appended(from first: LogIndex) {
+        precondition(isLeader, "entry \(first) proposed by a server that is not the leader")
         effects.append(.persistEntries(first...log.lastIndex))
         // A fast path for a single server, which is the most common cluster. Every write passes through here.
         if isAlone {

@@ -94,6 +94,7 @@
 
     /// Adopts the state of another store that was identical before the entry. The two stores then share memory.
     func adopt(_ entry: AppliedEntry, index: UInt64, at time: Instant) -> CommandResult {
+        precondition(index > tables.appliedIndex, "entry \(index) adopted after \(tables.appliedIndex)")
         for key in entry.touched {
             touch(key)
         }

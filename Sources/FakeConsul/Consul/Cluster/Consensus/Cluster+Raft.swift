@@ -206,6 +206,9 @@ extension Cluster {
         _ server: Server,
         _ callbacks: inout [(Cluster) -> Void]
     ) {
+        precondition(range.lowerBound > server.lastApplied, "entries \(range) applied after \(server.lastApplied)")
+        precondition(range.upperBound <= server.raft.commitIndex, "entries \(range) applied before their commit")
+
         // A debug build iterates only a `Range<Int>` quickly.
         for offset in 0..<Int(range.upperBound - range.lowerBound) + 1 {
             let index = range.lowerBound + LogIndex(offset)
@@ -444,6 +447,10 @@ extension Cluster {
 
     func restore(_ server: Server, _ mark: RaftSnapshotMeta) {
         guard let state = server.incoming else { return }
+
+        // The indexes of the data may go back, but the position in the log may not.
+        precondition(mark.index >= server.lastApplied, "snapshot \(mark.index) restored after \(server.lastApplied)")
+        precondition(state.appliedIndex <= mark.index, "snapshot \(mark.index) has entry \(state.appliedIndex)")
         server.incoming = nil
         server.store.restore(state)
         server.snapshotState = state
