@@ -181,18 +181,18 @@ enum KVEndpoint: Endpoint {
 
         if let session = call.query["release"] {
             pair.session = session
-            return write("unlock", pair, call)
+            return write(.unlock, pair, call)
         }
 
         if let session = call.query["acquire"] {
             pair.session = session
-            return write("lock", pair, call)
+            return write(.lock, pair, call)
         }
 
-        guard let modifyIndex else { return write("set", pair, call) }
+        guard let modifyIndex else { return write(.set, pair, call) }
 
         pair.modifyIndex = modifyIndex
-        return write("cas", pair, call)
+        return write(.cas, pair, call)
     }
 
     private static func delete(
@@ -204,23 +204,23 @@ enum KVEndpoint: Endpoint {
         try rejectConflictingFlags(["recurse", "cas"], in: call)
 
         if call.query.has("recurse") {
-            return write("delete-tree", KVPair(key: key), call)
+            return write(.deleteTree, KVPair(key: key), call)
         }
 
         guard !key.isEmpty else { throw .missingKeyName }
         guard let modifyIndex = try call.unsigned("cas") else {
-            return write("delete", KVPair(key: key), call)
+            return write(.delete, KVPair(key: key), call)
         }
 
-        return write("delete-cas", KVPair(key: key, modifyIndex: modifyIndex), call)
+        return write(.deleteCAS, KVPair(key: key, modifyIndex: modifyIndex), call)
     }
 
-    private static func write(_ verb: String, _ pair: KVPair, _ call: Call) -> Operation {
+    private static func write(_ verb: KVVerb, _ pair: KVPair, _ call: Call) -> Operation {
         call.write(.kvsApply) { (view) throws(ConsulError) in
             try view.authorizer().vet(verb, pair.key)
             // The leader checks the lock-delay before it proposes the entry, because replicas could disagree on whether
             // it has expired.
-            if verb == "lock", view.store.kv.lockDelays.end(for: pair.key, at: view.now) != nil {
+            if case .lock = verb, view.store.kv.lockDelays.end(for: pair.key, at: view.now) != nil {
                 return .reply(.bool(false))
             }
 

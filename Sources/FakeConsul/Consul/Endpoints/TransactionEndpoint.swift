@@ -130,15 +130,11 @@ struct TransactionRequest: Sendable {
     var isReadOnly: Bool {
         operations.allSatisfy { operation in
             switch operation {
-            case .kv(let verb, _): !Self.writingVerbs.contains(verb)
-            case .node(let verb, _), .service(let verb, _, _), .check(let verb, _): verb == "get"
+            case .kv(let verb, _): !verb.isWrite
+            case .node(let verb, _), .service(let verb, _, _), .check(let verb, _): verb == .get
             }
         }
     }
-
-    private static let writingVerbs = [
-        "set", "delete", "delete-cas", "delete-tree", "cas", "lock", "unlock",
-    ]
 
     init(_ call: Call) throws(ConsulError) {
         let configuration = call.agent.configuration
@@ -231,7 +227,7 @@ struct TransactionRequest: Sendable {
     }
 
     private static func kvOperation(_ object: inout JSONObjectReader) -> TransactionOperation {
-        let verb = object.string("Verb", type: "api.KVOp")
+        let verb = KVVerb(rawValue: object.string("Verb", type: "api.KVOp"))
         var pair = KVPair(key: KVKey(object.string("Key")))
         pair.value = object.bytes("Value") ?? []
         pair.flags = object.uint64("Flags")
@@ -283,7 +279,7 @@ struct TransactionRequest: Sendable {
             return error.message
         }
 
-        guard case .kv("lock", let pair) = operation,
+        guard case .kv(.lock, let pair) = operation,
             store.kv.lockDelays.end(for: pair.key, at: now) != nil
         else {
             return nil
@@ -300,7 +296,7 @@ struct TransactionRequest: Sendable {
         in store: StateStore
     ) throws(ConsulError) -> TransactionOperation {
         switch operation {
-        case .service(let verb, let service, let node) where verb != "get":
+        case .service(let verb, let service, let node) where verb != .get:
             let existing = store.catalog.service(service.id, onNode: node)?.value.service
             if existing?.name.hasSameBytes(as: service.name) ?? true {
                 return operation
@@ -309,7 +305,7 @@ struct TransactionRequest: Sendable {
                 "service name does not match existing service name for service ID \(GoQuote.quote(service.id)) on node "
                     + GoQuote.quote(node)
             )
-        case .check(let verb, let requested) where verb != "get":
+        case .check(let verb, let requested) where verb != .get:
             if requested.node.isEmpty || requested.id.isEmpty {
                 throw .internal("check lookup failed: failed check lookup: \(StateError.missingValue)")
             }
@@ -333,26 +329,16 @@ struct TransactionRequest: Sendable {
 
     /// Returns the error for an unknown verb. Older releases only detect it when they run the operation.
     private static func validationError(ofVerbIn operation: TransactionOperation) -> String? {
-        let (kind, verb) =
-            switch operation {
-            case .kv(let verb, let pair):
-                ("KV", pair.key.isEmpty || keyVerbs.contains(verb) ? "get" : verb)
-            case .node(let verb, _):
-                ("node", verb)
-            case .service(let verb, _, _):
-                ("service", verb)
-            case .check(let verb, _):
-                ("check", verb)
-            }
-
-        return catalogVerbs.contains(verb) ? nil : "unknown \(kind) operation: \(verb)"
+        switch operation {
+        case .kv(_, let pair) where pair.key.isEmpty: nil
+        case .kv(.reap, _): "unknown KV operation: reap"
+        case .kv(.unknown(let verb), _): "unknown KV operation: \(verb)"
+        case .node(.unknown(let verb), _): "unknown node operation: \(verb)"
+        case .service(.unknown(let verb), _, _): "unknown service operation: \(verb)"
+        case .check(.unknown(let verb), _): "unknown check operation: \(verb)"
+        default: nil
+        }
     }
-
-    private static let catalogVerbs = ["get", "set", "cas", "delete", "delete-cas"]
-
-    private static let keyVerbs = [
-        "get-tree", "get-or-empty", "delete-tree", "lock", "unlock", "check-session", "check-index", "check-not-exists",
-    ]
 
     private static func normalizeAndValidate(
         _ operation: inout TransactionOperation,
@@ -360,10 +346,10 @@ struct TransactionRequest: Sendable {
     ) -> String? {
         switch operation {
         case .kv(let verb, let pair):
-            return pair.key.isEmpty && verb != "delete-tree" ? "Must provide key" : nil
+            return pair.key.isEmpty && verb != .deleteTree ? "Must provide key" : nil
         case .node(let verb, let node):
-            return verb == "get" ? nil : CatalogRules.validationError(ofNode: node.name, id: node.id)
-        case .service("get", _, _), .check("get", _):
+            return verb == .get ? nil : CatalogRules.validationError(ofNode: node.name, id: node.id)
+        case .service(.get, _, _), .check(.get, _):
             return nil
         case .service(let verb, var service, let node):
             defer { operation = .service(verb: verb, service, node: node) }

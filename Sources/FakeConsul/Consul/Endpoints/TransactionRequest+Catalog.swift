@@ -6,7 +6,7 @@ extension TransactionRequest {
         _ object: inout JSONObjectReader,
         datacenter: String
     ) -> TransactionOperation {
-        let verb = object.string("Verb", type: "api.NodeOp")
+        let verb = CatalogVerb(rawValue: object.string("Verb", type: "api.NodeOp"))
         let node = object.struct("Node", .plain("api.Node"), node)
         var result = node ?? Node(name: "")
         if result.datacenter.isEmpty {
@@ -27,7 +27,7 @@ extension TransactionRequest {
     // MARK: Services
 
     static func serviceOperation(_ object: inout JSONObjectReader) -> TransactionOperation {
-        let verb = object.string("Verb", type: "api.ServiceOp")
+        let verb = CatalogVerb(rawValue: object.string("Verb", type: "api.ServiceOp"))
         let node = object.string("Node")
         let service = object.struct("Service", .plain("api.AgentService"), service)
         return .service(verb: verb, service ?? emptyService, node: node)
@@ -132,7 +132,7 @@ extension TransactionRequest {
     // MARK: Checks
 
     static func checkOperation(_ object: inout JSONObjectReader) -> TransactionOperation {
-        let verb = object.string("Verb", type: "api.CheckOp")
+        let verb = CatalogVerb(rawValue: object.string("Verb", type: "api.CheckOp"))
         let check = object.struct("Check", .plain("api.HealthCheck"), check)
         return .check(verb: verb, check ?? HealthCheck(node: "", id: ""))
     }

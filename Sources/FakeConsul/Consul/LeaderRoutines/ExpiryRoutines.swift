@@ -215,6 +215,6 @@ final class TombstoneRemoval: LeaderRoutine {
     private func expire(at time: Instant) {
         guard let index = expiring.removeValue(forKey: time) else { return }
         leader.measure(.leaderReapTombstones, since: leader.now)
-        leader.propose(.kv("reap", KVPair(modifyIndex: index)))
+        leader.propose(.kv(.reap, KVPair(modifyIndex: index)))
     }
 }

@@ -5,10 +5,10 @@ extension Command {
     /// agent/consul/fsm/commands_ce.go`).
     func metrics(at index: LogIndex, in store: StateStore) -> [MetricsKey] {
         switch self {
-        case .kv("reap", _):
+        case .kv(.reap, _):
             [MetricsKey(.fsmTombstone, ["reap"])]
         case .kv(let verb, _):
-            [MetricsKey(.fsmKVS, [verb])]
+            [MetricsKey(.fsmKVS, [verb.rawValue])]
         case .session(.set):
             [MetricsKey(.fsmSession, ["create"])]
         case .session(.delete):

@@ -3,9 +3,7 @@
 /// A change to the state store, as contained in a log entry. It already includes any generated IDs and timestamps, so
 /// that all servers apply it with the same result.
 indirect enum Command: Sendable, BinaryCodable {
-    /// A change to the KV store. The verb is that of a transaction, or `reap` to remove the tombstones up to the pair's
-    /// modify index, which the leader proposes when their TTL has expired.
-    case kv(_ verb: String, KVPair)
+    case kv(_ verb: KVVerb, KVPair)
     case session(RecordChange<Session>)
     /// Operations that are applied atomically.
     case transaction([TransactionOperation])

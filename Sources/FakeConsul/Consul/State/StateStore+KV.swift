@@ -2,27 +2,27 @@
 
 /// Changes to the KV store (`consul agent/consul/state/kvs.go`). Transactions use the same functions.
 extension StateStore {
-    func apply(_ verb: String, _ pair: KVPair, index: UInt64) -> CommandResult {
+    func apply(_ verb: KVVerb, _ pair: KVPair, index: UInt64) -> CommandResult {
         do throws(StateError) {
             switch verb {
-            case "set":
+            case .set:
                 setPair(pair, index: index)
-            case "delete":
+            case .delete:
                 deletePair(pair.key, index: index)
-            case "delete-tree":
+            case .deleteTree:
                 deleteTree(pair.key, index: index)
-            case "reap":
+            case .reap:
                 kv.reapTombstones(upTo: pair.modifyIndex)
-            case "cas":
+            case .cas:
                 return .accepted(compareAndSetPair(pair, index: index) != nil)
-            case "lock":
+            case .lock:
                 return .accepted(try lockPair(pair, index: index) != nil)
-            case "unlock":
+            case .unlock:
                 return .accepted(try unlockPair(pair, index: index) != nil)
-            case "delete-cas":
+            case .deleteCAS:
                 return .accepted(deletePair(pair.key, ifModifyIndexIs: pair.modifyIndex, index: index))
-            default:
-                throw StateError("unknown KV verb \(GoQuote.quote(verb))")
+            case .get, .getOrEmpty, .getTree, .checkSession, .checkIndex, .checkNotExists, .unknown:
+                throw StateError("unknown KV verb \(GoQuote.quote(verb.rawValue))")
             }
 
             return .done

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: MIT
 
-/// One operation of a transaction. The verb is the string that the client sent. An unknown verb makes the operation
-/// fail.
+/// One operation of a transaction. An unknown verb makes it fail.
 indirect enum TransactionOperation: Sendable, BinaryCodable {
     /// The pair also contains the modify index or session that some verbs compare with.
-    case kv(verb: String, KVPair)
-    case node(verb: String, Node)
-    case service(verb: String, NodeService, node: String)
-    case check(verb: String, HealthCheck)
+    case kv(verb: KVVerb, KVPair)
+    case node(verb: CatalogVerb, Node)
+    case service(verb: CatalogVerb, NodeService, node: String)
+    case check(verb: CatalogVerb, HealthCheck)
 
     func write(to writer: inout BinaryWriter) {
         switch self {
@@ -92,30 +91,30 @@ extension StateStore {
     }
 
     private func perform(
-        _ verb: String,
+        _ verb: KVVerb,
         _ pair: KVPair,
         index: UInt64
     ) throws(StateError) -> [TransactionResult.Item] {
         let key = GoQuote.quote(pair.key.text)
         switch verb {
-        case "get":
+        case .get:
             guard let existing = kv.pairs[pair.key] else {
                 throw StateError("key \(key) doesn't exist")
             }
             return [.kv(existing)]
-        case "get-or-empty":
+        case .getOrEmpty:
             return [.kv(kv.pairs[pair.key] ?? pair.withoutValue)]
-        case "get-tree":
+        case .getTree:
             return kv.pairs.entries(withPrefix: pair.key).map { .kv($0.value) }
-        case "delete":
+        case .delete:
             deletePair(pair.key, index: index)
-        case "delete-tree":
+        case .deleteTree:
             deleteTree(pair.key, index: index)
-        case "delete-cas":
+        case .deleteCAS:
             guard deletePair(pair.key, ifModifyIndexIs: pair.modifyIndex, index: index) else {
                 throw StateError("failed to delete key \(key), index is stale")
             }
-        case "check-not-exists":
+        case .checkNotExists:
             if kv.pairs[pair.key] != nil {
                 throw StateError("key \(key) exists")
             }
@@ -129,35 +128,35 @@ extension StateStore {
 
     /// Performs an operation whose result is the pair's new state.
     private func changeOrCheck(
-        _ verb: String,
+        _ verb: KVVerb,
         _ pair: KVPair,
         _ key: String,
         index: UInt64
     ) throws(StateError) -> KVPair {
         switch verb {
-        case "set":
+        case .set:
             return setPair(pair, index: index)
-        case "cas":
+        case .cas:
             if let set = compareAndSetPair(pair, index: index) {
                 return set
             }
             throw StateError("failed to set key \(key), index is stale")
-        case "lock":
+        case .lock:
             if let locked = try lockPair(pair, index: index) {
                 return locked
             }
             throw StateError("failed to lock key \(key), lock is already held")
-        case "unlock":
+        case .unlock:
             if let unlocked = try unlockPair(pair, index: index) {
                 return unlocked
             }
             throw StateError("failed to unlock key \(key), lock isn't held, or is held by another session")
-        case "check-session":
+        case .checkSession:
             return try checkSession(of: pair, key)
-        case "check-index":
+        case .checkIndex:
             return try checkIndex(of: pair, key)
         default:
-            throw StateError("unknown KV verb \(GoQuote.quote(verb))")
+            throw StateError("unknown KV verb \(GoQuote.quote(verb.rawValue))")
         }
     }
 
@@ -199,8 +198,8 @@ extension KVPair {
 /// Transaction operations on the catalog (`consul agent/consul/state/txn.go`). Each returns the record after the
 /// operation, or nil if it was deleted.
 extension StateStore {
-    func perform(_ verb: String, _ node: Node, index: UInt64) throws(StateError) -> Node? {
-        if verb == "get" {
+    func perform(_ verb: CatalogVerb, _ node: Node, index: UInt64) throws(StateError) -> Node? {
+        if verb == .get {
             do throws(FormatError) {
                 _ = try UUIDText.prefix(node.id)
             } catch {
@@ -224,7 +223,7 @@ extension StateStore {
     }
 
     func perform(
-        _ verb: String,
+        _ verb: CatalogVerb,
         _ service: NodeService,
         onNode node: String,
         index: UInt64
@@ -243,11 +242,11 @@ extension StateStore {
     }
 
     func perform(
-        _ verb: String,
+        _ verb: CatalogVerb,
         _ check: HealthCheck,
         index: UInt64
     ) throws(StateError) -> HealthCheck? {
-        if check.node.isEmpty || check.id.isEmpty, let lookup = Self.failedLookups[verb] {
+        if check.node.isEmpty || check.id.isEmpty, let lookup = Self.failedLookup(verb) {
             throw StateError("\(lookup): \(StateError.missingValue)")
         }
 
@@ -264,20 +263,22 @@ extension StateStore {
         )
     }
 
-    /// The error prefix for each verb if a check has no node or no ID.
-    private static let failedLookups = [
-        "get": "failed check lookup",
-        "set": "failed health check lookup",
-        "cas": "failed check lookup",
-        "delete": "check lookup failed",
-        "delete-cas": "check lookup failed: failed check lookup",
-    ]
+    /// Returns the error prefix for a check that has no node or no ID.
+    private static func failedLookup(_ verb: CatalogVerb) -> String? {
+        switch verb {
+        case .get, .cas: "failed check lookup"
+        case .set: "failed health check lookup"
+        case .delete: "check lookup failed"
+        case .deleteCAS: "check lookup failed: failed check lookup"
+        case .unknown: nil
+        }
+    }
 
     /// - Parameters:
     ///   - stored: the record's modify index, or nil if there is no such record.
     ///   - expected: the modify index that the client expects. For `cas`, 0 means that there must be no record.
     private func perform<Record>(
-        _ verb: String,
+        _ verb: CatalogVerb,
         on kind: String,
         _ subject: String,
         stored: UInt64?,
@@ -287,25 +288,25 @@ extension StateStore {
         delete: () -> Void
     ) throws(StateError) -> Record? {
         switch verb {
-        case "get":
+        case .get:
             guard let existing = read() else { throw StateError("\(subject) doesn't exist") }
             return existing
-        case "cas" where stored != (expected == 0 ? nil : expected):
+        case .cas where stored != (expected == 0 ? nil : expected):
             throw StateError("failed to set \(subject), index is stale")
-        case "cas" where kind != "Service":
+        case .cas where kind != "Service":
             // Consul discards the error here.
             try? set()
             return read()
-        case "set", "cas":
+        case .set, .cas:
             try set()
             return read()
-        case "delete-cas" where stored != expected:
+        case .deleteCAS where stored != expected:
             throw StateError("failed to delete \(subject), index is stale")
-        case "delete", "delete-cas":
+        case .delete, .deleteCAS:
             delete()
             return nil
-        default:
-            throw StateError("unknown \(kind) verb \(GoQuote.quote(verb))")
+        case .unknown:
+            throw StateError("unknown \(kind) verb \(GoQuote.quote(verb.rawValue))")
         }
     }
 }

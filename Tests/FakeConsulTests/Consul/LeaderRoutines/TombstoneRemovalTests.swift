@@ -15,8 +15,8 @@ struct TombstoneRemovalTests {
     private func writeAndDelete(_ key: String) {
         var pair = KVPair()
         pair.key = KVKey(key)
-        leader.propose(.kv("set", pair))
-        leader.propose(.kv("delete", KVPair(key: pair.key)))
+        leader.propose(.kv(.set, pair))
+        leader.propose(.kv(.delete, KVPair(key: pair.key)))
     }
 
     private var count: Int { leader.store.kv.tombstones.count }

@@ -151,20 +151,20 @@ struct CatalogNodesTests {
     @Test func cas_comparesTheModifyIndex() throws {
         catalog.node(3, "n1")
         var node = Node(name: "n1", address: "10.0.0.5")
-        func perform(_ verb: String, _ index: UInt64) throws {
+        func perform(_ verb: CatalogVerb, _ index: UInt64) throws {
             _ = try catalog.store.perform(verb, node, index: index)
         }
 
-        #expect(throws: StateError.self) { try perform("cas", 4) }
+        #expect(throws: StateError.self) { try perform(.cas, 4) }
         node.indexes.modify = 2
-        #expect(throws: StateError.self) { try perform("cas", 4) }
+        #expect(throws: StateError.self) { try perform(.cas, 4) }
 
         node.indexes.modify = 3
-        try perform("cas", 4)
-        #expect(throws: StateError.self) { try perform("delete-cas", 5) }
+        try perform(.cas, 4)
+        #expect(throws: StateError.self) { try perform(.deleteCAS, 5) }
 
         node.indexes.modify = 4
-        try perform("delete-cas", 5)
+        try perform(.deleteCAS, 5)
     }
 }
 

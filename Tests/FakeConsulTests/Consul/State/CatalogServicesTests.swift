@@ -160,19 +160,19 @@ struct CatalogServicesTests {
     @Test func cas_comparesTheModifyIndex() throws {
         catalog.node(3, "n1")
         var service = NodeService(id: "web", name: "web")
-        func perform(_ verb: String, _ index: UInt64) throws {
+        func perform(_ verb: CatalogVerb, _ index: UInt64) throws {
             _ = try catalog.store.perform(verb, service, onNode: "n1", index: index)
         }
 
-        try perform("cas", 4)
+        try perform(.cas, 4)
         service.port = 1
-        #expect(throws: StateError.self) { try perform("cas", 5) }
+        #expect(throws: StateError.self) { try perform(.cas, 5) }
 
         service.indexes.modify = 4
-        try perform("cas", 5)
-        #expect(throws: StateError.self) { try perform("delete-cas", 6) }
+        try perform(.cas, 5)
+        #expect(throws: StateError.self) { try perform(.deleteCAS, 6) }
 
         service.indexes.modify = 5
-        try perform("delete-cas", 6)
+        try perform(.deleteCAS, 6)
     }
 }

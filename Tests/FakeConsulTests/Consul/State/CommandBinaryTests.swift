@@ -7,21 +7,21 @@ import Testing
 
 struct CommandBinaryTests {
     static let commands: [Command] = [
-        .kv("set", Samples.pair),
-        .kv("cas", Samples.pair),
-        .kv("lock", Samples.pair),
-        .kv("unlock", Samples.pair),
-        .kv("delete", KVPair(key: "k")),
-        .kv("delete-cas", KVPair(key: "k", modifyIndex: 9)),
-        .kv("delete-tree", KVPair()),
-        .kv("reap", KVPair(modifyIndex: 300)),
+        .kv(.set, Samples.pair),
+        .kv(.cas, Samples.pair),
+        .kv(.lock, Samples.pair),
+        .kv(.unlock, Samples.pair),
+        .kv(.delete, KVPair(key: "k")),
+        .kv(.deleteCAS, KVPair(key: "k", modifyIndex: 9)),
+        .kv(.deleteTree, KVPair()),
+        .kv(.reap, KVPair(modifyIndex: 300)),
         .session(.set(Samples.session)),
         .session(.delete(id: "s")),
         .transaction([
-            .kv(verb: "bogus", Samples.pair),
-            .node(verb: "set", Samples.node),
-            .service(verb: "cas", Samples.service, node: "n1"),
-            .check(verb: "get", Samples.check),
+            .kv(verb: .unknown("bogus"), Samples.pair),
+            .node(verb: .set, Samples.node),
+            .service(verb: .cas, Samples.service, node: "n1"),
+            .check(verb: .get, Samples.check),
         ]),
         .register(
             RegisterCommand(

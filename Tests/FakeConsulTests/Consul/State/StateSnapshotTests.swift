@@ -55,7 +55,7 @@ struct StateSnapshotTests {
         other.store.restore(try Samples.roundTrip(test.store.snapshot).value)
 
         for store in [test, other] {
-            store.apply(.kv("lock", KVPair(key: "b", session: "s")), at: 10)
+            store.apply(.kv(.lock, KVPair(key: "b", session: "s")), at: 10)
             store.apply(.deregister(DeregisterCommand(node: "n1", serviceID: "web-1")), at: 11)
             store.apply(.register(RegisterCommand(node: Samples.node, service: Samples.service)), at: 12)
             store.apply(.deregister(DeregisterCommand(node: "n1")), at: 13)

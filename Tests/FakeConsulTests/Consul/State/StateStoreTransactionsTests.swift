@@ -16,7 +16,7 @@ struct StateStoreTransactionsTests {
         index: UInt64 = 0
     ) -> TransactionOperation {
         .kv(
-            verb: verb,
+            verb: KVVerb(rawValue: verb),
             KVPair(key: key, value: Array(value.utf8), flags: 7, session: session, modifyIndex: index)
         )
     }
@@ -88,6 +88,7 @@ struct StateStoreTransactionsTests {
         ("lock", "missing session"),
         ("unlock", "missing session"),
         ("bogus", #"unknown KV verb "bogus""#),
+        ("reap", #"unknown KV verb "reap""#),
         ("", #"unknown KV verb """#),
         ("cas", #"failed to set key "n", index is stale"#),
     ])
@@ -131,9 +132,9 @@ struct StateStoreTransactionsTests {
         var check = HealthCheck(node: "n", id: "c")
         check.status = .passing
         let good: [TransactionOperation] = [
-            .node(verb: "set", Node(name: "n")),
-            .service(verb: "set", service, node: "n"),
-            .check(verb: "set", check),
+            .node(verb: .set, Node(name: "n")),
+            .service(verb: .set, service, node: "n"),
+            .check(verb: .set, check),
         ]
 
         let refused = run(good + [kv("get", "absent")], at: 1)
@@ -157,15 +158,15 @@ struct StateStoreTransactionsTests {
         stale.indexes.modify = 9
         let failures = run(
             [
-                .node(verb: "get", Node(name: "x")),
-                .node(verb: "cas", stale),
-                .node(verb: "delete-cas", stale),
-                .node(verb: "no", stale),
-                .service(verb: "get", service, node: "n"),
-                .service(verb: "no", service, node: "n"),
-                .check(verb: "get", check),
-                .check(verb: "no", check),
-                .service(verb: "set", service, node: "x"),
+                .node(verb: .get, Node(name: "x")),
+                .node(verb: .cas, stale),
+                .node(verb: .deleteCAS, stale),
+                .node(verb: .unknown("no"), stale),
+                .service(verb: .get, service, node: "n"),
+                .service(verb: .unknown("no"), service, node: "n"),
+                .check(verb: .get, check),
+                .check(verb: .unknown("no"), check),
+                .service(verb: .set, service, node: "x"),
             ],
             at: 2
         ).failures
@@ -190,11 +191,11 @@ struct StateStoreTransactionsTests {
         register("n", at: 1)
         test.apply(.session(.set(Session(id: "s", node: "n"))), at: 2)
         test.apply(.lock(KVPair(key: "k", session: "s")), at: 3)
-        _ = run([.node(verb: "delete", Node(name: "n")), kv("get", "absent")], at: 4)
+        _ = run([.node(verb: .delete, Node(name: "n")), kv("get", "absent")], at: 4)
         expect(test.store.sessions["s"] != nil)
         expectEqual(test.store.kv.keys(heldBy: "s"), ["k"])
 
-        _ = run([.node(verb: "delete", Node(name: "n"))], at: 5)
+        _ = run([.node(verb: .delete, Node(name: "n"))], at: 5)
         expectNil(test.store.sessions["s"])
         expectEqual(test.pair("k")?.session, "")
     }

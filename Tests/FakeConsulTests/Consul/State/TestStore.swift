@@ -23,14 +23,14 @@ struct TestStore {
 
         fileprivate var command: Command {
             switch self {
-            case .set(let pair): .kv("set", pair)
-            case .cas(let pair): .kv("cas", pair)
-            case .lock(let pair): .kv("lock", pair)
-            case .unlock(let pair): .kv("unlock", pair)
-            case .delete(let key): .kv("delete", KVPair(key: key))
-            case .deleteCAS(let key, let index): .kv("delete-cas", KVPair(key: key, modifyIndex: index))
-            case .deleteTree(let prefix): .kv("delete-tree", KVPair(key: prefix))
-            case .reapTombstones(let index): .kv("reap", KVPair(modifyIndex: index))
+            case .set(let pair): .kv(.set, pair)
+            case .cas(let pair): .kv(.cas, pair)
+            case .lock(let pair): .kv(.lock, pair)
+            case .unlock(let pair): .kv(.unlock, pair)
+            case .delete(let key): .kv(.delete, KVPair(key: key))
+            case .deleteCAS(let key, let index): .kv(.deleteCAS, KVPair(key: key, modifyIndex: index))
+            case .deleteTree(let prefix): .kv(.deleteTree, KVPair(key: prefix))
+            case .reapTombstones(let index): .kv(.reap, KVPair(modifyIndex: index))
             }
         }
     }

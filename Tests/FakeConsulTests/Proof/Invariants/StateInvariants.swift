@@ -106,7 +106,8 @@ extension Command {
     /// The keys that the command refers to, except for tree deletions.
     var keys: [KVKey] {
         switch self {
-        case .kv(let verb, let pair): ["delete-tree", "reap"].contains(verb) ? [] : [pair.key]
+        case .kv(.deleteTree, _), .kv(.reap, _): []
+        case .kv(_, let pair): [pair.key]
         default: []
         }
     }

@@ -92,7 +92,7 @@ enum InjectedBug: String, CaseIterable {
     /// Overwrites the holder of a newly acquired lock with another live session.
     private static func shareLock(_ agent: Int, _ index: LogIndex, in lab: ClusterLab) {
         guard let server = lab.cluster.agents[agent].server,
-            case .command(.kv("lock", let wanted))? = server.raft.log[index]?.kind,
+            case .command(.kv(.lock, let wanted))? = server.raft.log[index]?.kind,
             var pair = server.store.kv.pairs[wanted.key],
             !pair.session.isEmpty,
             let other = server.store.sessions.all.first(where: { $0.id != pair.session })

@@ -122,7 +122,7 @@ final class Authorizer: Sendable {
         switch operation {
         case .kv(let verb, let pair):
             try vet(verb, pair.key)
-        case .node("get", _), .service("get", _, _), .check("get", _):
+        case .node(.get, _), .service(.get, _, _), .check(.get, _):
             break
         case .node(_, let node):
             try require(.write, .node(node.name))
@@ -134,11 +134,11 @@ final class Authorizer: Sendable {
     }
 
     /// Vets a change to the KV store, or an operation on it (`consul agent/consul/kvs_endpoint.go kvsPreApply`).
-    func vet(_ verb: String, _ key: KVKey) throws(ConsulError) {
+    func vet(_ verb: KVVerb, _ key: KVKey) throws(ConsulError) {
         switch verb {
-        case "get", "get-tree", "get-or-empty": break
-        case "check-session", "check-index": try require(.read, .key(key))
-        case "delete-tree": try require(.write, .keyPrefix(key))
+        case .get, .getTree, .getOrEmpty: break
+        case .checkSession, .checkIndex: try require(.read, .key(key))
+        case .deleteTree: try require(.write, .keyPrefix(key))
         default: try require(.write, .key(key))
         }
     }

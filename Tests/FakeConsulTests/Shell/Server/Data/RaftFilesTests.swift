@@ -11,7 +11,7 @@ struct RaftFilesTests {
     private let folder = TemporaryDirectory()
 
     private func entry(_ index: LogIndex) -> DurableChange {
-        let command = Command.kv("set", KVPair(key: KVKey("k\(index)"), value: [1]))
+        let command = Command.kv(.set, KVPair(key: KVKey("k\(index)"), value: [1]))
         return .append(DurableRecord.entry(LogEntryBinaryTests.entry(index, .command(command))).binaryEncoding)
     }
 

@@ -180,7 +180,7 @@ final class RemoteExec {
         var pair = KVPair(key: job.responseKey(name))
         pair.value = value
         pair.session = job.location.session
-        agent.write(.kv("lock", pair)) { result in
+        agent.write(.kv(.lock, pair)) { result in
             switch result {
             case .success(.accepted(true)): completion(nil)
             case .success(.rejected(let message)): completion(message)
