@@ -43,11 +43,24 @@ package struct IOError: Error, Equatable, CustomStringConvertible {
     package let message: String
     /// True if a server accepted the connection, but did not respond in time.
     package var isTimeout = false
+    /// The `errno` of a listener that could not be opened; nil for other errors.
+    private(set) var code: Int32?
     package var description: String { message }
 
     package init(_ message: String) {
         self.message = message
     }
+
+    init(_ message: String, code: Int32) {
+        self.message = message
+        self.code = code
+    }
+
+    /// True if the process or the system has too many open files.
+    var isOutOfDescriptors: Bool { code == EMFILE || code == ENFILE }
+
+    /// True if the address does not belong to this machine.
+    var isAddressUnavailable: Bool { code == EADDRNOTAVAIL }
 
     /// Returns the error of the call that has just failed on this thread.
     package static func last(_ call: String, _ path: String) -> IOError {

@@ -42,7 +42,7 @@ package enum ListenAddress: Sendable {
             do throws(IOError) {
                 _ = try SocketAddress(ip: wildcard, port: port).map(bind)
             } catch {
-                if error.message.contains(SystemError(EADDRINUSE).message) {
+                if error.code == EADDRINUSE {
                     throw error
                 }
             }
@@ -67,7 +67,8 @@ package enum ListenAddress: Sendable {
 
         throw IOError(
             "too many open files: each instance needs one, and the limit is \(limit.rlim_cur). "
-                + "Simulate fewer instances, or raise `ulimit -n`"
+                + "Simulate fewer instances, or raise `ulimit -n`",
+            code: EMFILE
         )
     }
 
@@ -126,7 +127,7 @@ package enum ListenAddress: Sendable {
             descriptor = try Sockets.open(address.family, kind)
         } catch {
             let advice = error.code == EMFILE ? ". Raise the limit with `ulimit -n 8192` and try again" : ""
-            throw IOError("listen \(name): socket: \(error.message)\(advice)")
+            throw IOError("listen \(name): socket: \(error.message)\(advice)", code: error.code)
         }
 
         configure(descriptor)
@@ -134,7 +135,7 @@ package enum ListenAddress: Sendable {
             try Sockets.bind(descriptor, to: address)
         } catch {
             close(descriptor)
-            throw IOError("listen \(name): bind: \(error.message)")
+            throw IOError("listen \(name): bind: \(error.message)", code: error.code)
         }
 
         return descriptor
@@ -148,9 +149,9 @@ package enum ListenAddress: Sendable {
         let descriptor = try bind(.stream, to: address, as: name, configure)
         let result = FakeConsulLibC.listen(descriptor, backlog)
         guard result == 0 else {
-            let message = SystemError.last.message
+            let error = SystemError.last
             close(descriptor)
-            throw IOError("listen \(name): listen: \(message)")
+            throw IOError("listen \(name): listen: \(error.message)", code: error.code)
         }
 
         return descriptor

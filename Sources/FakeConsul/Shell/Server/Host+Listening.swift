@@ -178,7 +178,7 @@ extension Host {
                 try listeners.open(instance, onAccept: acceptHandler(of: instance))
             } catch {
                 // The user can't make a copy smaller, and most of its instances will never be called.
-                guard instance.source != nil, error.message.contains("too many open files") else {
+                guard instance.source != nil, error.isOutOfDescriptors else {
                     throw IOError(Self.errorMessage(error, instance))
                 }
                 instance.listenError = "too many open files; raise `ulimit -n`"
@@ -230,10 +230,10 @@ extension Host {
     private static func errorMessage(_ error: IOError, _ instance: Instance) -> String {
         let stanza = "simulation { instances \"\(instance.settings.service)\" { ... } }"
         let prefix = "instance \(instance.name) failed to listen: \(error.message). "
-        if error.message.contains("too many open files") {
+        if error.isOutOfDescriptors {
             return String(prefix.dropLast(2))
         }
-        if error.message.contains("assign requested address") {
+        if error.isAddressUnavailable {
             return prefix + "Set address in \(stanza) to a local address, or omit it"
         }
         if instance.source != nil {
@@ -265,7 +265,7 @@ extension InstanceAddressRange {
                 return (addresses, lock)
             } catch {
                 // macOS has only one loopback address.
-                if error.message.contains("assign requested address") {
+                if error.isAddressUnavailable {
                     break
                 }
             }
