@@ -4,16 +4,15 @@
 final class FetchRun: ExternalTask {
     let run: TaskRun<FetchResult>
     private let fetch: FetchRequest
-    private var request: HTTPProbeRequest?
-    private var parser = ResponseParser(isHead: false)
-    private var head: ResponseHead?
+    private lazy var exchange: HTTPExchange<FetchResult> = HTTPExchange(
+        run,
+        tls: ProbeTLS(caCertificates: fetch.caCertificates),
+        followsRedirects: true
+    ) { [weak self] in self?.handle($0) }
     private var body: [UInt8] = []
-    private var redirects = 0
 
     /// The maximum size of a body. Go has no limit, but real key sets have a few kilobytes.
     static let maxBodySize = 1 << 20
-    /// Go's client gives up at the tenth redirect.
-    private static let maxRedirects = 10
 
     init(_ fetch: FetchRequest, _ run: TaskRun<FetchResult>) {
         self.fetch = fetch
@@ -34,90 +33,30 @@ final class FetchRun: ExternalTask {
             HTTPProbeHeader(name: "Accept", values: ["*/*"]),
         ]
 
-        send(HTTPProbeRequest(url: url, method: "GET", headers: headers, body: []))
+        exchange.send(HTTPProbeRequest(url: url, method: "GET", headers: headers, body: []))
     }
 
-    private func send(_ request: HTTPProbeRequest) {
-        self.request = request
-        if let errorMessage = request.validationError {
-            return fail(errorMessage)
-        }
-
-        parser = ResponseParser(isHead: false)
-        let tls = request.url.scheme == "https" ? ProbeTLS(caCertificates: fetch.caCertificates) : nil
-        run.connect(
-            to: request.url.dialAddress,
-            tls,
-            sending: request.bytes,
-            failed: fail
-        ) { [weak self] in
-            self?.handle($0)
-        }
-    }
-
-    private func handle(_ event: SocketStream.Event) {
+    private func handle(_ event: HTTPExchange<FetchResult>.Event) {
         switch event {
-        case .ready:
-            return
-        case .received(let bytes):
-            parser.feed(bytes)
-        case .ended:
-            parser.end()
+        case .body(let bytes):
+            body += bytes
+            if body.count > Self.maxBodySize {
+                fail("http: response body too large")
+            }
+        case .finished(let head):
+            finish(head)
         case .failed(let message):
-            return fail(run.stream?.gotPlainHTTP == true ? "http: server gave HTTP response to HTTPS client" : message)
-        }
-
-        while run.stream != nil {
-            switch parser.next() {
-            case .needsMore:
-                return
-            case .head(let head):
-                receive(head)
-            case .body(let bytes):
-                body += bytes
-                if body.count > Self.maxBodySize {
-                    fail("http: response body too large")
-                }
-            case .finished:
-                finish()
-            case .failed(let message):
-                let isBrokenHead = head == nil && message != "EOF"
-                fail(isBrokenHead ? "net/http: HTTP/1.x transport connection broken: \(message)" : message)
-            }
-        }
-    }
-
-    private func receive(_ head: ResponseHead) {
-        do throws(FormatError) {
-            guard let next = try request?.redirected(by: head) else {
-                self.head = head
-                return
-            }
-
-            run.closeConnection()
-            redirects += 1
-            request = next
-
-            if redirects >= Self.maxRedirects {
-                return fail("stopped after \(Self.maxRedirects) redirects")
-            }
-
-            send(next)
-        } catch {
-            let location = GoQuote.quote(head.headers[.location] ?? "")
-            fail("failed to parse Location header \(location): parse \(location): \(error.message)")
+            fail(message)
         }
     }
 
     private func fail(_ message: String) {
-        guard head == nil else { return run.finish(FetchResult(bodyError: message)) }
-        run.finish(FetchResult(requestError: "Get \(GoQuote.quote(request?.url.text ?? fetch.url)): \(message)"))
+        guard exchange.head == nil else { return run.finish(FetchResult(bodyError: message)) }
+        run.finish(FetchResult(requestError: exchange.requestError(message)))
     }
 
-    private func finish() {
-        guard let head else { return fail("EOF") }
-
-        if head.headers[.contentEncoding]?.equalsIgnoringASCIICase("gzip") == true {
+    private func finish(_ head: ResponseHead) {
+        if exchange.isCompressed {
             do throws(FormatError) {
                 body = try Gzip.decompress(body, limit: Self.maxBodySize)
             } catch {

@@ -5,16 +5,15 @@ final class HTTPProbeRun: ExternalTask {
     let run: TaskRun<ProbeResult>
     private let probe: HTTPProbe
     private let method: String
-    private var request: HTTPProbeRequest?
-    private var parser = ResponseParser(isHead: false)
-    private var head: ResponseHead?
-    private var body: OutputBuffer
-    /// The beginning of a compressed body; nil if the body is not compressed.
-    private var compressed: [UInt8]?
-    private var redirects = 0
+    private lazy var exchange: HTTPExchange<ProbeResult> = HTTPExchange(
+        run,
+        tls: probe.tls,
+        followsRedirects: !probe.disablesRedirects
+    ) { [weak self] in self?.handle($0) }
+    private(set) var body: OutputBuffer
+    /// The beginning of a compressed body.
+    private var compressed: [UInt8] = []
 
-    /// Go's client gives up at the tenth redirect.
-    private static let maxRedirects = 10
     /// The number of bytes to read of a compressed body, and to decompress from it.
     private static let maxCompressedSize = 1 << 20
 
@@ -33,13 +32,10 @@ final class HTTPProbeRun: ExternalTask {
         do throws(FormatError) {
             let url = try ClientURL(parsing: probe.url)
             run.startTimeout { [self] in
-                if head != nil {
-                    return succeed()
-                }
                 fail("context deadline exceeded (Client.Timeout exceeded while awaiting headers)")
             }
 
-            send(
+            exchange.send(
                 HTTPProbeRequest(
                     url: url,
                     method: method,
@@ -52,104 +48,30 @@ final class HTTPProbeRun: ExternalTask {
         }
     }
 
-    private func send(_ request: HTTPProbeRequest) {
-        self.request = request
-        if let errorMessage = request.validationError {
-            return fail(errorMessage)
-        }
-
-        parser = ResponseParser(isHead: request.method == "HEAD")
-        let tls = request.url.scheme == "https" ? probe.tls : nil
-        run.connect(
-            to: request.url.dialAddress,
-            tls,
-            sending: request.bytes,
-            failed: fail
-        ) { [weak self] in
-            self?.handleEvent($0)
-        }
-    }
-
-    private func handleEvent(_ event: SocketStream.Event) {
+    private func handle(_ event: HTTPExchange<ProbeResult>.Event) {
         switch event {
-        case .received(let bytes):
-            parser.feed(bytes)
-        case .ready:
-            break
-        case .ended:
-            parser.end()
+        case .body(let bytes) where exchange.isCompressed:
+            let room = Self.maxCompressedSize - compressed.count
+            compressed += bytes.prefix(room)
+        case .body(let bytes):
+            body.append(bytes)
+        case .finished(let head):
+            finish(head)
         case .failed(let message):
-            if run.stream?.gotPlainHTTP == true {
-                return fail("http: server gave HTTP response to HTTPS client")
-            }
-            return head == nil ? fail(message) : succeed()
-        }
-
-        readResponse()
-    }
-
-    private func readResponse() {
-        while run.stream != nil {
-            switch parser.next() {
-            case .needsMore:
-                return
-            case .head(let head):
-                receive(head)
-            case .body(let bytes):
-                if let known = compressed?.count {
-                    compressed?.append(contentsOf: bytes.prefix(Self.maxCompressedSize - known))
-                } else {
-                    body.append(bytes)
-                }
-            case .finished:
-                succeed()
-            case .failed("EOF"):
-                fail("EOF")
-            case .failed(let message):
-                // If the body is cut short, the output is the part that arrived. Consul only logs the error.
-                if head == nil {
-                    fail("net/http: HTTP/1.x transport connection broken: \(message)")
-                } else {
-                    succeed()
-                }
-            }
-        }
-    }
-
-    private func receive(_ head: ResponseHead) {
-        do throws(FormatError) {
-            guard !probe.disablesRedirects, let next = try request?.redirected(by: head) else {
-                self.head = head
-                let isCompressed = head.headers[.contentEncoding]?.equalsIgnoringASCIICase("gzip") == true
-                if isCompressed, request?.requestsGzip == true {
-                    compressed = []
-                }
-                return
-            }
-
-            run.closeConnection()
-            redirects += 1
-            request = next
-
-            if redirects >= Self.maxRedirects {
-                return fail("stopped after \(Self.maxRedirects) redirects")
-            }
-
-            send(next)
-        } catch {
-            let location = GoQuote.quote(head.headers[.location] ?? "")
-            fail("failed to parse Location header \(location): parse \(location): \(error.message)")
+            fail(message)
         }
     }
 
     private func fail(_ message: String) {
-        let prefix = request.map { "\($0.verb) \(GoQuote.quote($0.url.text)): " } ?? ""
-        run.finish(.critical, prefix + message)
+        // If the body is cut short, the output is the part that arrived. Consul only logs the error.
+        if let head = exchange.head {
+            return finish(head)
+        }
+        run.finish(.critical, exchange.requestError(message))
     }
 
-    private func succeed() {
-        guard let head else { return run.closeConnection() }
-        if let compressed {
+    private func finish(_ head: ResponseHead) {
+        if exchange.isCompressed {
             body.append(Gzip.decompressPart(of: compressed, limit: Self.maxCompressedSize))
         }
         let status: HealthStatus = (200...299).contains(head.code) ? .passing : head.code == 429 ? .warning : .critical
@@ -257,67 +179,6 @@ struct HTTPProbeRequest {
     private static func isSecret(_ name: String) -> Bool {
         ["Authorization", "Www-Authenticate", "Cookie", "Cookie2"].contains {
             $0.equalsIgnoringASCIICase(name)
-        }
-    }
-}
-
-/// A request to a server outside the simulation.
-final class RelayRun: ExternalTask {
-    let run: TaskRun<Response?>
-    private let request: RelayRequest
-    private var parser: ResponseParser
-    private var head: ResponseHead?
-    private var body: [UInt8] = []
-    private static let maxBodySize = 64 << 20
-
-    init(_ request: RelayRequest, _ run: TaskRun<Response?>) {
-        self.request = request
-        self.run = run
-        parser = ResponseParser(isHead: request.method == .head)
-    }
-
-    func start() {
-        let fail = { [run] in run.finish(nil) }
-        run.startTimeout(fail)
-        let tls = request.url.scheme == "https" ? ProbeTLS() : nil
-        run.connect(
-            to: request.url.dialAddress,
-            tls,
-            sending: request.bytes,
-            failed: { _ in fail() }
-        ) { [weak self] in
-            self?.handleEvent($0)
-        }
-    }
-
-    private func handleEvent(_ event: SocketStream.Event) {
-        switch event {
-        case .ready: return
-        case .received(let bytes): parser.feed(bytes)
-        case .ended: parser.end()
-        case .failed: return run.finish(nil)
-        }
-
-        while !run.hasEnded {
-            switch parser.next() {
-            case .needsMore:
-                return
-            case .head(let head):
-                self.head = head
-            case .body(let bytes):
-                body += bytes
-                if body.count > Self.maxBodySize {
-                    return run.finish(nil)
-                }
-            case .finished:
-                run.finish(
-                    head.map {
-                        Response(status: HTTPStatus($0.code), headers: $0.headers, body: body)
-                    }
-                )
-            case .failed:
-                run.finish(nil)
-            }
         }
     }
 }

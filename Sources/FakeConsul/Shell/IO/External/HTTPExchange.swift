@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: MIT
+
+/// Sends an HTTP request on a task's connection and reads the response, with the errors of Go's client.
+///
+/// Probes, relays and fetches use it. The task owns the exchange, and must finish its run when the exchange has ended.
+final class HTTPExchange<Result> {
+    enum Event {
+        /// A part of the final response's body.
+        case body([UInt8])
+        case finished(ResponseHead)
+        /// The exchange has ended with an error. If there is a `head`, only the body is incomplete.
+        case failed(String)
+    }
+
+    /// The latest request, after any redirects; nil for a relayed request.
+    private(set) var request: HTTPProbeRequest?
+    /// The head of the final response, once it has arrived.
+    private(set) var head: ResponseHead?
+
+    private let run: TaskRun<Result>
+    private let tls: ProbeTLS?
+    private let followsRedirects: Bool
+    private let onEvent: (Event) -> Void
+    private var parser = ResponseParser(isHead: false)
+    private var redirects = 0
+
+    /// Go's client gives up at the tenth redirect.
+    private static var maxRedirects: Int { 10 }
+
+    /// - Parameter tls: the settings for `https` URLs.
+    init(_ run: TaskRun<Result>, tls: ProbeTLS?, followsRedirects: Bool, onEvent: @escaping (Event) -> Void) {
+        self.run = run
+        self.tls = tls
+        self.followsRedirects = followsRedirects
+        self.onEvent = onEvent
+    }
+
+    /// True if Go's client would decompress the body.
+    var isCompressed: Bool {
+        request?.requestsGzip == true && head?.headers[.contentEncoding]?.equalsIgnoringASCIICase("gzip") == true
+    }
+
+    /// Returns an error message with the method and the URL in front, as in Go's `url.Error`.
+    func requestError(_ message: String) -> String {
+        guard let request else { return message }
+        return "\(request.verb) \(GoQuote.quote(request.url.text)): \(message)"
+    }
+
+    func send(_ request: HTTPProbeRequest) {
+        self.request = request
+        if redirects >= Self.maxRedirects {
+            return fail("stopped after \(Self.maxRedirects) redirects")
+        }
+        if let message = request.validationError {
+            return fail(message)
+        }
+
+        send(request.bytes, to: request.url, isHead: request.method == "HEAD")
+    }
+
+    func send(_ request: RelayRequest) {
+        send(request.bytes, to: request.url, isHead: request.method == .head)
+    }
+
+    private func send(_ bytes: [UInt8], to url: ClientURL, isHead: Bool) {
+        parser = ResponseParser(isHead: isHead)
+        let tls = url.scheme == "https" ? tls : nil
+        run.connect(to: url.dialAddress, tls, sending: bytes, failed: fail) { [weak self] in self?.handle($0) }
+    }
+
+    private func handle(_ event: SocketStream.Event) {
+        switch event {
+        case .ready:
+            return
+        case .received(let bytes):
+            parser.feed(bytes)
+        case .ended:
+            parser.end()
+        case .failed(let message):
+            return fail(run.stream?.gotPlainHTTP == true ? "http: server gave HTTP response to HTTPS client" : message)
+        }
+
+        while run.stream != nil {
+            switch parser.next() {
+            case .needsMore:
+                return
+            case .head(let head):
+                receive(head)
+            case .body(let bytes):
+                onEvent(.body(bytes))
+            case .finished:
+                guard let head else { return fail("EOF") }
+                return onEvent(.finished(head))
+            case .failed(let message):
+                let isBrokenHead = head == nil && message != "EOF"
+                return fail(isBrokenHead ? "net/http: HTTP/1.x transport connection broken: \(message)" : message)
+            }
+        }
+    }
+
+    private func receive(_ head: ResponseHead) {
+        do throws(FormatError) {
+            guard followsRedirects, let next = try request?.redirected(by: head) else {
+                self.head = head
+                return
+            }
+
+            run.closeConnection()
+            redirects += 1
+            send(next)
+        } catch {
+            let location = GoQuote.quote(head.headers[.location] ?? "")
+            fail("failed to parse Location header \(location): parse \(location): \(error.message)")
+        }
+    }
+
+    private func fail(_ message: String) {
+        onEvent(.failed(message))
+    }
+}
