@@ -43,17 +43,19 @@ extension RaftMessage: BinaryCodable where Command: BinaryCodable {
     package init(from reader: inout BinaryReader) throws(FormatError) {
         switch try reader.byte() {
         case 0:
-            self = .appendEntries(
-                AppendEntries(
-                    term: try reader.value(),
-                    sequence: try reader.value(),
-                    isHeartbeat: try reader.value(),
-                    previousIndex: try reader.value(),
-                    previousTerm: try reader.value(),
-                    entries: try reader.value(),
-                    commitIndex: try reader.value()
-                )
+            let request = AppendEntries<Command>(
+                term: try reader.value(),
+                sequence: try reader.value(),
+                isHeartbeat: try reader.value(),
+                previousIndex: try reader.value(),
+                previousTerm: try reader.value(),
+                entries: try reader.value(),
+                commitIndex: try reader.value()
             )
+
+            // Any program can connect, and `RaftNode` has preconditions that rely on this.
+            guard request.hasConsecutiveEntries else { throw FormatError("the entries are not consecutive") }
+            self = .appendEntries(request)
         case 1:
             self = .appendReply(
                 AppendReply(
@@ -108,5 +110,11 @@ extension RaftMessage: BinaryCodable where Command: BinaryCodable {
         case let kind:
             throw reader.decodingError("unknown Raft message type \(kind)")
         }
+    }
+}
+
+extension AppendEntries {
+    fileprivate var hasConsecutiveEntries: Bool {
+        entries.indices.allSatisfy { entries[$0].index == previousIndex &+ LogIndex($0 + 1) }
     }
 }

@@ -51,11 +51,14 @@ extension Cluster {
     func restoreLowerIndexes(on leader: Agent, then completion: @escaping (ConsulError?) -> Void) {
         guard let server = leader.server else { return completion(.noKnownServers) }
 
-        do throws(FormatError) {
-            let state = try server.store.snapshot.withHalfIndexes(at: clock(of: leader))
-            put(state, takenAt: server.lastApplied, on: leader, server, then: completion)
-        } catch {
-            completion(.internal(error.message))
+        // A write in progress still needs its entry, which the restore removes from the log.
+        onMainThread(of: server) { cluster in
+            do throws(FormatError) {
+                let state = try server.store.snapshot.withHalfIndexes(at: cluster.clock(of: leader))
+                cluster.put(state, takenAt: server.lastApplied, on: leader, server, then: completion)
+            } catch {
+                completion(.internal(error.message))
+            }
         }
     }
 
