@@ -160,7 +160,7 @@ extension ConnectProxy {
         /// The name of the service, the host of the listener, and the address of the service's application.
         let service, host, application: String
         let port: UInt16
-        let connectTimeout: Duration
+        let connectTimeout, handshakeTimeout: Duration
         let upstreams: [Upstream]
 
         init(_ registered: JSONValue) {
@@ -173,8 +173,8 @@ extension ConnectProxy {
             let local = proxy.text("LocalServiceAddress")
             let localPort = proxy.text("LocalServicePort")
             application = localPort.isEmpty ? local : local.withPort(localPort)
-            let timeout = proxy["Config"].flatMap { Int($0.text("local_connect_timeout_ms")) } ?? 0
-            connectTimeout = .milliseconds(timeout > 0 ? timeout : 1000)
+            connectTimeout = proxy.configuredTimeout("local_connect_timeout_ms") ?? .seconds(1)
+            handshakeTimeout = proxy.configuredTimeout("handshake_timeout_ms") ?? .seconds(10)
             upstreams = proxy["Upstreams"]?.elements.map(Upstream.init) ?? []
         }
     }
@@ -186,6 +186,7 @@ extension ConnectProxy {
         let host: String
         let port: UInt16
         let isQuery: Bool
+        let connectTimeout: Duration
 
         fileprivate init(_ json: JSONValue) {
             name = json.text("DestinationName")
@@ -193,6 +194,15 @@ extension ConnectProxy {
             datacenter = json.text("Datacenter")
             host = json.text("LocalBindAddress").isEmpty ? "127.0.0.1" : json.text("LocalBindAddress")
             port = UInt16(json.text("LocalBindPort")) ?? 0
+            connectTimeout = json.configuredTimeout("connect_timeout_ms") ?? .seconds(10)
         }
+    }
+}
+
+extension JSONValue {
+    /// Returns a timeout from the `Config` of a proxy or an upstream, or nil if it is not a positive number.
+    fileprivate func configuredTimeout(_ key: String) -> Duration? {
+        guard let milliseconds = self["Config"].flatMap({ Int($0.text(key)) }), milliseconds > 0 else { return nil }
+        return .milliseconds(Int32(clamping: milliseconds))
     }
 }

@@ -30,7 +30,7 @@ final class ProxyTunnel {
 
     /// Accepts a connection from another proxy. If an intention allows it, connects to the application.
     func accept(_ descriptor: Int32, _ session: TLSSession, for settings: ConnectProxy.Settings) {
-        setTimeout(.seconds(10))
+        setTimeout(settings.handshakeTimeout)
         peer = SocketStream(descriptor, loop: proxy.loop, tls: session) { [self] event in
             switch event {
             case .ready:
@@ -88,7 +88,7 @@ final class ProxyTunnel {
         application = plainStream(descriptor)
         guard let context = proxy.tls?.client else { return fail("tls: no certificates configured") }
 
-        setTimeout(.seconds(10))
+        setTimeout(upstream.connectTimeout)
         proxy.resolve(upstream) { [self] result in
             if hasEnded {
                 return
