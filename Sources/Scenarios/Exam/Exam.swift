@@ -34,6 +34,8 @@ public struct Exam: Sendable {
     public var setupCommand = ""
     /// A shell command that prints the program's current state. The exam runs it every second.
     public var stateCommand = ""
+    /// False if the program controls the clock, so that a busy machine has no effect on the results.
+    package var detectsOverload = true
 
     private enum Program: Sendable {
         case command([String])
@@ -199,8 +201,10 @@ public struct Exam: Sendable {
             var subject = ExamCaseRun.Subject(baselineDuration: exam.baselineDuration)
             subject.isCancelled = { isCancelled { $0 } }
 
-            var meter = DelayMeter(virtualTime: testbed.now)
-            subject.measureDelay = { meter.measure(virtualTime: testbed.now, processes: launcher.processIDs) }
+            if exam.detectsOverload {
+                var meter = DelayMeter(virtualTime: testbed.now)
+                subject.measureDelay = { meter.measure(virtualTime: testbed.now, processes: launcher.processIDs) }
+            }
 
             if !exam.setupCommand.isEmpty {
                 subject.setUp = { done in

@@ -31,6 +31,7 @@ final class AgentProcess {
     ///   - scenarios: the scenarios that the web UI offers.
     ///   - configurationPaths: the configuration files and directories.
     ///   - watchStarter: starts the configuration's watches.
+    ///   - replicationTimeouts: how long to wait for the other processes of the cluster.
     ///   - reload: reads the configuration again, for SIGHUP.
     init(
         _ configuration: AgentConfiguration,
@@ -38,6 +39,7 @@ final class AgentProcess {
         scenarios: ScenarioLibrary? = nil,
         configurationPaths: [String] = [],
         watchStarter: WatchStarter? = nil,
+        replicationTimeouts: ReplicationTimeouts = .init(),
         reload: @escaping () throws -> AgentConfiguration
     ) throws(FakeConsulError) {
         try Self.checkReadyFile(of: configuration)
@@ -64,7 +66,7 @@ final class AgentProcess {
 
         do throws(IOError) {
             try listen()
-            try host.startReplication(configuration)
+            try host.startReplication(configuration, timeouts: replicationTimeouts)
         } catch {
             throw FakeConsulError(.startFailed, "Failed to start listeners: \(error.message)")
         }

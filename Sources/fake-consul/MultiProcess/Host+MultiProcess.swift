@@ -14,7 +14,7 @@ extension Host {
     /// Lets other processes join this one, and this one join others.
     ///
     /// Processes with several agents or with service instances (simulated backends) always run standalone.
-    func startReplication(_ configuration: AgentConfiguration) throws(IOError) {
+    func startReplication(_ configuration: AgentConfiguration, timeouts: ReplicationTimeouts) throws(IOError) {
         let identity = plan.agents[0].identity
         let join = configuration.join
         if plan.hasInstances, !join.lan.isEmpty || !join.wan.isEmpty {
@@ -26,7 +26,7 @@ extension Host {
         var hello = PeerHello(identity, startingAt: loop.clock.now)
         hello.gossipKeyHash =
             configuration.encryption.key.isEmpty ? [] : SHA256.hash(Array(configuration.encryption.key.utf8))
-        let replication = ReplicationTransport(self, localPeer: hello)
+        let replication = ReplicationTransport(self, localPeer: hello, timeouts: timeouts)
         let addresses = configuration.addresses
         var endpoints = [
             (addresses.serfLAN, identity.serfLANPort, JoinPurpose.lan),

@@ -39,8 +39,7 @@ extension ReplicationTransport {
             return completion("dial tcp \(address): connect: connection refused")
         }
 
-        // Consul's timeouts: 3 seconds for the first RPC of a peering, and 10 seconds for a `memberlist` join.
-        let deadline = host.loop.clock.now + (purpose == .peering ? .seconds(3) : .seconds(10))
+        let deadline = host.loop.clock.now + (purpose == .peering ? core.timeouts.peering : core.timeouts.join)
         var completion: ((String?) -> Void)? = completion
         Resolver(loop: host.loop).resolve(hostPort.host, port: hostPort.port) { [weak self] result in
             switch result {

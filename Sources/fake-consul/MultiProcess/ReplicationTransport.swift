@@ -50,10 +50,10 @@ final class ReplicationTransport: HostReplication {
 
     private static let noLeader = Response.text("No cluster leader", .internalServerError)
 
-    init(_ host: Host, localPeer: PeerHello) {
+    init(_ host: Host, localPeer: PeerHello, timeouts: ReplicationTimeouts) {
         self.host = host
         let random = SeededRandom(seed: .random(in: .min ... .max))
-        core = ProcessReplication(localPeer: localPeer, seed: host.plan.seed, random: random)
+        core = ProcessReplication(localPeer: localPeer, seed: host.plan.seed, random: random, timeouts: timeouts)
     }
 
     func close() {
@@ -176,7 +176,7 @@ final class ReplicationTransport: HostReplication {
         var completion: ((Result<Void, FakeConsulError>) -> Void)? = completion
         resetCompletions.append { completion.take()?($0) }
         self.handle(.proposed(.reset))
-        host.loop.schedule(after: ProcessReplication.rpcHoldTimeout) {
+        host.loop.schedule(after: core.timeouts.rpcHold) {
             completion.take()?(.failure(FakeConsulError("the processes have no leader")))
         }
     }

@@ -10,11 +10,17 @@ struct RunningSimulation {
     /// The address of the first agent's HTTP API.
     let http: String
 
+    /// How long a simulation has to respond before it counts as busy.
+    static let defaultTimeout = Duration.seconds(2)
+
     /// Returns the addresses at which a simulation is listening.
-    static func addresses(among all: [String] = AgentConfiguration.controlPorts.map { "127.0.0.1:\($0)" }) -> [String] {
+    static func addresses(
+        among all: [String] = AgentConfiguration.controlPorts.map { "127.0.0.1:\($0)" },
+        timeout: Duration = defaultTimeout
+    ) -> [String] {
         all.filter { address in
             do throws(IOError) {
-                let response = try sendRequest(address, "/sim/v1/seed")
+                let response = try sendRequest(address, "/sim/v1/seed", timeout: timeout)
                 // A simulation that other machines can reach requires a token.
                 return JSONValue.reading(response.body)?["seed"] != nil
                     || response.status == 403 && response.text.contains("CONSUL_SIM_TOKEN")
@@ -26,8 +32,8 @@ struct RunningSimulation {
     }
 
     /// Queries the simulation at an address for its agents.
-    init(at address: String) {
-        let response = try? Self.sendRequest(address, "/sim/v1/cluster")
+    init(at address: String, timeout: Duration = defaultTimeout) {
+        let response = try? Self.sendRequest(address, "/sim/v1/cluster", timeout: timeout)
         let cluster = response.flatMap { JSONValue.reading($0.body) }
         let agents = cluster?.list("agents") ?? []
         let groups = cluster?.list("groups") ?? []
@@ -42,8 +48,12 @@ struct RunningSimulation {
     }
 
     /// Sends no token, because any program can listen at these ports.
-    private static func sendRequest(_ address: String, _ target: String) throws(IOError) -> ConsulResponse {
-        try AgentClient(address: address).send("GET", target, timeout: .seconds(2), limit: 64 << 20)
+    private static func sendRequest(
+        _ address: String,
+        _ target: String,
+        timeout: Duration
+    ) throws(IOError) -> ConsulResponse {
+        try AgentClient(address: address).send("GET", target, timeout: timeout, limit: 64 << 20)
     }
 }
 

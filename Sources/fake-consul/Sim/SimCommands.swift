@@ -517,7 +517,7 @@ extension CommandCall {
             )
         }
 
-        let rows = found.map(RunningSimulation.init).map { simulation in
+        let rows = found.map { RunningSimulation(at: $0) }.map { simulation in
             let first = simulation.agents.prefix(5)
             let rest = simulation.agents.dropFirst(5)
             let names = first.joined(separator: ", ") + (rest.isEmpty ? "" : " and \(rest.count) more")

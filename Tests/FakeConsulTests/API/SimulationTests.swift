@@ -348,9 +348,18 @@ struct SimulationTests {
 /// A task outside the simulation runs on another thread, in real time.
 @Suite(.live)
 struct SimulationEscapeTests {
-    @Test(.retried(ifSlowerThan: .seconds(2)))
-    func plainTask_thatSendsARequest_isReportedWithItsPlace() async throws {
-        let error = try await simulationError { sim in
+    /// Runs a body that must fail, and waits for its tasks however long they take to get a thread.
+    private func escapeError(
+        _ body: @escaping @Sendable (FakeConsul.Simulation) async throws -> Void
+    ) async throws -> FakeConsulError {
+        try await simulationError { sim in
+            await sim.consul.removeTimeouts()
+            try await body(sim)
+        }
+    }
+
+    @Test func plainTask_thatSendsARequest_isReportedWithItsPlace() async throws {
+        let error = try await escapeError { sim in
             _ = try await Task { try await sim.send("GET", "/v1/kv/a") }.value
         }
         expectEqual(error.code, .outsideSimulation)
@@ -365,9 +374,8 @@ struct SimulationEscapeTests {
         expectEqual(error.code, .outsideSimulation)
     }
 
-    @Test(.retried(ifSlowerThan: .seconds(2)))
-    func mainActor_isReported() async throws {
-        let error = try await simulationError { _ in await MainActor.run {} }
+    @Test func mainActor_isReported() async throws {
+        let error = try await escapeError { _ in await MainActor.run {} }
         expectEqual(error.code, .outsideSimulation)
     }
 
@@ -384,9 +392,8 @@ struct SimulationEscapeTests {
         expect(error.reason, contains: "such as Task.sleep:\n  the task spawned at SimulationTests.swift:")
     }
 
-    @Test(.retried(ifSlowerThan: .seconds(2)))
-    func stop_fromAnotherThread_isNotReportedAsAnEscape() async throws {
-        let error = try await simulationError { sim in
+    @Test func stop_fromAnotherThread_isNotReportedAsAnEscape() async throws {
+        let error = try await escapeError { sim in
             await Task { await sim.consul.stop() }.value
         }
         expectEqual(error.code, .stopped)

@@ -3,30 +3,36 @@
 import FakeConsul
 import FakeConsulTestSupport
 import Foundation
-import Scenarios
 import Testing
 
+@testable import Scenarios
 @testable import fake_consul
 
-/// Exams of code in this process and of commands, in real time. An exam counts requests for about ten seconds.
-@Suite(.live, .retried(ifSlowerThan: .seconds(10)))
+/// Exams of code in this process and of commands.
+@Suite(.live)
 struct LiveExamTests {
     private let short = try! Scenario(parsing: "servers = 1\nduration = \"1s\"", name: "short.hcl")
 
     @Test func exam_judgesCodeInThisProcess() async throws {
+        let control = "127.0.0.1:\(ProgramLauncher.freePorts(1))"
         var exam = Exam(of: "poller") { agent in
             let client = try AgentClient(address: agent.address)
-            while true {
+            let simulation = try AgentClient(address: control)
+            while !Task.isCancelled {
                 _ = try client.send("GET", "/v1/kv/color")
-                try await Task.sleep(for: .milliseconds(10))
+                _ = try simulation.send("POST", "/sim/v1/clock/advance", Array(#"{"by":"1s"}"#.utf8))
+                await Task.yield()
             }
         }
 
         exam.testCases = [short]
-        // The program's rate depends on the machine, so a single request must be too many.
+        // The program advances the clock, so it sends 60 requests per minute on any machine.
+        exam.configuration = #"simulation { paused = true  address = "\#(control)" }"#
+        exam.detectsOverload = false
+
         let rule = try require(exam.rules.firstIndex { $0.name == "sends too many requests" })
-        exam.rules[rule].weakThreshold = 0
-        exam.rules[rule].badThreshold = 0
+        exam.rules[rule].weakThreshold = 40
+        exam.rules[rule].badThreshold = 50
         let report = try await exam.run()
         expectEqual(report.findings.map(\.rule.name), ["sends too many requests"], "\(report)")
         expect(!report.passed)
@@ -56,6 +62,7 @@ struct LiveExamTests {
 
     @Test func testCase_withItsOwnDatacenters_isSkippedOnlyOnACopy() async throws {
         var exam = Exam(command: ["sh", "-c", "exit 3"])
+        exam.baselineDuration = .unlimited
         exam.testCases = [try Scenario(parsing: #"datacenters = "east=1+1"  duration = "1s""#)]
         expectEqual(try await exam.run().testCases[0].skipReason, nil)
 
@@ -70,6 +77,7 @@ struct LiveExamTests {
 
     @Test func programThatDoesNotStart_failsTheExam_withItsLastOutput() async throws {
         var exam = Exam(command: ["sh", "-c", "echo no such port; exit 3"])
+        exam.baselineDuration = .unlimited
         exam.testCases = [short]
         let report = try await exam.run()
         expectEqual(

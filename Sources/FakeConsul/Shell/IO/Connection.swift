@@ -79,8 +79,6 @@ final class Connection: ReadinessHandler {
     private static let readAhead = 64 << 10
     /// The number of bytes that one connection may read per loop iteration.
     private static let readBudget = 512 << 10
-    /// How long a closing connection waits for its client (Go's `rstAvoidanceDelay`).
-    private static let lingerTime = Duration.milliseconds(500)
     private static let resetDelay = Duration.milliseconds(10)
     /// The handshake timeout for a client over the connection limit. Without a handshake, it cannot get the error
     /// (Consul's 10 ms).
@@ -488,7 +486,7 @@ final class Connection: ReadinessHandler {
             }
             Sockets.endOutput(descriptor)
             state = .lingering
-            server.loop.schedule(after: Self.lingerTime) { [weak self] in self?.close() }
+            server.loop.schedule(after: server.loop.timeouts.linger) { [weak self] in self?.close() }
             read()
         case .reset:
             server.loop.schedule(after: Self.resetDelay) { [weak self] in self?.reset() }

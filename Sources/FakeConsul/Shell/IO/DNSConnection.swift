@@ -19,10 +19,6 @@ final class DNSConnection {
     /// The time at which the connection is closed unless there is activity.
     private var deadline: Instant
 
-    /// The timeout for the first message and for a client that does not read, and the timeout for later messages
-    /// (miekg/dns `server.go`).
-    private static let firstTimeout = Duration.seconds(2)
-    private static let idleTimeout = Duration.seconds(8)
     /// The number of messages after which the connection is closed.
     private static let maxMessages = 128
     /// The connection pauses while this many bytes of input or output are waiting.
@@ -32,7 +28,7 @@ final class DNSConnection {
         self.client = client
         self.server = server
         self.listener = listener
-        deadline = server.loop.now + Self.firstTimeout
+        deadline = server.loop.now + server.loop.timeouts.dnsRead
         stream = SocketStream(descriptor, loop: server.loop) { [weak self] in self?.handleEvent($0) }
     }
 
@@ -46,7 +42,7 @@ final class DNSConnection {
             guard let self, stream != nil else { return }
 
             if isHandlingQuery && unsent == 0 {
-                extendDeadline(by: Self.idleTimeout)
+                extendDeadline(by: server.loop.timeouts.dnsIdle)
             }
 
             if server.loop.now >= deadline {
@@ -119,7 +115,7 @@ final class DNSConnection {
             output += UInt16(truncatingIfNeeded: bytes.count).bigEndianBytes + bytes
         }
 
-        extendDeadline(by: Self.idleTimeout)
+        extendDeadline(by: server.loop.timeouts.dnsIdle)
         server.activate(self)
     }
 
@@ -130,7 +126,7 @@ final class DNSConnection {
         }
 
         if unsent > 0 {
-            extendDeadline(by: Self.firstTimeout)
+            extendDeadline(by: server.loop.timeouts.dnsRead)
             stream?.onDrained = { [weak self] in self?.resume() }
         } else if !isHandlingQuery {
             if count >= Self.maxMessages {

@@ -29,6 +29,22 @@ package final class EventLoop: @unchecked Sendable {
         func takeOver(_ job: JobQueue.Job) -> Bool
     }
 
+    /// The real-time limits of work on the loop that have no setting in Consul. Tests raise them, so that they don't
+    /// expire on a busy machine.
+    struct Timeouts {
+        /// How long a closing HTTP connection waits for its client (Go's `rstAvoidanceDelay`).
+        var linger = Duration.milliseconds(500)
+        /// How long a DNS connection waits for its first message, or for a client that does not read (miekg/dns).
+        var dnsRead = Duration.seconds(2)
+        /// How long a DNS connection waits for later messages.
+        var dnsIdle = Duration.seconds(8)
+        /// How long a partial chunk of a command's output waits for more.
+        var commandOutput = Duration.milliseconds(500)
+        /// How long a finished run of `simulate` waits for tasks that are outside its executor.
+        var escapedTasks = Duration.seconds(2)
+    }
+
+    var timeouts = Timeouts()
     package let clock = WallClock()
     /// The time at which the current iteration started.
     private(set) var now: Instant
@@ -159,6 +175,15 @@ package final class EventLoop: @unchecked Sendable {
 
     package func cancel(_ timer: EventID) {
         timers.cancel(timer)
+    }
+
+    /// Removes the timers that are due at a time, and returns their actions. Tests use it to make a timeout expire.
+    func takeTimers(upTo time: Instant) -> [() -> Void] {
+        var actions: [() -> Void] = []
+        while let (_, action) = timers.popNext(upTo: time) {
+            actions.append(action)
+        }
+        return actions
     }
 
     /// Calls `action` in the next iteration, which then starts without waiting. Use it for work that yields to other

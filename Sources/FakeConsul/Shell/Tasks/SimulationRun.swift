@@ -75,8 +75,6 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     private static let maxJobsToStop = 2_000
     /// The number of instants after which the event loop gets a turn, so that it notices a cancellation.
     private static let instantsPerSlice = 256
-    /// How long, in real time, a finished run waits for tasks that are outside its executor.
-    private static let gracePeriod = Duration.seconds(2)
     /// The time that a request or a response takes between a client and its agent.
     private static let latency = Duration.microseconds(50)..<Duration.milliseconds(1)
 
@@ -416,7 +414,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         // Real time only decides how well the failure is explained: a task outside may be about to use the simulation.
         graceTimer =
             graceTimer
-            ?? loop.schedule(after: settings.isRerun ? .zero : Self.gracePeriod) { [self] in
+            ?? loop.schedule(after: settings.isRerun ? .zero : loop.timeouts.escapedTasks) { [self] in
                 finish(unlessFailed: .stillRunning(taskNames))
             }
     }

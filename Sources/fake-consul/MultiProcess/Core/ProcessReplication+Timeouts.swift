@@ -2,30 +2,38 @@
 
 import FakeConsul
 
+/// The real-time limits after which a process gives up on peers that are alive but slow.
+struct ReplicationTimeouts {
+    /// How long a client's request waits for the processes to elect a leader before it fails. This matches Consul's
+    /// `rpc_hold_timeout`.
+    var rpcHold = Duration.seconds(7)
+    /// How long the leading process stays the leader without contact with a majority.
+    var leaderLease = Duration.milliseconds(300)
+    /// How long a process waits for a leader before it runs on its own.
+    var isolation = Duration.seconds(3)
+    /// How long a process may be unresponsive before it is considered hung.
+    var hang = Duration.milliseconds(600)
+    /// How long a joining process waits for progress, as in a `memberlist` join.
+    var join = Duration.seconds(10)
+    /// The same for a peering. This matches Consul's timeout for the first RPC.
+    var peering = Duration.seconds(3)
+}
+
 /// Periodic checks for timeouts, lost events and failed peers.
 extension ProcessReplication {
     static let tickInterval = Duration.milliseconds(200)
-    /// How long a client's request waits for the processes to elect a leader before it fails. This matches Consul's
-    /// `rpc_hold_timeout`.
-    static let rpcHoldTimeout = Duration.seconds(7)
-    /// How long a process waits for a leader before it runs on its own, if its peers are still alive.
-    private static let isolationTimeout = Duration.seconds(3)
     /// How long a process waits for a leader before it takes over, if all processes that could lead have exited.
     private static let peersExitedTimeout = Duration.milliseconds(500)
     /// The time after which an event or a join request is considered lost, for example because the leader died.
     private static let retryInterval = Duration.seconds(1)
-    /// How long a process may be unresponsive before it is considered hung.
-    private static let hangTimeout = Duration.milliseconds(600)
-    /// How long a joining process waits for progress before it gives up.
-    private static let joinTimeout = Duration.seconds(10)
 
     mutating func tick(_ processes: [String: ProcessState]) {
-        if now - lastTickAt > Self.hangTimeout {
+        if now - lastTickAt > timeouts.hang {
             resumedAt = now
         }
 
         lastTickAt = now
-        for connection in connections where connection.hello == nil && now - connection.openedAt > Self.joinTimeout {
+        for connection in connections where connection.hello == nil && now - connection.openedAt > timeouts.join {
             emit(.close(connection.id))
             handleDisconnect(connection.id)
         }
@@ -86,7 +94,7 @@ extension ProcessReplication {
     }
 
     private mutating func failTimedOutRequests() {
-        let limit = now - Self.rpcHoldTimeout
+        let limit = now - timeouts.rpcHold
         let timedOut = outbox.items.filter { $0.since < limit && $0.event.clientRequestID != nil }.map(\.sequenceNumber)
         for item in outbox.items where timedOut.contains(item.sequenceNumber) {
             if let id = item.event.clientRequestID {
@@ -102,7 +110,7 @@ extension ProcessReplication {
     }
 
     private mutating func tick(_ attempt: JoinAttempt) {
-        if now - attempt.since > Self.rpcHoldTimeout {
+        if now - attempt.since > timeouts.rpcHold {
             emit(.failPendingRequests)
         }
         if now - attempt.lastRequest > Self.retryInterval {
@@ -125,7 +133,7 @@ extension ProcessReplication {
             }
         }
 
-        if now - attempt.lastLeaderContact > Self.joinTimeout {
+        if now - attempt.lastLeaderContact > timeouts.join {
             abortJoin()
         }
     }
@@ -147,7 +155,7 @@ extension ProcessReplication {
 
         if mustTakeOver, now - since > Self.peersExitedTimeout {
             takeOverWorld(processes)
-        } else if case .member(let joinID) = phase, now - since > Self.isolationTimeout {
+        } else if case .member(let joinID) = phase, now - since > timeouts.isolation {
             failResponses()
             phase = .partitioned(joinID: joinID)
             emit(.detach)
@@ -228,7 +236,7 @@ extension ProcessReplication {
             state.isRunning,
             now - resumedAt >= Self.tickInterval
         {
-            let isUnresponsive = now - replicatedLog.raft.followers[index].lastContact > Self.hangTimeout
+            let isUnresponsive = now - replicatedLog.raft.followers[index].lastContact > timeouts.hang
             if isUnresponsive != state.isHung {
                 append(.input(.processHung(process: process.name, hasRecovered: !isUnresponsive)))
             }

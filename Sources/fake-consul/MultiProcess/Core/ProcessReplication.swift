@@ -79,6 +79,7 @@ struct ProcessReplication {
     /// The handshake message that describes this process to its peers.
     var localPeer: PeerHello
     let seed: UInt64
+    let timeouts: ReplicationTimeouts
     var phase = Phase.standalone
     /// The open connections, oldest first.
     var connections: [PeerConnection] = []
@@ -101,11 +102,12 @@ struct ProcessReplication {
     var raftInputs: [RaftInput] = []
     private var random: SeededRandom
 
-    init(localPeer: PeerHello, seed: UInt64, random: SeededRandom) {
+    init(localPeer: PeerHello, seed: UInt64, random: SeededRandom, timeouts: ReplicationTimeouts = .init()) {
         self.localPeer = localPeer
         self.seed = seed
+        self.timeouts = timeouts
         self.random = random
-        replicatedLog = ReplicatedLog(localPeer.name, random: random)
+        replicatedLog = ReplicatedLog(localPeer.name, leaderLease: timeouts.leaderLease, random: random)
     }
 
     /// Handles an input. The caller must perform the returned effects in order.
@@ -223,7 +225,7 @@ struct ProcessReplication {
         outbox = Outbox()
         responses = PendingResponses()
         random = random.fork("next")
-        replicatedLog = ReplicatedLog(localPeer.name, random: random)
+        replicatedLog = ReplicatedLog(localPeer.name, leaderLease: timeouts.leaderLease, random: random)
         emit(.leaveWorld)
         stepRaft { $0.start() }
     }

@@ -33,16 +33,15 @@ struct ReplicatedLog {
     var bytesSinceSnapshot = 0
     var savedAt = Instant(nanoseconds: 0)
 
-    private static let timings = RaftTimings(
-        heartbeatTimeout: .milliseconds(600),
-        electionTimeout: .milliseconds(200),
-        leaderLeaseTimeout: .milliseconds(300),
-        commitTimeout: .milliseconds(1),
-        trailingLogs: 512
-    )
-
-    init(_ name: String, random: SeededRandom) {
-        raft = RaftNode(id: ServerID(name), timings: Self.timings, random: random.fork("raft"))
+    init(_ name: String, leaderLease: Duration, random: SeededRandom) {
+        let timings = RaftTimings(
+            heartbeatTimeout: .milliseconds(600),
+            electionTimeout: .milliseconds(200),
+            leaderLeaseTimeout: leaderLease,
+            commitTimeout: .milliseconds(1),
+            trailingLogs: 512
+        )
+        raft = RaftNode(id: ServerID(name), timings: timings, random: random.fork("raft"))
     }
 
     /// All processes that have ever joined, sorted by name.

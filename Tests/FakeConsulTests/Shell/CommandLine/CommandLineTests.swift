@@ -128,21 +128,29 @@ struct CommandLineTests {
         }
     }
 
-    /// The scenario's first step comes after five seconds.
-    @Test(.retried(ifSlowerThan: .seconds(5)))
-    func scenario_livesAsLongAsItsCommand() async throws {
-        let early = try await run(["scenario", "run", "leader-loss", "--", "true"])
+    @Test func scenario_livesAsLongAsItsCommand() async throws {
+        let folder = TemporaryDirectory()
+        defer { withExtendedLifetime(folder) {} }
+        func runScenario(_ steps: String, _ script: String) async throws -> Outcome {
+            folder.write(Array("servers = 1\n\(steps)".utf8), to: "test.hcl")
+            return try await run(["scenario", "run", folder.path + "/test.hcl", "--", "sh", "-c", script])
+        }
+
+        let lateStep = #"step { at = "1h"  register = "web" }"#
+        let early = try await runScenario(lateStep, "true")
         expectEqual(early.status, 1, "\(early)")
         expect(early.errors, contains: "before the first step", "\(early)")
 
-        let held = try await run(["scenario", "run", "leader-loss", "--", "sleep", "7"])
-        expectEqual(held.status, 0, "\(held)")
+        // The command exits as soon as the first step has run.
+        let pipe = folder.path + "/pipe"
+        expectEqual(mkfifo(pipe, 0o600), 0)
+        let steps = #"step { at = "0s"  run = "echo > \#(pipe)" }"# + "\n" + lateStep
+        let passed = try await runScenario(steps, "cat \(pipe)")
+        expectEqual(passed.status, 0, "\(passed)")
 
-        let failed = try await run([
-            "scenario", "run", "leader-loss", "--", "sh", "-c", "sleep 6; exit 7",
-        ])
+        let failed = try await runScenario(steps, "cat \(pipe); exit 7")
         expectEqual(failed.status, 2, "\(failed)")
-        expect(failed.errors, contains: "-seed 1 -- sh -c 'sleep 6; exit 7'", "\(failed)")
+        expect(failed.errors, contains: "-seed 1 -- sh -c 'cat \(pipe); exit 7'", "\(failed)")
     }
 
     @Test func run_setsTheAddresses_forItsCommand() async throws {
@@ -253,9 +261,7 @@ struct CommandLineTests {
         expect(invalid.errors, hasPrefix: #"no node has the metadata key "rack""#)
     }
 
-    /// The command gives each simulation two seconds to name its agents.
-    @Test(.retried(ifSlowerThan: .seconds(2)))
-    func sim_doesNotGuessBetweenSimulations() async throws {
+    @Test func sim_doesNotGuessBetweenSimulations() async throws {
         // One simulation inside the other. With `-http-port=0`, they would not be at the standard ports.
         let options = ["-sim-servers=2", "-http-port=-1", "-dns-port=-1"]
         let crash = #"unset CONSUL_SIM_ADDR; "$0" sim crash leader"#
@@ -263,7 +269,7 @@ struct CommandLineTests {
         let outcome = try await script(inner, options[0], options[1], options[2])
         expectEqual(outcome.status, 1, "\(outcome)")
         expect(outcome.errors, contains: "Several simulations are running", "\(outcome)")
-        expect(outcome.errors, contains: "s1, s2", "\(outcome)")
+        expectAtLeast(outcome.errors.ranges(of: "127.0.0.1:840").count, 2, "\(outcome)")
     }
 
     @Test func sim_failsWithTheReason() async throws {

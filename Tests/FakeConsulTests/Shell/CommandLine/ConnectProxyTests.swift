@@ -10,45 +10,37 @@ import Testing
 /// Consul's built-in proxy, run by the built command: `web` reaches the application of `db` through two of them.
 ///
 /// The application is the agent itself, because it can be made to respond, wait and hang up.
-/// A proxy gives the application a second to accept a connection.
-@Suite(.live, .retried(ifSlowerThan: .seconds(1)), .enabled(if: TLSFixtures.hasLibrary))
+@Suite(.live, .enabled(if: TLSFixtures.hasLibrary))
 final class ConnectProxyTests {
     private let consul: FakeConsul
     /// The local port at which `web` reaches `db`.
     private let port: UInt16
-    private let proxies: [TestProcess]
+    private var proxies: [TestProcess] = []
 
     init() async throws {
         consul = try await FakeConsul.start()
         let (host, application) = try require(consul.address.cut(at: ":"))
-        let ports = Array(Self.freePorts.prefix(3))
-        port = ports[0]
-        let proxy = """
+        port = try freePort()
+        let timeout = Duration.unlimited.components.seconds * 1_000
+        let db = """
             {"Kind": "connect-proxy", "ID": "db-1-proxy", "Name": "db-proxy", "Address": "127.0.0.1",
-             "Port": \(ports[1]), "Proxy": {"DestinationServiceName": "db", "DestinationServiceID": "db-1",
-             "LocalServiceAddress": "\(host)", "LocalServicePort": \(application)}}
+             "Port": \(try freePort()), "Proxy": {"DestinationServiceName": "db", "DestinationServiceID": "db-1",
+             "LocalServiceAddress": "\(host)", "LocalServicePort": \(application),
+             "Config": {"local_connect_timeout_ms": \(timeout), "handshake_timeout_ms": \(timeout)}}}
+            """
+        let web = """
+            {"Kind": "connect-proxy", "Name": "web-1-proxy", "Address": "127.0.0.1", "Port": \(try freePort()),
+             "Proxy": {"DestinationServiceName": "web", "DestinationServiceID": "web-1", "Upstreams": [
+             {"DestinationName": "db", "LocalBindPort": \(port), "Config": {"connect_timeout_ms": \(timeout)}}]}}
             """
 
-        let response = try await consul.send("PUT", "/v1/agent/service/register", body: Array(proxy.utf8))
-        try require(response.status == 200, "\(response.text)")
-        let options = [
-            ["-sidecar-for=db-1"],
-            [
-                "-service=web",
-                "-upstream=db:\(port)",
-                "-register",
-                "-listen=127.0.0.1:\(ports[2])",
-                "-service-addr=127.0.0.1:1",
-            ],
-        ]
-
-        proxies = try options.map { [address = consul.address] options in
-            try TestProcess([BuiltCommand.path, "connect", "proxy", "-http-addr=" + address] + options)
+        for (service, proxy) in [("db-1", db), ("web-1", web)] {
+            let response = try await consul.send("PUT", "/v1/agent/service/register", body: Array(proxy.utf8))
+            try require(response.status == 200, "\(response.text)")
+            try startProxy(["-sidecar-for=" + service])
         }
 
-        try await consul.wait(until: "web reaches db", within: .unlimited) {
-            try sendRequest("/v1/status/leader").contains("200 OK")
-        }
+        try await waitForUpstream(at: port)
     }
 
     deinit {
@@ -57,17 +49,17 @@ final class ConnectProxyTests {
         }
     }
 
-    /// Ports below the ephemeral range, so that no other socket gets them before the proxies do.
-    private static var freePorts: some Sequence<UInt16> {
-        (20_000..<30_000).shuffled().lazy
-            .map { UInt16($0) }
-            .filter { port in
-                guard let descriptor = try? ListenAddress.tcp(ip: "127.0.0.1", port: port).open() else {
-                    return false
-                }
-                closeDescriptor(descriptor)
-                return true
-            }
+    private func startProxy(_ options: [String]) throws {
+        let command = [BuiltCommand.path, "connect", "proxy", "-http-addr=" + consul.address]
+        proxies.append(try TestProcess(command + options))
+    }
+
+    private func waitForUpstream(at port: UInt16) async throws {
+        try await consul.wait(until: "web reaches db", within: .unlimited) {
+            let client = try TestClient(port: port)
+            try client.send("GET /v1/status/leader HTTP/1.0\r\n\r\n")
+            return client.readToEnd().contains("200 OK")
+        }
     }
 
     /// Sends a request to `db`, and returns everything until the connection ends.
@@ -114,8 +106,18 @@ final class ConnectProxyTests {
     }
 
     @Test func registration_endsWithTheProxy() async throws {
+        let upstream = try freePort()
+        try startProxy([
+            "-service=web",
+            "-upstream=db:\(upstream)",
+            "-register",
+            "-listen=127.0.0.1:\(freePort())",
+            "-service-addr=127.0.0.1:1",
+        ])
+
+        try await waitForUpstream(at: upstream)
         try await consul.wait(for: .healthy("web-proxy"), within: .unlimited)
-        proxies[1].terminate()
+        proxies[2].terminate()
         try await consul.wait(until: "the proxy is deregistered", within: .unlimited) {
             try await consul.send("GET", "/v1/agent/service/web-proxy").status == 404
         }

@@ -11,23 +11,17 @@ struct FailedCallsTests {
     /// An address that no other test uses.
     private static let ip = "127.65.3.7"
 
-    /// The system drops reports when other programs close many sockets.
-    @Test(.retried(ifSlowerThan: .seconds(10)))
-    func onlyAttemptsThatFailed_areReported() throws {
+    @Test func onlyAttemptsThatFailed_areReported() throws {
         let loop = makeEventLoop()
-        let found = Locked<[FailedCalls.Call]>([])
+        var reported: [FailedCalls.Call] = []
         let calls = try require(
             FailedCalls(on: loop) { call in
-                if call.ip.description != Self.ip {
-                    return
-                }
-
-                found { $0.append(call) }
-                if found({ $0.count }) == 2 {
-                    loop.stop()
+                if call.ip.description == Self.ip {
+                    reported.append(call)
                 }
             }
         )
+        defer { calls.close() }
 
         let listener = try ListenAddress.tcp(ip: Self.ip, port: 0).open()
         let address = try require(SocketAddress(boundTo: listener))
@@ -37,25 +31,29 @@ struct FailedCallsTests {
         expectEqual(connected?.isReset(), true)
 
         connected = nil
-        let ports = try [false, true].map { isBlocking in
-            let client = try Sockets.open(AF_INET, .stream)
-            defer { closeDescriptor(client) }
+        var failed: [FailedCalls.Call] = []
+        // The system drops reports when other programs close many sockets, so keep calling until both kinds are in.
+        while Set(reported.map(\.port)).count < 2, loop.clock.now - loop.now < .unlimited {
+            for isBlocking in [false, true] {
+                let client = try Sockets.open(AF_INET, .stream)
+                defer { closeDescriptor(client) }
 
-            if isBlocking {
-                _ = fcntl(client, F_SETFL, 0)
+                if isBlocking {
+                    _ = fcntl(client, F_SETFL, 0)
+                }
+
+                _ = try? Sockets.connect(client, to: address)
+                let clientPort = try require(SocketAddress(boundTo: client)).port
+                let port = isBlocking ? 0 : address.port
+                failed.append(FailedCalls.Call(clientPort: clientPort, ip: IPAddress(v4: 0x7f41_0307), port: port))
             }
 
-            _ = try? Sockets.connect(client, to: address)
-            return try require(SocketAddress(boundTo: client)).port
+            sched_yield()
+            calls.ready(Readiness(isReadable: true))
         }
 
-        loop.schedule(after: .seconds(10)) { loop.stop() }
-        loop.run()
-        calls.close()
-        let expected = zip(ports, [address.port, 0]).map {
-            FailedCalls.Call(clientPort: $0, ip: IPAddress(v4: 0x7f41_0307), port: $1)
-        }
-        expectEqual(found { $0.sorted { $0.port > $1.port } }, expected)
+        expectEqual(Set(reported.map(\.port)), [0, address.port])
+        expectEqual(reported.filter { !failed.contains($0) }, [])
     }
 }
 

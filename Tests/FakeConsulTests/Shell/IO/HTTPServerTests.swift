@@ -157,10 +157,9 @@ struct HTTPServerTests {
         server.stop()
     }
 
-    /// After rejecting a body, the server keeps reading for half a second.
-    @Test(.retried(ifSlowerThan: .milliseconds(500)))
-    func largeBodies_areReadOrRejected() throws {
+    @Test func largeBodies_areReadOrRejected() throws {
         let server = try TestHTTPServer()
+        _ = server.onLoop { owner, _ in owner.loop.timeouts = .unlimited }
         let body = String(repeating: "x", count: 1 << 20)
         let client = try TestClient(port: server.port)
         try client.send("PUT /b HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\nContent-Length: 1048576\r\n\r\n")

@@ -146,9 +146,9 @@ struct HostileClientsTests {
     }
 
     /// The server keeps reading for a moment, so that the client sees the response.
-    @Test(.retried(ifSlowerThan: .milliseconds(500)))
-    func endlessChunks_areRejected() async throws {
+    @Test func endlessChunks_areRejected() async throws {
         let consul = try await FakeConsul.start(.init(seed: 1))
+        await consul.removeTimeouts()
         let client = try client(of: consul)
         try client.send("PUT /v1/kv/x HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n")
         let chunk = "10000\r\n" + String(repeating: "x", count: 0x10000) + "\r\n"
@@ -157,6 +157,8 @@ struct HostileClientsTests {
         let response = client.readToEnd()
         expectEqual(status(response), 413, "\(response)")
         expect(response, hasSuffix: "Max allowed is 524288 bytes.", "\(response)")
+
+        await consul.run { $0.loop.expireTimeouts() }
         await expect(eventually { (try? client.send(last)) == nil }, "the connection is still open")
         try await expectNil(consul.kv.get("x"))
         try await consul.kv.put("after", "v")

@@ -12,7 +12,9 @@ struct ListenAddressTests {
         let server = try TestHTTPServer()
         let port = server.port
         let message = "listen tcp 127.0.0.1:\(port): bind: address already in use"
-        #expect(throws: IOError(message, code: EADDRINUSE)) { try ListenAddress.tcp(ip: "127.0.0.1", port: port).open() }
+        #expect(throws: IOError(message, code: EADDRINUSE)) {
+            try ListenAddress.tcp(ip: "127.0.0.1", port: port).open()
+        }
         server.stop()
     }
 

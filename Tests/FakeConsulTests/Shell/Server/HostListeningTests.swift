@@ -211,9 +211,8 @@ struct HostListeningTests {
         }
     }
 
-    /// A program that does not respond within two seconds counts as a busy simulation.
-    @Test(.retried(ifSlowerThan: .seconds(2)))
-    func runningSimulations_areDistinguishedFromOtherPrograms() throws {
+    /// A program that does not respond in time counts as a busy simulation.
+    @Test func runningSimulations_areDistinguishedFromOtherPrograms() throws {
         let open = try RunningHost(["-http-port=0", "-sim-servers=2"])
         let guarded = try RunningHost(["-http-port=0", "-sim-addr=0.0.0.0:0", "-sim-token=secret"])
         let simulations = [open, guarded].compactMap { $0.onLoop { $0.listeners.controlAddress } }
@@ -224,12 +223,10 @@ struct HostListeningTests {
         defer { closeDescriptor(busy) }
         let silent = try require(SocketAddress(boundTo: busy)).text
         let others = ["127.0.0.1:1", "127.0.0.1:\(stranger.port)", "127.0.0.1:\(open.ports[0])"]
-        expectEqual(
-            RunningSimulation.addresses(among: others + simulations + [silent]),
-            simulations + [silent]
-        )
+        expectEqual(RunningSimulation.addresses(among: others + simulations, timeout: .unlimited), simulations)
+        expectEqual(RunningSimulation.addresses(among: [silent], timeout: .milliseconds(50)), [silent])
 
-        let found = simulations.map(RunningSimulation.init)
+        let found = simulations.map { RunningSimulation(at: $0, timeout: .unlimited) }
         expectEqual(found[0].agents, ["s1", "s2"])
         expectEqual(found[0].http, "127.0.0.1:\(open.ports[0])")
         expect(found[1].agents.isEmpty)

@@ -30,7 +30,7 @@ package final class ExternalTasks {
     private let loop: EventLoop
     private let resolver: Resolver
     private let tls: ProbeTLSContexts
-    private var running: [ID: any ExternalTask] = [:]
+    private(set) var running: [ID: any ExternalTask] = [:]
 
     package init(loop: EventLoop, tls: ProbeTLSContexts = ProbeTLSContexts()) {
         self.loop = loop
@@ -92,8 +92,13 @@ package final class ExternalTasks {
 
     /// Forwards a request. The result is nil if there is no response. Consul waits as long as its client does, but here
     /// there is a timeout.
-    func start(_ request: RelayRequest, as id: RequestID, _ completion: @escaping (Response?) -> Void) {
-        start(.relay(id), timeout: .seconds(60), { RelayRun(request, $0) }, completion)
+    func start(
+        _ request: RelayRequest,
+        as id: RequestID,
+        timeout: Duration = .seconds(60),
+        _ completion: @escaping (Response?) -> Void
+    ) {
+        start(.relay(id), timeout: timeout, { RelayRun(request, $0) }, completion)
     }
 
     /// Fetches a document for an agent. Consul has no time limit for the response. Ours is longer than the minute for

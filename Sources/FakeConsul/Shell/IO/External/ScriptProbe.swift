@@ -18,8 +18,6 @@ final class CommandRun: ExternalTask, ReadinessHandler {
 
     /// The size of a chunk in bytes, as in Consul.
     static let chunkSize = 4 << 10
-    /// How long a partial chunk waits for more output.
-    private static let flushDelay = Duration.milliseconds(500)
 
     init(_ command: RemoteCommand, _ run: TaskRun<RemoteCommandEvent>) {
         self.command = command
@@ -107,7 +105,8 @@ final class CommandRun: ExternalTask, ReadinessHandler {
         guard output.isEmpty else {
             if !isOverdue && !outputHasEnded && output.count < Self.chunkSize {
                 if timer == nil {
-                    timer = run.loop.schedule(after: Self.flushDelay) { [self] in deliverOutput(isOverdue: true) }
+                    let delay = run.loop.timeouts.commandOutput
+                    timer = run.loop.schedule(after: delay) { [self] in deliverOutput(isOverdue: true) }
                 }
                 return
             }
@@ -142,7 +141,7 @@ final class CommandRun: ExternalTask, ReadinessHandler {
 final class ScriptProbe: ExternalTask, ReadinessHandler {
     let run: TaskRun<ProbeResult>
     private let arguments: [String]
-    private var captured: OutputBuffer
+    private(set) var captured: OutputBuffer
     private var child: ChildProcess?
     private var outputHasEnded = false
 

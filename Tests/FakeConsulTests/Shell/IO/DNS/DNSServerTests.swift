@@ -5,8 +5,8 @@ import Testing
 
 @testable import FakeConsul
 
-/// DNS over sockets. As in Consul, a TCP client has two seconds for its first message, and a recursor for its answer.
-@Suite(.live, .retried(ifSlowerThan: .seconds(2)))
+/// DNS over sockets.
+@Suite(.live)
 struct DNSServerTests {
     private static func packet(_ name: String, _ type: DNSType = .a, id: UInt16 = 7) -> [UInt8] {
         DNSEncoder.encode(DNSSamples.question(name, type, id: id), compresses: false) ?? []
@@ -16,7 +16,9 @@ struct DNSServerTests {
         _ configuration: String = "",
         servers: Int? = nil
     ) async throws -> FakeConsul {
-        try await FakeConsul.start(.init(servers: servers, configuration: configuration, seed: 1))
+        let consul = try await FakeConsul.start(.init(servers: servers, configuration: configuration, seed: 1))
+        await consul.removeTimeouts()
+        return consul
     }
 
     @Test func datagrams_getResponses() async throws {
@@ -103,7 +105,7 @@ struct DNSServerTests {
     @Test func otherQuestions_goToTheResolver() async throws {
         let outside = try await Self.start(#"domain = "example""#)
         let address = try require(outside.agents[0].dnsAddress)
-        let consul = try await Self.start(#"recursors = ["\#(address)"]"#)
+        let consul = try await Self.start(#"recursors = ["\#(address)"]  dns_config { recursor_timeout = "1h" }"#)
         for isTCP in [false, true] {
             let client = try DNSTestClient(
                 port: try TestClient.port(of: consul.agents[0].dnsAddress),

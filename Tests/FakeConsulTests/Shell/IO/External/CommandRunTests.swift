@@ -5,14 +5,14 @@ import Testing
 
 @testable import FakeConsul
 
-/// A partial chunk of output is reported after half a second.
-@Suite(.live, .retried(ifSlowerThan: .milliseconds(500)))
+@Suite(.live)
 struct CommandRunTests {
     /// Runs a command, and consumes each chunk of its output immediately.
     ///
     /// - Parameter limit: the amount of output after which nothing more is consumed.
     private func events(of command: RemoteCommand, until limit: Int = .max) -> [RemoteCommandEvent] {
         let loop = makeEventLoop()
+        loop.timeouts = .unlimited
         var events: [RemoteCommandEvent] = []
         let tasks = ExternalTasks(loop: loop)
         let id = CommandID(number: 1)

@@ -22,9 +22,7 @@ struct FetchRunTests {
     @Test func fetch_hasLimits() throws {
         expectEqual(try fetch("/huge").bodyError, "http: response body too large")
         try expectEqual(fetch("/loop").requestError?.hasSuffix("stopped after 10 redirects"), true)
-        try withIncreasingTimeouts { timeout in
-            try expect(require(fetch("/silent", timeout: timeout).requestError), hasSuffix: "deadline exceeded")
-        }
+        try expect(require(fetch("/silent", timeout: .milliseconds(1)).requestError), hasSuffix: "deadline exceeded")
     }
 
     @Test func closedPort_givesGosError() throws {

@@ -103,27 +103,22 @@ struct HTTPProbeRunTests {
     }
 
     @Test func silence_isCritical_onTimeout() throws {
-        try withIncreasingTimeouts { timeout in
-            let bench = try ProbeBench()
-            var request = bench.http("/silent")
-            request.timeout = timeout
-            let message = "context deadline exceeded (Client.Timeout exceeded while awaiting headers)"
-            expectEqual(
-                bench.result(of: request)?.output,
-                "Get \"http://127.0.0.1:\(bench.port)/silent\": \(message)"
-            )
-        }
+        let bench = try ProbeBench()
+        var request = bench.http("/silent")
+        request.timeout = .milliseconds(1)
+        let message = "context deadline exceeded (Client.Timeout exceeded while awaiting headers)"
+        expectEqual(
+            bench.result(of: request)?.output,
+            "Get \"http://127.0.0.1:\(bench.port)/silent\": \(message)"
+        )
     }
 
     @Test func unfinishedBody_isReportedAsReceived() throws {
-        try withIncreasingTimeouts { timeout in
-            let bench = try ProbeBench()
-            var request = bench.http("/stream")
-            request.timeout = timeout
-            let result = try require(bench.result(of: request))
-            expectEqual(result.status, .passing)
-            expect(result.output, hasSuffix: ": 200 OK Output: begun")
-        }
+        let bench = try ProbeBench()
+        bench.timesOutWhen = { ($0 as? HTTPProbeRun)?.body.text == "begun" }
+        let result = try require(bench.result(of: bench.http("/stream")))
+        expectEqual(result.status, .passing)
+        expect(result.output, hasSuffix: ": 200 OK Output: begun")
     }
 
     @Test func closedConnection_isCritical() throws {

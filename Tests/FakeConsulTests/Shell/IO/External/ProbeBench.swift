@@ -5,7 +5,7 @@ import FakeConsulLibC
 @testable import FakeConsul
 
 /// A probe runner and a service to probe. Both share one loop, which runs on the test's thread until there is a result.
-final class ProbeBench: HTTPService {
+final class ProbeBench: HTTPService, EventLoop.Participant {
     let loop = makeEventLoop()
     private(set) var port: UInt16 = 0
     /// The requests that the service received, as `METHOD path body` and the headers.
@@ -14,6 +14,8 @@ final class ProbeBench: HTTPService {
     private let tasks: ExternalTasks
     private var result: ProbeResult?
     private var response: Response?
+    /// The running task times out as soon as this returns true.
+    var timesOutWhen: ((any ExternalTask) -> Bool)?
 
     init(tls: TLSAcceptor? = nil, contexts: ProbeTLSContexts = ProbeTLSContexts()) throws {
         tasks = ExternalTasks(loop: loop, tls: contexts)
@@ -21,10 +23,17 @@ final class ProbeBench: HTTPService {
         let options = HTTPServer.ListenOptions(tls: tls)
         port = try server.listen(to: .tcp(ip: "127.0.0.1", port: 0), as: ListenerID(1), options)
         self.server = server
+        loop.add(self)
+    }
+
+    func flush() {
+        guard let timesOutWhen, tasks.running.values.contains(where: timesOutWhen) else { return }
+        self.timesOutWhen = nil
+        loop.expireTimeouts()
     }
 
     /// Returns the result of a probe, or nil if there is none within `limit`. By default, the probe has no timeout.
-    func result(of request: ProbeRequest, within limit: Duration = .unlimited) -> ProbeResult? {
+    func result(of request: ProbeRequest, within limit: Duration = .unlimited * 2) -> ProbeResult? {
         var request = request
         if request.timeout == .zero {
             request.timeout = .unlimited
@@ -56,7 +65,7 @@ final class ProbeBench: HTTPService {
         )
 
         let guardian = loop.schedule(after: .unlimited) { [loop] in loop.stop() }
-        tasks.start(request, as: RequestID(slot: 0, serial: 1)) { [unowned self] response in
+        tasks.start(request, as: RequestID(slot: 0, serial: 1), timeout: .unlimited) { [unowned self] response in
             self.response = response
             loop.stop()
         }

@@ -5,8 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// A relayed request times out after a minute.
-@Suite(.live, .retried(ifSlowerThan: .seconds(60)))
+@Suite(.live)
 struct RelayRunTests {
     @Test func response_isTheServersOwn() throws {
         let bench = try ProbeBench()

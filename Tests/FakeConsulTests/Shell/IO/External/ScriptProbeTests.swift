@@ -7,13 +7,9 @@ import Testing
 
 @Suite(.live)
 struct ScriptProbeTests {
-    private func result(
-        _ arguments: [String],
-        timeout: Duration = .zero,
-        size: Int = 0
-    ) throws -> ProbeResult? {
+    private func result(_ arguments: [String], size: Int = 0) throws -> ProbeResult? {
         try ProbeBench().result(
-            of: ProbeRequest(kind: .script(arguments: arguments), timeout: timeout, outputMaxSize: size)
+            of: ProbeRequest(kind: .script(arguments: arguments), outputMaxSize: size)
         )
     }
 
@@ -35,11 +31,13 @@ struct ScriptProbeTests {
     }
 
     @Test func script_isKilledWithItsChildren_onTimeout() throws {
-        try withIncreasingTimeouts { timeout in
-            let result = try result(["sh", "-c", "echo begun; sleep 600 & wait"], timeout: timeout)
-            let output = "Timed out (\(GoDuration.format(timeout))) running check\n\nbegun\n"
-            expectEqual(result, ProbeResult(status: .critical, output: output))
-        }
+        let bench = try ProbeBench()
+        bench.timesOutWhen = { ($0 as? ScriptProbe)?.captured.text == "begun\n" }
+        let result = bench.result(
+            of: ProbeRequest(kind: .script(arguments: ["sh", "-c", "echo begun; sleep 600 & wait"]))
+        )
+        let output = "Timed out (1h0m0s) running check\n\nbegun\n"
+        expectEqual(result, ProbeResult(status: .critical, output: output))
     }
 
     @Test func script_isAwaited_whenItClosesItsOutputEarly() throws {

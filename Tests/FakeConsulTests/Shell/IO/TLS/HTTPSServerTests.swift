@@ -10,12 +10,8 @@ import Testing
 struct HTTPSServerTests {
     private let get = "GET /a HTTP/1.1\r\nHost: x\r\n\r\n"
 
-    private func server(
-        verifies: Bool = false,
-        timeout: Duration = .unlimited,
-        maxPerClient: Int = 200
-    ) throws -> TestHTTPServer {
-        let acceptor = try TLSAcceptor(TLSFixtures.settings(verifies: verifies), timeout: timeout)
+    private func server(verifies: Bool = false, maxPerClient: Int = 200) throws -> TestHTTPServer {
+        let acceptor = try TLSAcceptor(TLSFixtures.settings(verifies: verifies), timeout: .unlimited)
         return try TestHTTPServer(maxPerClient: maxPerClient, tls: acceptor)
     }
 
@@ -119,24 +115,30 @@ struct HTTPSServerTests {
     }
 
     @Test func silentClient_isCutOff_onTimeout() throws {
-        try withIncreasingTimeouts { timeout in
-            let server = try server(timeout: timeout)
-            defer { server.stop() }
-            let client = try TLSTestClient(port: server.port)
-            try client.send(get)
-            guard client.read(until: "GET /a 0").hasSuffix("GET /a 0") else { throw IOError("cut off too early") }
+        let server = try server()
+        defer { server.stop() }
+        let client = try TLSTestClient(port: server.port)
+        try client.send(get)
+        expect(client.read(until: "GET /a 0"), hasSuffix: "GET /a 0")
 
-            try client.send("GET /park HTTP/1.1\r\nHost: x\r\n\r\n")
-            expect(server.eventually { owner, _ in owner.parkedCount == 1 })
+        try client.send("GET /park HTTP/1.1\r\nHost: x\r\n\r\n")
+        expect(server.eventually { owner, _ in owner.parkedCount == 1 })
 
-            // The timeout runs until the first request, as in Go.
-            let silent = try TestClient(port: server.port)
-            let idle = try TLSTestClient(port: server.port)
-            expectEqual(silent.readToEnd(), "")
-            expectEqual(idle.readToEnd(), "")
-            expectEqual(server.handshakeFailures, ["i/o timeout"])
-            expect(server.eventually { owner, http in owner.parkedCount == 1 && http.connectionCount == 1 })
-        }
+        // The timeout runs until the first request, as in Go.
+        let silent = try TestClient(port: server.port)
+        let idle = try TLSTestClient(port: server.port)
+        expect(server.eventually { _, http in http.connectionCount == 3 })
+
+        // The server has read the end of the idle client's handshake once it has served a later client.
+        let later = try TLSTestClient(port: server.port)
+        try later.send("GET /last HTTP/1.0\r\n\r\n")
+        expect(later.readToEnd(), hasSuffix: "GET /last 0")
+
+        _ = server.onLoop { owner, _ in owner.loop.expireTimeouts() }
+        expectEqual(silent.readToEnd(), "")
+        expectEqual(idle.readToEnd(), "")
+        expectEqual(server.handshakeFailures, ["i/o timeout"])
+        expect(server.eventually { owner, http in owner.parkedCount == 1 && http.connectionCount == 1 })
     }
 
     @Test func clientOverTheLimit_isNotServed() throws {

@@ -9,15 +9,16 @@ import Testing
 
 /// Several processes that form one cluster. Here, each process is simulated by a thread.
 ///
-/// The processes exchange heartbeats in real time, and their leader steps down after 300 ms without a majority.
-@Suite(.live, .retried(ifSlowerThan: .milliseconds(300)))
+/// They never give up on a slow peer. `ReplicationNetworkTests` tests the timeouts, in virtual time.
+@Suite(.live)
 struct MultiProcessTests {
     private final class Member: @unchecked Sendable {
         let process: AgentProcess
         let gossip: String
         private var isStopped = false
 
-        init(_ name: String, at port: Int, joining contact: String?, flags: [String] = []) throws {
+        init(_ name: String, at port: UInt16? = nil, joining contact: String?, flags: [String] = []) throws {
+            let port = try port ?? freePort()
             gossip = "127.0.0.1:\(port)"
             let all = [
                 "-node=\(name)",
@@ -25,7 +26,7 @@ struct MultiProcessTests {
                 "-http-port=0",
                 "-dns-port=-1",
                 "-grpc-port=-1",
-                "-server-port=\(port + 1)",
+                "-server-port=\(try freePort())",
                 "-serf-lan-port=\(port)",
                 "-serf-wan-port=-1",
                 "-hcl=performance { raft_multiplier = 1 }",
@@ -33,7 +34,16 @@ struct MultiProcessTests {
             ]
 
             let configuration = try load(all + flags + (contact.map { ["-retry-join=\($0)"] } ?? [])).configuration
-            process = try AgentProcess(configuration) { configuration }
+            let timeouts = ReplicationTimeouts(
+                rpcHold: .unlimited,
+                leaderLease: .unlimited,
+                isolation: .unlimited,
+                hang: .unlimited,
+                join: .unlimited,
+                peering: .unlimited
+            )
+
+            process = try AgentProcess(configuration, replicationTimeouts: timeouts) { configuration }
             try process.loop.startThread()
         }
 
@@ -49,6 +59,12 @@ struct MultiProcessTests {
 
             _ = isClosed.take()
             process.loop.stop()
+        }
+
+        var blockingQueryCount: Int? {
+            let count = Box<Int>()
+            process.loop.perform { [self] in count.put(process.host.world.cluster.parked.waiterCount) }
+            return count.take()
         }
 
         /// Sends a request to the agent, or to the control API.
@@ -71,10 +87,10 @@ struct MultiProcessTests {
         }
     }
 
-    /// Polls until the condition is true. Gives up after a while, because processes that have lost contact with each
-    /// other may have lost a write.
+    /// Polls until the condition is true.
     private static func eventually(_ condition: () throws -> Bool) rethrows -> Bool {
-        for _ in 0..<1_200 {
+        let deadline = ContinuousClock.now + .unlimited
+        while ContinuousClock.now < deadline {
             if try condition() {
                 return true
             }
@@ -90,19 +106,20 @@ struct MultiProcessTests {
         }
     }
 
-    private func servers(from port: Int) throws -> [Member] {
-        try (0..<3).map { number in
+    private func servers() throws -> [Member] {
+        let first = try freePort()
+        return try (0..<3).map { number in
             try Member(
                 "p\(number)",
-                at: port + 10 * number,
-                joining: "127.0.0.1:\(port)",
+                at: number == 0 ? first : nil,
+                joining: "127.0.0.1:\(first)",
                 flags: ["-server", "-bootstrap-expect=3", "-data-dir=\(TemporaryDirectory().path)"]
             )
         }
     }
 
     @Test func threeProcesses_areOneCluster_andOutliveTheLossOfOne() throws {
-        let members = try servers(from: 28_300)
+        let members = try servers()
         defer { stop(members) }
         for member in members {
             try member.waitFor("127.0.0.1", to: "GET /v1/status/leader")
@@ -129,7 +146,7 @@ struct MultiProcessTests {
     }
 
     @Test func resetAndReload_concernTheWholeCluster() throws {
-        let members = try servers(from: 28_900)
+        let members = try servers()
         defer { stop(members) }
         for member in members {
             try member.waitFor("127.0.0.1", to: "GET /v1/status/leader")
@@ -149,11 +166,10 @@ struct MultiProcessTests {
     }
 
     @Test func agentWithInstances_staysAlone() throws {
-        let server = try Member("s", at: 28_520, joining: nil, flags: ["-dev"])
+        let server = try Member("s", joining: nil, flags: ["-dev"])
         defer { server.stop() }
         let client = try Member(
             "c",
-            at: 28_530,
             joining: nil,
             flags: ["-data-dir=\(TemporaryDirectory().path)"]
         )
@@ -170,12 +186,11 @@ struct MultiProcessTests {
     }
 
     @Test func loneServer_keepsItsData_whenAClientJoins() throws {
-        let server = try Member("s", at: 28_400, joining: nil, flags: ["-dev"])
+        let server = try Member("s", joining: nil, flags: ["-dev"])
         defer { server.stop() }
         try server.waitFor("true", to: "PUT /v1/kv/a")
         let client = try Member(
             "c",
-            at: 28_410,
             joining: nil,
             flags: ["-data-dir=\(TemporaryDirectory().path)"]
         )
@@ -191,12 +206,14 @@ struct MultiProcessTests {
     }
 
     @Test func retryJoin_continues_inASharedWorld() throws {
-        let wan = ["-serf-wan-port=28102", "-retry-join-wan=127.0.0.1:28122", "-retry-interval-wan=1s"]
-        let server = try Member("server", at: 28_100, joining: nil, flags: ["-dev"] + wan)
+        let otherPort = try freePort()
+        let wan = [
+            "-serf-wan-port=\(try freePort())", "-retry-join-wan=127.0.0.1:\(otherPort)", "-retry-interval-wan=1s",
+        ]
+        let server = try Member("server", joining: nil, flags: ["-dev"] + wan)
         defer { server.stop() }
         let client = try Member(
             "client",
-            at: 28_110,
             joining: server.gossip,
             flags: ["-data-dir=\(TemporaryDirectory().path)"]
         )
@@ -205,9 +222,8 @@ struct MultiProcessTests {
         try server.waitFor("client", to: "GET /v1/catalog/nodes")
         let other = try Member(
             "other",
-            at: 28_120,
             joining: nil,
-            flags: ["-dev", "-datacenter=dc2", "-serf-wan-port=28122"]
+            flags: ["-dev", "-datacenter=dc2", "-serf-wan-port=\(otherPort)"]
         )
         defer { other.stop() }
 
@@ -215,7 +231,7 @@ struct MultiProcessTests {
     }
 
     @Test func blockingQuery_continues_whenAClientJoins() throws {
-        let server = try Member("s", at: 28_700, joining: nil, flags: ["-dev"])
+        let server = try Member("s", joining: nil, flags: ["-dev"])
         defer { server.stop() }
         try server.waitFor("true", to: "PUT /v1/kv/a")
         let index = try require(server.sendRequest("GET /v1/kv/a").firstMatch(of: /"ModifyIndex": (\d+)/)).1
@@ -223,8 +239,10 @@ struct MultiProcessTests {
         Thread.detachNewThread {
             response.put((try? server.sendRequest("GET /v1/kv/a?raw&index=\(index)")) ?? "the connection broke")
         }
+        expect(Self.eventually { server.blockingQueryCount == 1 })
+
         let data = "-data-dir=\(TemporaryDirectory().path)"
-        let client = try Member("c", at: 28_710, joining: server.gossip, flags: [data])
+        let client = try Member("c", joining: server.gossip, flags: [data])
         defer { client.stop() }
         try server.waitFor(#""c""#, to: "GET /v1/agent/members")
         try expect(server.sendRequest("PUT /v1/kv/a", "changed"), hasPrefix: "true")
@@ -234,7 +252,6 @@ struct MultiProcessTests {
     @Test func command_isRunByItsProcessOnly() throws {
         let server = try Member(
             "s",
-            at: 28_200,
             joining: nil,
             flags: ["-dev", "-hcl=disable_remote_exec = false"]
         )
@@ -243,7 +260,6 @@ struct MultiProcessTests {
         let folder = TemporaryDirectory()
         let client = try Member(
             "c",
-            at: 28_210,
             joining: server.gossip,
             flags: ["-data-dir=\(folder.path)"]
         )
@@ -267,12 +283,12 @@ struct MultiProcessTests {
     }
 
     @Test func clustersOfTwoProcesses_canBePeered() throws {
-        let flags = { (name: String, port: Int) in
-            ["-dev", "-datacenter=\(name)", "-grpc-tls-port=\(port)"]
+        let flags = { (name: String) throws -> [String] in
+            ["-dev", "-datacenter=\(name)", "-grpc-tls-port=\(try freePort())"]
         }
-        let first = try Member("a", at: 28_800, joining: nil, flags: flags("dc1", 28_803))
+        let first = try Member("a", joining: nil, flags: flags("dc1"))
         defer { first.stop() }
-        let second = try Member("b", at: 28_810, joining: nil, flags: flags("dc2", 28_813))
+        let second = try Member("b", joining: nil, flags: flags("dc2"))
         defer { second.stop() }
         try first.waitFor("true", to: "PUT /v1/kv/a")
         try second.waitFor("true", to: "PUT /v1/kv/b")
@@ -290,7 +306,7 @@ struct MultiProcessTests {
 
     @Test func agentWithMetrics_canEnterASharedWorld() throws {
         let metrics = "-hcl=telemetry { statsd_address = \"127.0.0.1:9\" }"
-        let member = try Member("m", at: 28_600, joining: nil, flags: ["-dev", metrics])
+        let member = try Member("m", joining: nil, flags: ["-dev", metrics])
         defer { member.stop() }
         let name = Box<String>()
         member.process.loop.perform { [member] in
@@ -304,9 +320,9 @@ struct MultiProcessTests {
 
     @Test func otherGossipKey_isRejected() throws {
         let key = { (byte: String) in "-encrypt=" + String(repeating: byte, count: 42) + "E=" }
-        let first = try Member("a", at: 28_500, joining: nil, flags: ["-dev", key("A")])
+        let first = try Member("a", joining: nil, flags: ["-dev", key("A")])
         defer { first.stop() }
-        let second = try Member("b", at: 28_510, joining: nil, flags: ["-dev", key("B")])
+        let second = try Member("b", joining: nil, flags: ["-dev", key("B")])
         defer { second.stop() }
         try expect(second.sendRequest("PUT /v1/agent/join/\(first.gossip)"), contains: "different 'encrypt' keys")
     }
