@@ -140,10 +140,7 @@ extension World {
                 }
             }
         case .action(.destroySessions):
-            let sessions = cluster.serverAgents.compactMap { $0.server?.store.sessions.all }.first ?? []
-            for session in sessions {
-                sendInternal("PUT", "/v1/session/destroy/" + session.id)
-            }
+            destroySessions()
         case .action(.abandonQueries):
             for agent in cluster.serverAgents {
                 cluster.parked.abandonQueries(on: agent)
@@ -161,8 +158,31 @@ extension World {
             let flap = GossipFlap(of: members.firstIndex { !$0.isServer } ?? members.firstIndex { !$0.isLeader } ?? 0)
             setup.flap = flap
             flapGossip(flap, isOn: false)
-        case .action(.nothing):
-            break
+        case .action(.deposeLeaders):
+            deposeLeaders()
+        }
+    }
+
+    /// Moves the servers to a new term without a leader, as after a failed election. They then reject the old leader's
+    /// messages that are still in transit.
+    private func deposeLeaders() {
+        for datacenter in cluster.directory.datacenters {
+            let servers = cluster.serverAgents.filter { $0.identity.datacenter == datacenter }
+            guard servers.count > 1, let term = servers.compactMap({ $0.server?.raft.term }).max() else { continue }
+
+            for agent in servers where cluster.links[agent.machine] == .running {
+                cluster.withRaft(agent) { $0.becomeFollower(in: term + 1) }
+            }
+        }
+    }
+
+    private func destroySessions() {
+        for datacenter in cluster.directory.datacenters {
+            // At the leader, these writes precede every write that a client sends from now on.
+            let leader = cluster.leader(of: datacenter)
+            for session in cluster.newestStore(of: datacenter)?.sessions.all ?? [] {
+                sendInternal("PUT", "/v1/session/destroy/\(session.id)?dc=\(datacenter)", at: leader?.number)
+            }
         }
     }
 

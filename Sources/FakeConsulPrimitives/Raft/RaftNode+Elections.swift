@@ -225,7 +225,7 @@ extension RaftNode {
     }
 
     /// Becomes a follower in the current term or a later one. The leader is not known yet.
-    mutating func becomeFollower(in newTerm: Term) {
+    package mutating func becomeFollower(in newTerm: Term) {
         let former = role
         if former == .leader {
             resign(verificationsFailWith: .leadershipLost)

@@ -106,8 +106,8 @@ struct BrokenScenarioTests {
         step { slow = "followers" } ⇒ 1:8: slow: requires a latency or jitter greater than zero
         step { slow = "followers" latency = "fast" } ⇒ 1:27: latency: must be a duration such as "30s", not
         step { slow = "followers" latency = "200ms" bandwith = 3 } ⇒ 1:45: bandwith: unknown field
-        step { fail = "no-leder" } ⇒ 1:8: fail: unknown failure "no-leder"; did you mean no-leader, no-servers, no-leader-in-status?
-        step { fail = "session-lost" } ⇒ 1:8: fail: unknown failure "session-lost"; did you mean leadership-lost, session-gone,
+        step { fail = "no-leder" } ⇒ 1:8: fail: unknown failure "no-leder"; did you mean no-leader, no-servers?
+        step { fail = "session-lost" } ⇒ 1:8: fail: unknown failure "session-lost"; did you mean session-gone, leadership-lost?
         step { wire { action = "explode" } } ⇒ 1:15: action: unknown action "explode"; valid actions are delay,
         step { wire = { match = { path = "v1/kv/a" } action = "hang" } } ⇒ 1:17: match: the path "v1/kv/a" must start with /
         step { wire = { match = { agent = "s9" } action = "hang" } } ⇒ 1:8: wire: unknown agent "s9"; the agents are s1,

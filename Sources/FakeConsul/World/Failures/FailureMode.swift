@@ -13,8 +13,6 @@
 public struct FailureMode: Sendable {
     /// The failure's name, such as `index-goes-back`.
     public let name: String
-    /// The failure's ID in the catalog of known failures, such as `C8`. Several failures may share one.
-    public let catalogID: String
     /// The effect that clients see.
     public let summary: String
     /// The steps for a single agent; nil if it cannot have this failure.
@@ -24,7 +22,7 @@ public struct FailureMode: Sendable {
     let clients: [FailureStep]?
     let datacenters: [FailureStep]?
 
-    /// All known failures, in the order of the catalog.
+    /// All known failures.
     public static let all: [FailureMode] = {
         // In `failures.json`, `{leader}` stands for the requests that need a leader.
         let leader =
@@ -44,7 +42,6 @@ public struct FailureMode: Sendable {
     private init(_ json: JSONValue) {
         let steps = { (list: String) in json[list]?.elements.map(FailureStep.init) }
         name = json.text("name")
-        catalogID = json.text("catalog_id")
         summary = json.text("summary")
         singleAgent = steps("single_agent")
         servers = steps("servers")
@@ -57,7 +54,7 @@ public struct FailureMode: Sendable {
         return failure
     }
 
-    /// Requests that need a leader wait for 7 to 18 seconds, and then fail with `500 No cluster leader`.
+    /// Requests that need a leader wait for 7 to 21 seconds, and then fail with `500 No cluster leader`.
     public static let noLeader = known("no-leader")
     /// Requests fail with `500 rpc error making call: EOF`, an error that the agent forwards from a server.
     public static let wrappedError = known("wrapped-error")
@@ -69,8 +66,6 @@ public struct FailureMode: Sendable {
     public static let notReady = known("not-ready")
     /// Requests fail with `500 No known Consul servers`, as if the client agent had lost all of them.
     public static let noServers = known("no-servers")
-    /// `/v1/status/leader` returns 200 and an empty string.
-    public static let noLeaderInStatus = known("no-leader-in-status")
     /// All indexes become lower, as after a snapshot is restored. The data stays the same.
     ///
     /// Waiting queries return. A query that sends the old index blocks until the next change, or until its wait time
@@ -84,24 +79,10 @@ public struct FailureMode: Sendable {
     public static let indexZero = known("index-zero")
     /// Blocking queries return after a millisecond, although nothing has changed.
     public static let earlyResponse = known("early-response")
-    /// Blocking queries take up to 1/16 longer than their wait time.
-    ///
-    /// Consul always does this, so injecting it changes nothing.
-    public static let waitJitter = known("wait-jitter")
     /// All waiting blocking queries return immediately, as after a snapshot is restored.
     public static let watchesAbandoned = known("watches-abandoned")
-    /// Blocking and cached health queries return `X-Consul-KnownLeader: false`.
-    ///
-    /// Consul always does this, so injecting it changes nothing.
-    public static let streamingShape = known("streaming-shape")
-    /// Agent endpoints block on `?hash=` and `X-Consul-ContentHash` instead of an index.
-    ///
-    /// Consul always does this, so injecting it changes nothing.
-    public static let hashBlocking = known("hash-blocking")
-    /// Stale reads return data that is 30 seconds old. Requires several servers.
+    /// Followers apply writes 30 seconds late, so their stale reads return old data. Requires several servers.
     public static let staleFollower = known("stale-follower")
-    /// Reads briefly return stale data from a partitioned leader.
-    public static let oldLeader = known("old-leader")
     /// Requests fail with `403 ACL not found`.
     public static let aclNotFound = known("acl-not-found")
     /// The token can read nothing: lists are empty, a single key returns 403, and a key prefix returns 404.
@@ -114,32 +95,24 @@ public struct FailureMode: Sendable {
     public static let tokenDies = known("token-dies")
     /// For 30 seconds, lists are empty and keys return 404.
     public static let emptyList = known("empty-list")
-    /// The agents have lost their services and checks, so heartbeats fail with `404 Unknown check ID`.
-    public static let unknownCheck = known("unknown-check")
-    /// The agents have lost their services and checks, so requests for a service fail with `404 Unknown service ID`.
+    /// The agents have lost their services and checks.
+    ///
+    /// Requests for a service fail with `404 Unknown service ID`, and heartbeats with `404 Unknown check ID`.
     public static let unknownService = known("unknown-service")
     /// TTL checks are critical until their next heartbeat, as after an agent's restart.
+    ///
+    /// Without a heartbeat, services with `deregister_critical_service_after` are removed.
     public static let checksCritical = known("checks-critical")
     /// A service named `ghost` is only in the catalog. Anti-entropy removes it within two minutes.
     public static let catalogGhost = known("catalog-ghost")
-    /// Services that `/v1/agent/services` lists are missing from the catalog.
+    /// Services that `/v1/agent/services` lists have no instances in the catalog.
     public static let agentAndCatalogDiffer = known("agent-and-catalog-differ")
     /// Two nodes have a service instance with the same ID, `duplicate-1`.
     public static let duplicates = known("duplicates")
-    /// Sessions live for one to two TTLs, as they always do.
-    ///
-    /// In a cluster, this also transfers leadership, which restarts all TTLs.
-    public static let sessionsLast = known("sessions-last")
-    /// All sessions are destroyed, so renewing one fails with `404 Session id '...' not found`.
-    public static let sessionGone = known("session-gone")
-    /// All sessions are destroyed, so acquiring a lock with one fails with `500 invalid session`.
-    public static let deadSession = known("dead-session")
     /// All sessions are destroyed, and their locks cannot be acquired during the lock delay, 15 seconds by default.
-    public static let lockDelay = known("lock-delay")
-    /// All sessions are destroyed without notice to their clients. Their keys have no session and a new `ModifyIndex`.
-    public static let lockLost = known("lock-lost")
-    /// TTL checks are critical. Without a heartbeat, services with `deregister_critical_service_after` are removed.
-    public static let criticalServicesGo = known("critical-services-go")
+    ///
+    /// Renewing a session fails with `404 Session id '...' not found`, and locking with `500 invalid session`.
+    public static let sessionGone = known("session-gone")
     /// Requests fail with `429 Your IP is issuing too many concurrent connections`.
     public static let tooManyConnections = known("too-many-connections")
     /// Requests fail with `rate limit exceeded`: reads with the status 429, and writes with 503.
@@ -180,11 +153,9 @@ public struct FailureMode: Sendable {
     public static let gossipFlap = known("gossip-flap")
     /// Reads from another datacenter fail with 500. Between simulated datacenters, they hang at first.
     public static let datacenterCut = known("datacenter-cut")
-    /// All waiting blocking queries return at the same moment.
-    public static let thunderingHerd = known("thundering-herd")
-    /// Snapshot requests fail with `500 Raft error when restoring snapshot: timed out enqueuing operation`.
+    /// Snapshot requests fail with `500 Raft error when taking snapshot`, or `when restoring snapshot`.
     public static let snapshotFails = known("snapshot-fails")
-    /// The leader's clock runs twice as fast, so sessions and TTL checks expire early.
+    /// The leader's clock runs twice as fast, so sessions expire early.
     public static let clockSkew = known("clock-skew")
     /// DNS queries fail with `SERVFAIL`.
     public static let dnsFails = known("dns-fails")
@@ -196,10 +167,6 @@ public struct FailureMode: Sendable {
     public static let dnsCut = known("dns-cut")
     /// DNS queries never get a response.
     public static let dnsSilence = known("dns-silence")
-    /// Reading a missing key returns 404 with an index, and can block.
-    ///
-    /// Consul always does this, so injecting it changes nothing.
-    public static let nothingFound = known("nothing-found")
     /// Transactions fail with 409 and the errors of their operations.
     public static let txnConflict = known("txn-conflict")
     /// A node is in maintenance mode, with the critical check `_node_maintenance`.
@@ -208,15 +175,15 @@ public struct FailureMode: Sendable {
     public static let maintenance = known("maintenance")
 
     func state(isActive: Bool) -> JSONMembers {
-        ["name": name, "catalog_id": catalogID, "summary": summary, "active": isActive]
+        ["name": name, "summary": summary, "active": isActive]
     }
 
-    /// Returns the failure with this name, or the first one with this catalog ID.
+    /// Returns the failure with this name, or nil.
     public static func named(_ name: String) -> FailureMode? {
-        all.first { $0.name == name } ?? all.first { $0.catalogID == name }
+        all.first { $0.name == name }
     }
 
-    /// Finds a failure by its name or catalog ID.
+    /// Finds a failure by its name.
     ///
     /// - Throws: `FakeConsulError` with similar names if there is none.
     package static func find(_ name: String) throws(FakeConsulError) -> FailureMode {
@@ -261,8 +228,8 @@ enum FailureStep: Sendable {
         /// Repeatedly interrupts the gossip of one agent: the first client agent, or else a follower. The agent keeps
         /// serving requests.
         case flapGossip
-        /// Does nothing, because Consul always behaves like this.
-        case nothing
+        /// Makes leaders step down and followers forget them, without waiting for Raft's timeouts.
+        case deposeLeaders
     }
 
     /// Parses a step in `failures.json`: a fault, a request, a wire rule, or the name of an action.

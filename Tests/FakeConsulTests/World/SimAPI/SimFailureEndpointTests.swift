@@ -10,7 +10,7 @@ struct SimFailureEndpointTests {
         let world = try TestWorld()
         let produced = world.text("POST", "/sim/v1/failures", #"{"name":"acl-not-found"}"#)
         expectEqual(produced.status, 200)
-        expect(produced.text, contains: "\"C17\"")
+        expect(produced.text, contains: "\"acl-not-found\"")
         expectEqual(world.text("GET", "/v1/kv/a").text, "ACL not found")
 
         let listed = JSONValue.reading(Array(world.text("GET", "/sim/v1/failures").text.utf8))
@@ -28,7 +28,7 @@ struct SimFailureEndpointTests {
 
     @Test func allFailures_areEndedTogether() throws {
         let world = try TestWorld()
-        for name in ["C9", "slow-responses"] {
+        for name in ["index-zero", "slow-responses"] {
             expectEqual(world.text("POST", "/sim/v1/failures", #"{"name":"\#(name)"}"#).status, 200)
         }
 
@@ -51,7 +51,7 @@ struct SimFailureEndpointTests {
         ("{}", 400, "name: is required"),
         (#"{"name":"nonsense"}"#, 404, "index-goes-back"),
         (#"{"name":"gossip-flap"}"#, 400, "multiple servers"),
-        (#"{"name":"C1","x":1}"#, 400, "x"),
+        (#"{"name":"no-leader","x":1}"#, 400, "x"),
     ])
     func invalidRequest_isRejected(_ body: String, _ status: Int, _ message: String) throws {
         let world = try TestWorld()
