@@ -68,79 +68,79 @@
 
 /* Built-in scenarios, the exam's rules and test cases (in the order of its report), and known clients. */
 #define SCENARIO_FILES(EACH) \
+    EACH(acl_not_found_hcl, "Library/acl-not-found.hcl") \
     EACH(agent_restart_hcl, "Library/agent-restart.hcl") \
+    EACH(agent_restart_with_locks_hcl, "Library/agent-restart-with-locks.hcl") \
     EACH(anti_entropy_hcl, "Library/anti-entropy.hcl") \
-    EACH(busy_loop_hcl, "Library/busy-loop.hcl") \
     EACH(careful_deployment_hcl, "Library/careful-deployment.hcl") \
     EACH(careless_deployment_hcl, "Library/careless-deployment.hcl") \
     EACH(clock_skew_hcl, "Library/clock-skew.hcl") \
+    EACH(datacenter_cut_hcl, "Library/datacenter-cut.hcl") \
     EACH(deregister_critical_hcl, "Library/deregister-critical.hcl") \
     EACH(dns_during_election_hcl, "Library/dns-during-election.hcl") \
     EACH(eager_check_hcl, "Library/eager-check.hcl") \
+    EACH(early_response_hcl, "Library/early-response.hcl") \
     EACH(flapping_service_hcl, "Library/flapping-service.hcl") \
-    EACH(forgetful_agent_hcl, "Library/forgetful-agent.hcl") \
     EACH(full_disk_hcl, "Library/full-disk.hcl") \
     EACH(gossip_storm_hcl, "Library/gossip-storm.hcl") \
-    EACH(graceful_restart_hcl, "Library/graceful-restart.hcl") \
     EACH(gray_server_hcl, "Library/gray-server.hcl") \
     EACH(instances_vanish_hcl, "Library/instances-vanish.hcl") \
     EACH(isolated_leader_hcl, "Library/isolated-leader.hcl") \
-    EACH(lagging_follower_hcl, "Library/lagging-follower.hcl") \
     EACH(large_cluster_hcl, "Library/large-cluster.hcl") \
     EACH(leader_flapping_hcl, "Library/leader-flapping.hcl") \
     EACH(leader_loss_hcl, "Library/leader-loss.hcl") \
     EACH(lock_holder_dies_hcl, "Library/lock-holder-dies.hcl") \
-    EACH(lost_datacenter_link_hcl, "Library/lost-datacenter-link.hcl") \
     EACH(mass_registration_hcl, "Library/mass-registration.hcl") \
     EACH(mass_restart_hcl, "Library/mass-restart.hcl") \
     EACH(one_way_partition_hcl, "Library/one-way-partition.hcl") \
     EACH(power_loss_hcl, "Library/power-loss.hcl") \
     EACH(quorum_loss_hcl, "Library/quorum-loss.hcl") \
     EACH(quorum_recovery_hcl, "Library/quorum-recovery.hcl") \
-    EACH(rate_limited_hcl, "Library/rate-limited.hcl") \
     EACH(replaced_machine_hcl, "Library/replaced-machine.hcl") \
     EACH(rollback_hcl, "Library/rollback.hcl") \
     EACH(rollback_without_data_hcl, "Library/rollback-without-data.hcl") \
     EACH(rolling_restart_hcl, "Library/rolling-restart.hcl") \
+    EACH(rpc_limit_hcl, "Library/rpc-limit.hcl") \
     EACH(session_expiry_storm_hcl, "Library/session-expiry-storm.hcl") \
     EACH(slow_catalog_hcl, "Library/slow-catalog.hcl") \
     EACH(slow_deployment_hcl, "Library/slow-deployment.hcl") \
     EACH(slow_disk_hcl, "Library/slow-disk.hcl") \
     EACH(snapshot_restore_hcl, "Library/snapshot-restore.hcl") \
     EACH(split_brain_hcl, "Library/split-brain.hcl") \
+    EACH(stale_follower_hcl, "Library/stale-follower.hcl") \
     EACH(thundering_herd_hcl, "Library/thundering-herd.hcl") \
-    EACH(token_revoked_hcl, "Library/token-revoked.hcl") \
+    EACH(unknown_service_hcl, "Library/unknown-service.hcl") \
     EACH(upgrade_hcl, "Library/upgrade.hcl") \
     EACH(upgrade_in_a_hurry_hcl, "Library/upgrade-in-a-hurry.hcl") \
     EACH(upgrade_leader_first_hcl, "Library/upgrade-leader-first.hcl") \
     EACH(rules_hcl, "rules.hcl") \
-    EACH(baseline_hcl, "ExamCases/baseline.hcl") \
-    EACH(no_leader_hcl, "ExamCases/no-leader.hcl") \
-    EACH(lost_quorum_hcl, "ExamCases/lost-quorum.hcl") \
-    EACH(rate_limit_hcl, "ExamCases/rate-limit.hcl") \
-    EACH(one_rejection_hcl, "ExamCases/one-rejection.hcl") \
-    EACH(lost_token_hcl, "ExamCases/lost-token.hcl") \
-    EACH(refused_hcl, "ExamCases/refused.hcl") \
-    EACH(agent_restarts_hcl, "ExamCases/agent-restarts.hcl") \
-    EACH(frozen_hcl, "ExamCases/frozen.hcl") \
-    EACH(slow_hcl, "ExamCases/slow.hcl") \
-    EACH(cut_responses_hcl, "ExamCases/cut-responses.hcl") \
-    EACH(index_back_hcl, "ExamCases/index-back.hcl") \
-    EACH(starts_empty_hcl, "ExamCases/starts-empty.hcl") \
-    EACH(empty_list_hcl, "ExamCases/empty-list.hcl") \
-    EACH(one_service_hcl, "ExamCases/one-service.hcl") \
-    EACH(lost_session_hcl, "ExamCases/lost-session.hcl") \
-    EACH(forgotten_hcl, "ExamCases/forgotten.hcl") \
-    EACH(dns_silence_hcl, "ExamCases/dns-silence.hcl") \
-    EACH(dns_unknown_hcl, "ExamCases/dns-unknown.hcl") \
-    EACH(dns_cut_hcl, "ExamCases/dns-cut.hcl") \
-    EACH(gone_hcl, "ExamCases/gone.hcl") \
-    EACH(late_agent_hcl, "ExamCases/late-agent.hcl") \
-    EACH(dead_instance_hcl, "ExamCases/dead-instance.hcl") \
-    EACH(returned_instance_hcl, "ExamCases/returned-instance.hcl") \
-    EACH(silent_instance_hcl, "ExamCases/silent-instance.hcl") \
-    EACH(refusing_instance_hcl, "ExamCases/refusing-instance.hcl") \
-    EACH(deployment_hcl, "ExamCases/deployment.hcl") \
+    EACH(exam_baseline_hcl, "ExamCases/baseline.hcl") \
+    EACH(exam_no_leader_hcl, "ExamCases/no-leader.hcl") \
+    EACH(exam_quorum_loss_hcl, "ExamCases/quorum-loss.hcl") \
+    EACH(exam_rpc_limit_hcl, "ExamCases/rpc-limit.hcl") \
+    EACH(exam_one_rejection_hcl, "ExamCases/one-rejection.hcl") \
+    EACH(exam_acl_not_found_hcl, "ExamCases/acl-not-found.hcl") \
+    EACH(exam_connection_refused_hcl, "ExamCases/connection-refused.hcl") \
+    EACH(exam_agent_restart_hcl, "ExamCases/agent-restart.hcl") \
+    EACH(exam_frozen_hcl, "ExamCases/frozen.hcl") \
+    EACH(exam_slow_responses_hcl, "ExamCases/slow-responses.hcl") \
+    EACH(exam_reset_in_body_hcl, "ExamCases/reset-in-body.hcl") \
+    EACH(exam_index_goes_back_hcl, "ExamCases/index-goes-back.hcl") \
+    EACH(exam_starts_empty_hcl, "ExamCases/starts-empty.hcl") \
+    EACH(exam_empty_list_hcl, "ExamCases/empty-list.hcl") \
+    EACH(exam_one_service_hcl, "ExamCases/one-service.hcl") \
+    EACH(exam_session_gone_hcl, "ExamCases/session-gone.hcl") \
+    EACH(exam_unknown_service_hcl, "ExamCases/unknown-service.hcl") \
+    EACH(exam_dns_silence_hcl, "ExamCases/dns-silence.hcl") \
+    EACH(exam_dns_nxdomain_hcl, "ExamCases/dns-nxdomain.hcl") \
+    EACH(exam_dns_cut_hcl, "ExamCases/dns-cut.hcl") \
+    EACH(exam_gone_hcl, "ExamCases/gone.hcl") \
+    EACH(exam_late_agent_hcl, "ExamCases/late-agent.hcl") \
+    EACH(exam_dead_instance_hcl, "ExamCases/dead-instance.hcl") \
+    EACH(exam_returned_instance_hcl, "ExamCases/returned-instance.hcl") \
+    EACH(exam_silent_instance_hcl, "ExamCases/silent-instance.hcl") \
+    EACH(exam_refusing_instance_hcl, "ExamCases/refusing-instance.hcl") \
+    EACH(exam_deployment_hcl, "ExamCases/deployment.hcl") \
     EACH(consul_template_hcl, "Clients/consul-template.hcl") \
     EACH(envoy_hcl, "Clients/envoy.hcl") \
     EACH(go_lock_hcl, "Clients/go-lock.hcl") \

@@ -14,7 +14,7 @@ import tempfile
 
 BINARY = os.path.abspath(sys.argv[1])
 TRAEFIK = os.path.abspath(sys.argv[2])
-TEST_CASES = "baseline,no-leader,frozen,slow,dns-silence,dns-unknown"
+TEST_CASES = "baseline,no-leader,frozen,slow-responses,dns-silence,dns-nxdomain"
 HAPROXY = """
 resolvers consul
   nameserver dns "$CONSUL_DNS_ADDR"
@@ -50,7 +50,8 @@ def findings(report):
         # The real clients are not asked for theirs.
         if finding["rule"] != "forgets its state"
         # Only by chance is a poll waiting for a slow response when the fault ends.
-        and (one["name"], finding["rule"], finding["verdict"]) != ("slow", "no timeout", "good")
+        and (one["name"], finding["rule"], finding["verdict"])
+        != ("slow-responses", "no timeout", "good")
     }
 
 

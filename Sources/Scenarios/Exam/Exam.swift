@@ -46,7 +46,7 @@ public struct Exam: Sendable {
 
     /// The built-in test cases.
     public static var testCases: [Scenario] {
-        Scenario.examCaseNames.compactMap { try? Scenario(named: $0) }
+        Scenario.examCaseNames.compactMap { try? Scenario(examCase: $0) }
     }
 
     /// Creates an exam for a command, which finds Consul through `CONSUL_HTTP_ADDR` and `CONSUL_DNS_ADDR`.

@@ -218,19 +218,33 @@ extension Scenario {
     /// The names of the built-in scenarios.
     public static var names: [String] { BuiltInFile.names(in: "Library") }
 
-    /// Returns the source of a built-in scenario, for users to copy and edit; nil if there is none.
-    package static func file(named name: String) -> String? {
-        let files = ["Library", "ExamCases"].lazy.compactMap { BuiltInFile.named("\($0)/\(name).hcl") }
-        return files.first.map { String(decoding: $0.content, as: UTF8.self) }
+    /// Returns the source of a built-in scenario or, if there is none with this name, of an exam case.
+    package static func file(named name: String) throws(FakeConsulError) -> String {
+        try file(name, in: ["Library", "ExamCases"], kind: "scenario")
     }
 
-    /// Reads a built-in scenario: `leader-loss`.
-    public init(named name: String) throws(FakeConsulError) {
-        guard let text = Self.file(named: name) else {
-            let suggestion = SpellingSuggestion.hint(for: name, among: Self.names + Self.examCaseNames) ?? ""
-            throw FakeConsulError("unknown scenario \(GoQuote.quote(name))\(suggestion)")
+    /// Returns the source of a built-in exam case.
+    package static func file(examCase name: String) throws(FakeConsulError) -> String {
+        try file(name, in: ["ExamCases"], kind: "test case")
+    }
+
+    private static func file(_ name: String, in folders: [String], kind: String) throws(FakeConsulError) -> String {
+        guard let file = folders.compactMap({ BuiltInFile.named("\($0)/\(name).hcl") }).first else {
+            let names = folders.flatMap { BuiltInFile.names(in: $0) }
+            let suggestion = SpellingSuggestion.hint(for: name, among: names) ?? ""
+            throw FakeConsulError("unknown \(kind) \(GoQuote.quote(name))\(suggestion)")
         }
-        try self.init(parsing: text, name: name)
+        return String(decoding: file.content, as: UTF8.self)
+    }
+
+    /// Reads a built-in scenario, such as `leader-loss`, or else the exam case with this name.
+    public init(named name: String) throws(FakeConsulError) {
+        try self.init(parsing: Self.file(named: name), name: name)
+    }
+
+    /// Reads a built-in exam case, such as `quorum-loss`. A scenario of the same outage has the same name.
+    public init(examCase name: String) throws(FakeConsulError) {
+        try self.init(parsing: Self.file(examCase: name), name: name)
     }
 }
 

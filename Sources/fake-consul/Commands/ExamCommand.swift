@@ -109,13 +109,15 @@ private enum ExamRunner {
     }
 
     private static func list() throws {
-        let rows = try Scenario.examCaseNames.map { [$0, try Scenario(named: $0).summary] }
+        let rows = try Scenario.examCaseNames.map { [$0, try Scenario(examCase: $0).summary] }
         Terminal.table(rows).forEach(Terminal.print)
     }
 
     private static func testCases(_ call: CommandCall) throws -> [Scenario] {
         let names = call.values["only"]?.split(separator: ",").map(String.init) ?? Scenario.examCaseNames
-        return try (names + call.list("also")).map(ScenarioCommand.read)
+        return try (names + call.list("also")).map { name in
+            try Scenario.examCaseNames.contains(name) ? Scenario(examCase: name) : ScenarioCommand.read(name)
+        }
     }
 
     private static func configure(_ exam: inout Exam, from call: CommandCall) throws {

@@ -24,8 +24,8 @@ extension Subcommand {
 
     private static let showScenario: Subcommand = Subcommand("scenario show") { call in
         let name = try call.requiredArgument("the name of a scenario")
-        _ = try Scenario(named: name)
-        Terminal.print(String((Scenario.file(named: name) ?? "").dropLast()))
+        let file = try call.isOn("exam") ? Scenario.file(examCase: name) : Scenario.file(named: name)
+        Terminal.print(String(file.dropLast()))
     }
 
     private static let validateScenarios: Subcommand = Subcommand("scenario validate") { call in

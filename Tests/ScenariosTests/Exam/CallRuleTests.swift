@@ -18,7 +18,7 @@ struct CallRuleTests {
     private func findings(of misbehavior: Caller.Misbehavior?, existing: Int? = nil, seed: UInt64) throws -> [String] {
         let rules = ExamRule.all.filter { $0.name != "recovers slowly" }
         let results = try (Self.testCases + (existing == nil ? [] : ["frozen"])).map { name in
-            var testCase = try Scenario(named: name)
+            var testCase = try Scenario(examCase: name)
             testCase.clients = existing == nil ? testCase.clients : 3
             let testbed = try testCase.makeTestbed(seed: seed)
             for number in 0..<(existing ?? 0) {

@@ -11,7 +11,7 @@ struct ExamCaseRunTests {
     // MARK: Lookups
 
     @Test(
-        arguments: ["baseline", "lost-quorum"],
+        arguments: ["baseline", "quorum-loss"],
         ["/v1/health/service/db?passing&stale", "/v1/catalog/service/db?tag=v2"]
     )
     func firstLookup_findsInstances(testCase: String, target: String) throws {
@@ -123,7 +123,8 @@ struct ExamCaseRunTests {
 
     @Test(
         arguments: [
-            ("lost-session", []), ("no-leader", []), ("lost-quorum", []), ("refused", []), ("agent-restarts", []),
+            ("session-gone", []), ("no-leader", []), ("quorum-loss", []), ("connection-refused", []),
+            ("agent-restart", []),
             ("one-rejection", ["forgets its state"]),
         ] as [(String, [String])]
     )
@@ -165,7 +166,7 @@ struct ExamCaseRunTests {
     }
 
     @Test func stallDuringTheBaseline_prolongsIt() throws {
-        let program = try ScriptedProgram("lost-session")
+        let program = try ScriptedProgram("session-gone")
         program.stall(for: .seconds(20), after: .seconds(5))
         let result = try program.examine {
             program.send("GET", "/v1/status/leader")
@@ -250,7 +251,7 @@ private final class ScriptedProgram {
     }
 
     convenience init(_ name: String, configuration: String = "") throws {
-        try self.init(Scenario(named: name), configuration: configuration)
+        try self.init(Scenario(examCase: name), configuration: configuration)
     }
 
     func examine(_ main: @escaping () -> Void) throws -> ExamReport.ExamCase {

@@ -27,7 +27,7 @@ struct ExamTests {
 
     @Test func expectedDuration_dependsOnJobsAndSkippedTestCases() throws {
         var exam = Exam(command: ["true"])
-        exam.testCases = try ["baseline", "frozen", "gone"].map { try Scenario(named: $0) }
+        exam.testCases = try ["baseline", "frozen", "gone"].map { try Scenario(examCase: $0) }
         expectEqual(exam.expectedDuration(), .seconds(127))
         expectEqual(exam.expectedDuration(skipping: ["gone"]), .seconds(92))
 
@@ -43,7 +43,7 @@ struct ExamTests {
     }
 
     @Test func startsEmpty_findsAClientThatKeepsItsOldIndex() throws {
-        var testCase = try Scenario(named: "starts-empty")
+        var testCase = try Scenario(examCase: "starts-empty")
         testCase.given = [Given(.put("color", value: "blue"))]
 
         for clients in [Clients.watchers(1, service: "web"), .keyWatchers(1, key: "color")] {
@@ -71,7 +71,7 @@ struct ExamTests {
             misbehavior: .keepsLostLock
         )
 
-        let report = try ExamReport(examining: load, in: [Scenario(named: "agent-restarts")])
+        let report = try ExamReport(examining: load, in: [Scenario(examCase: "agent-restart")])
         expectEqual(report.findings.map(\.rule.name), ["keeps a lost lock"], "\(report)")
     }
 
@@ -130,7 +130,7 @@ struct ExamDocTests {
         page += "\n## Test cases\n\n| Name | Description | Required feature |\n|---|---|---|\n"
 
         for name in Scenario.examCaseNames {
-            let testCase = try Scenario(named: name)
+            let testCase = try Scenario(examCase: name)
             page += "| `\(name)` | \(testCase.summary) | \(testCase.requiredFeature.map { $0.rawValue + " " } ?? "")|\n"
         }
 
@@ -161,7 +161,7 @@ struct ExamDocTests {
 struct ExamReportTests {
     private func report(_ name: String) throws -> ExamReport {
         let load = try Load(name, .like(ClientKind(named: name), service: "web"))
-        let testCases = try ["baseline", "no-leader", "lost-session"].map { try Scenario(named: $0) }
+        let testCases = try ["baseline", "no-leader", "session-gone"].map { try Scenario(examCase: $0) }
         return try ExamReport(examining: load, in: testCases)
     }
 
@@ -174,7 +174,7 @@ struct ExamReportTests {
     }
 
     @Test func inconclusiveTestCase_passesInNoFormat() throws {
-        let testCase = try ExamReport.ExamCase(Scenario(named: "frozen"), .overloaded)
+        let testCase = try ExamReport.ExamCase(Scenario(examCase: "frozen"), .overloaded)
         let report = ExamReport(program: "program", testCases: [testCase], duration: .zero)
         expect(!report.passed)
         expect(report.description, contains: "0 good, 0 weak, 0 bad, 1 inconclusive")

@@ -14,7 +14,7 @@ struct Mutation: Sendable {
     /// The changed scenario.
     var file: String {
         get throws {
-            let file = try require(Scenario.file(named: scenario))
+            let file = try Scenario.file(named: scenario)
             guard let original else { return file + text }
             let range = try require(file.firstRange(of: original), "\(scenario) has no \(original)")
             return file[..<range.lowerBound] + text + file[range.upperBound...]
@@ -34,17 +34,19 @@ struct Mutation: Sendable {
     }
 
     static let all: [Mutation] = [
+        .replacing(
+            #"key     = "color""#,
+            in: "acl-not-found",
+            with: #"key     = "color"  misbehavior = "no back-off""#
+        ),
         // Without `leave_on_terminate`, an agent exits without leaving the cluster.
         .replacing(#"leave = "c1""#, in: "agent-restart", with: #"crash = "c1""#),
+        .adding("config { leave_on_terminate = false }", to: "agent-restart-with-locks"),
         .adding(#"step { at = "25s"  restart = "clients"  wipe_data = true }"#, to: "anti-entropy"),
-        .replacing(
-            #"service = "web" }"#,
-            in: "busy-loop",
-            with: #"service = "web"  misbehavior = "no back-off" }"#
-        ),
         .replacing(#"drain = "5s""#, in: "careful-deployment", with: "deregister = false"),
         .replacing("deregister = false", in: "careless-deployment", with: "deregister = true"),
         .replacing(#"rate = 1.3"#, in: "clock-skew", with: #"rate = 10"#),
+        .replacing(#"extend-cache"#, in: "datacenter-cut", with: #"deny"#),
         .replacing(
             #"deregisters_after = "1m" }"#,
             in: "deregister-critical",
@@ -52,14 +54,14 @@ struct Mutation: Sendable {
         ),
         .adding(#"config { dns_config { allow_stale = false } }"#, to: "dns-during-election"),
         .replacing(#"timeout = "200ms""#, in: "eager-check", with: #"timeout = "1s""#),
+        .replacing(
+            #"service = "web" }"#,
+            in: "early-response",
+            with: #"service = "web"  misbehavior = "no back-off" }"#
+        ),
         .adding(
             #"step { at = "0s"  wire = { match = { path = "/v1/health/*" }  action = { delay = { fixed = "3s" } } } }"#,
             to: "flapping-service"
-        ),
-        .replacing(
-            #"service = "web" }"#,
-            in: "forgetful-agent",
-            with: #"service = "web"  misbehavior = "registers once" }"#
         ),
         .replacing(#"fill_disk = "leader""#, in: "full-disk", with: #"fill_disk = "servers""#),
         .replacing(
@@ -67,7 +69,6 @@ struct Mutation: Sendable {
             in: "gossip-storm",
             with: #"service = "web"  misbehavior = "trusts an empty list" }"#
         ),
-        .adding("config { leave_on_terminate = false }", to: "graceful-restart"),
         .replacing(
             #"keys = "orders/" }"#,
             in: "gray-server",
@@ -83,7 +84,6 @@ struct Mutation: Sendable {
                 + #"action = { respond = { status = 200  body = "true" } }  count = 9 } }"#,
             to: "isolated-leader"
         ),
-        .replacing(#"time      = "10s""#, in: "lagging-follower", with: #"time      = "20s""#),
         .replacing(#"crash    = "leader""#, in: "large-cluster", with: #"crash    = "servers""#),
         .replacing(
             #"keys  = "orders/" }"#,
@@ -96,7 +96,6 @@ struct Mutation: Sendable {
             in: "lock-holder-dies",
             with: #"ttl = "10s"  misbehavior = "keeps a lost lock" }"#
         ),
-        .replacing(#"extend-cache"#, in: "lost-datacenter-link", with: #"deny"#),
         .replacing(
             #"ttl = "30s" }"#,
             in: "mass-registration",
@@ -111,7 +110,6 @@ struct Mutation: Sendable {
             in: "quorum-recovery",
             with: #"restart = "s1" }  step { at = "60s"  recover = "s1""#
         ),
-        .replacing(#"rpc_rate      = 10"#, in: "rate-limited", with: #"rpc_rate      = 1000"#),
         .replacing(
             #"service = "web" }"#,
             in: "replaced-machine",
@@ -128,6 +126,7 @@ struct Mutation: Sendable {
             in: "rolling-restart",
             with: #"wait = "1s"  crash = "s2""#
         ),
+        .replacing(#"rpc_rate      = 10"#, in: "rpc-limit", with: #"rpc_rate      = 1000"#),
         .replacing(
             #"hold_time = "2m" }"#,
             in: "session-expiry-storm",
@@ -142,14 +141,15 @@ struct Mutation: Sendable {
             with: #"key = "color"  misbehavior = "ignores an index that goes back" }"#
         ),
         .replacing(#"servers = 5"#, in: "split-brain", with: #"servers = 4"#),
+        .replacing(#"time      = "10s""#, in: "stale-follower", with: #"time      = "20s""#),
         .adding(
             #"load "rude" { watchers = 3  key = "color"  misbehavior = "no back-off" }"#,
             to: "thundering-herd"
         ),
         .replacing(
-            #"key     = "color""#,
-            in: "token-revoked",
-            with: #"key     = "color"  misbehavior = "no back-off""#
+            #"service = "web" }"#,
+            in: "unknown-service",
+            with: #"service = "web"  misbehavior = "registers once" }"#
         ),
         .replacing(#"upgrade = "all""#, in: "upgrade", with: #"waits = false  upgrade = "all""#),
         .replacing("waits = false", in: "upgrade-in-a-hurry", with: "waits = true"),
