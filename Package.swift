@@ -81,7 +81,7 @@ let package = Package(
             name: "FakeConsulTestingTests",
             dependencies: ["FakeConsulTestSupport", "FakeConsulTesting", "Scenarios"]
         ),
-        .testTarget(name: "ScenariosTests", dependencies: ["FakeConsulTestSupport", "Scenarios", "fake-consul"]),
+        .testTarget(name: "ScenariosTests", dependencies: ["FakeConsulTestSupport", "Scenarios"]),
         .testTarget(
             name: "CommandTests",
             dependencies: ["FakeConsulTestSupport", "fake-consul", "FakeConsul", "Scenarios"]

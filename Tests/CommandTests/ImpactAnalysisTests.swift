@@ -5,6 +5,7 @@ import Testing
 
 @testable import FakeConsul
 @testable import Scenarios
+@testable import fake_consul
 
 struct ImpactAnalysisTests {
     /// The instances are placed on c1, c2 and c3 in turn: api on c1 and c2, broken on c3, db on c1, and web on all.

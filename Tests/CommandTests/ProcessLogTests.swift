@@ -15,7 +15,7 @@ struct ProcessLogTests {
         let configuration = try AgentConfiguration.development(
             #"log_file = "\#(folder.path)/agent.log" simulation { servers = 3 }"#
         )
-        let host = Host(loop: makeEventLoop(), plan: WorldPlan(configuration, seed: 1))
+        let host = Host(loop: try EventLoop(), plan: WorldPlan(configuration, seed: 1))
         defer { host.close() }
         let log = try ProcessLog(of: host, configuration)
         log.writesToOutput = false

@@ -9,8 +9,8 @@ import Testing
 
 @Suite(.live)
 struct SignalSourceTests {
-    @Test func signal_isDeliveredOnTheLoop() {
-        let loop = makeEventLoop()
+    @Test func signal_isDeliveredOnTheLoop() throws {
+        let loop = try EventLoop()
         var told: [Int32] = []
         let source = SignalSource([SIGUSR2], on: loop) { number in
             told.append(number)

@@ -3,10 +3,10 @@
 import Foundation
 
 /// A new directory that is removed with the last reference to it.
-final class TemporaryDirectory {
-    let path: String
+public final class TemporaryDirectory {
+    public let path: String
 
-    init() {
+    public init() {
         let url = FileManager.default.temporaryDirectory.appendingPathComponent("fake-consul-\(UUID().uuidString)")
         path = url.path
         try? FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
@@ -16,15 +16,15 @@ final class TemporaryDirectory {
         try? FileManager.default.removeItem(atPath: path)
     }
 
-    func content(_ name: String) -> [UInt8] {
+    public func content(_ name: String) -> [UInt8] {
         [UInt8](FileManager.default.contents(atPath: path + "/" + name) ?? Data())
     }
 
-    func write(_ bytes: [UInt8], to name: String) {
+    public func write(_ bytes: [UInt8], to name: String) {
         _ = FileManager.default.createFile(atPath: path + "/" + name, contents: Data(bytes))
     }
 
-    func permissions(of name: String) -> Int? {
+    public func permissions(of name: String) -> Int? {
         let attributes = try? FileManager.default.attributesOfItem(atPath: path + "/" + name)
         return (attributes?[.posixPermissions] as? NSNumber)?.intValue
     }

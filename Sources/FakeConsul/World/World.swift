@@ -159,7 +159,7 @@ package final class World {
     }
 
     /// Handles an external input: a DNS message, or the result of an effect.
-    func report(_ input: Input) {
+    package func report(_ input: Input) {
         if replicateOrRecord(input) {
             return
         }
@@ -291,7 +291,7 @@ package final class World {
         cluster.settle()
     }
 
-    func dispatch(_ request: Request, id: RequestID, at number: Int) {
+    package func dispatch(_ request: Request, id: RequestID, at number: Int) {
         if let instance = cluster.instances[number] {
             return call(instance, request, id: id)
         }

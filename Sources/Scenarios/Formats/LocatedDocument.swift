@@ -5,72 +5,39 @@ import FakeConsul
 /// An HCL, JSON or YAML document with the source position of each value, so errors can report line and column.
 ///
 /// An HCL block becomes an object, and its label becomes the member `name`.
-struct LocatedDocument: Sendable {
-    let value: JSONValue
+package struct LocatedDocument: Sendable {
+    package let value: JSONValue
     /// The positions of values by their paths: `step[2].at`.
-    private let positions: [String: TextPosition]
+    package let positions: [String: TextPosition]
 
-    init(value: JSONValue, positions: [String: TextPosition]) {
+    package init(value: JSONValue, positions: [String: TextPosition]) {
         self.value = value
         self.positions = positions
     }
 
     /// An error with its source position.
-    struct Failure: Error, Equatable, CustomStringConvertible {
-        let line: Int
-        let column: Int
-        let reason: String
+    package struct Failure: Error, Equatable, CustomStringConvertible {
+        package let line: Int
+        package let column: Int
+        package let reason: String
 
-        var description: String { "\(line):\(column): \(reason)" }
+        package init(line: Int, column: Int, reason: String) {
+            self.line = line
+            self.column = column
+            self.reason = reason
+        }
+
+        package var description: String { "\(line):\(column): \(reason)" }
     }
 
     /// - Parameter lists: the blocks that may be repeated; each is a list, even if there is only one.
-    init(parsing text: [UInt8], lists: Set<String>) throws(Failure) {
+    package init(parsing text: [UInt8], lists: Set<String>) throws(Failure) {
         var parser = Parser(text, lists: lists)
         self.init(value: try parser.document(), positions: parser.positions)
     }
 
-    /// Parses a YAML document that is embedded in one of this document's strings, as in a Kubernetes ConfigMap.
-    ///
-    /// If the string is a literal block (`|`), the result has the positions in the outer file. Otherwise every position
-    /// is that of the value's key.
-    ///
-    /// - Parameter lines: the lines of the outer file.
-    func embeddedYAML(
-        _ text: String,
-        at path: String,
-        lines: [ArraySlice<UInt8>]
-    ) throws(Failure) -> LocatedDocument {
-        let key = locate(FakeConsulError("", field: path))
-        let indentation = Self.indentation(ofBlock: text, in: lines.dropFirst(key.line))
-        let outerPosition = { (line: Int, column: Int) -> TextPosition in
-            guard let indentation else { return TextPosition(line: key.line, column: key.column) }
-            return TextPosition(line: key.line + line, column: indentation + column)
-        }
-
-        do throws(Failure) {
-            let inner = try LocatedDocument(parsingYAML: Array(text.utf8))
-            let positions = inner.positions.mapValues { outerPosition($0.line, $0.column) }
-            return LocatedDocument(value: inner.value, positions: positions)
-        } catch {
-            let position = outerPosition(error.line, error.column)
-            throw Failure(line: position.line, column: position.column, reason: error.reason)
-        }
-    }
-
-    /// Returns the indentation of the block's first non-empty line in `lines`, or nil if `lines` doesn't start with it.
-    private static func indentation(
-        ofBlock text: String,
-        in lines: ArraySlice<ArraySlice<UInt8>>
-    ) -> Int? {
-        let inner = Array(text.utf8.drop { $0 == .newline }.prefix { $0 != .newline })
-        guard let outer = lines.first(where: { !$0.isEmpty }) else { return nil }
-        let indentation = outer.prefix { $0 == .space }.count
-        return outer.dropFirst(indentation).starts(with: inner) ? indentation : nil
-    }
-
     /// Adds the source position of the invalid field to an error.
-    func locate(_ error: FakeConsulError) -> Failure {
+    package func locate(_ error: FakeConsulError) -> Failure {
         var path = error.field[...]
         while positions[String(path)] == nil, let end = path.lastIndex(where: { $0 == "." || $0 == "[" }) {
             path = path[..<end]

@@ -3,7 +3,7 @@
 import FakeConsul
 
 /// A parsed condition, such as `errors of orders < 5%`.
-struct Condition: Sendable {
+package struct Condition: Sendable {
     enum Measure: String, CaseIterable, Sendable {
         case leaders, errors, requests, slowest, outage, instances, missing, backends, outdated, holders, elections
         case index, value
@@ -56,7 +56,7 @@ struct Condition: Sendable {
         case key = "a key"
     }
 
-    enum Comparison: String, CaseIterable, Sendable {
+    package enum Comparison: String, CaseIterable, Sendable {
         case less = "<"
         case atMost = "<="
         case equal = "="
@@ -64,7 +64,7 @@ struct Condition: Sendable {
         case atLeast = ">="
         case greater = ">"
 
-        func holds<Value: Comparable>(_ left: Value, _ right: Value) -> Bool {
+        package func holds<Value: Comparable>(_ left: Value, _ right: Value) -> Bool {
             switch self {
             case .less: left < right
             case .atMost: left <= right

@@ -149,7 +149,7 @@ extension Scenario {
 }
 
 extension JSONValue {
-    var hcl: String {
+    package var hcl: String {
         switch self {
         case .object(let members):
             members.isEmpty ? "{}" : "{ " + members.map { "\($0.hclName) = \($1.hcl)" }.joined(separator: ", ") + " }"
@@ -183,7 +183,7 @@ extension JSONValue {
         .number("\(number)")
     }
 
-    static func seconds(_ time: Duration) -> JSONValue {
+    package static func seconds(_ time: Duration) -> JSONValue {
         .number(String(time.inSeconds))
     }
 }

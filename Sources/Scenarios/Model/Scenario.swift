@@ -222,7 +222,7 @@ extension Scenario: CodecRepresentable {
 
     static let serverRange = 1...9
     static let clientRange = 0...10_000
-    static let durationRange = Duration.seconds(1)...Duration.seconds(604_800)
+    package static let durationRange = Duration.seconds(1)...Duration.seconds(604_800)
 }
 
 extension Field<String> {

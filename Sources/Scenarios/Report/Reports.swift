@@ -3,14 +3,15 @@
 import FakeConsul
 
 /// Results in JUnit's XML format, for CI systems.
-enum JUnit {
+package enum JUnit {
     /// A test case, with its failure if it failed, and the reason if it was skipped.
-    typealias Case = (name: String, failure: (message: String, details: String)?, skipped: String?)
+    package typealias Case = (name: String, failure: (message: String, details: String)?, skipped: String?)
 
     /// - Parameters:
     ///   - raftMultipliers: the multipliers of the clusters that the tests ran on.
     ///   - isOfCopy: true if those clusters were copies of a real datacenter.
-    static func xml(_ title: String, raftMultipliers: [Int], isOfCopy: Bool = false, _ cases: [Case]) -> String {
+    package static func xml(_ title: String, raftMultipliers: [Int], isOfCopy: Bool = false, _ cases: [Case]) -> String
+    {
         let title = escape(title)
         var xml = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
         if isOfCopy {
@@ -59,11 +60,11 @@ enum JUnit {
 }
 
 /// Self-contained HTML reports, which need no network access.
-enum HTMLReport {
+package enum HTMLReport {
     /// - Parameters:
     ///   - name: the template file for this kind of report.
     ///   - data: the report's data, for the scripts.
-    static func html(_ name: String, _ data: JSONValue) -> String {
+    package static func html(_ name: String, _ data: JSONValue) -> String {
         // The JSON can be embedded as is, because it contains no `<`.
         expand("frame.html", data.compact) + expand(name, "")
     }

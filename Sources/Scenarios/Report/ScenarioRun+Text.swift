@@ -75,11 +75,16 @@ extension ScenarioRun: CustomStringConvertible {
     }
 
     /// Formats the multipliers of one or more runs: `raft_multiplier 1 and 5`.
-    static func timing(_ multipliers: [Int]) -> String {
+    package static func timing(_ multipliers: [Int]) -> String {
         "raft_multiplier " + Set(multipliers).sorted().map(String.init).joined(separator: " and ")
     }
 
-    var title: String { scenario.source.name.isEmpty ? "Scenario" : scenario.source.name }
+    /// The steps that ran, in order.
+    package var executedSteps: [(at: Duration, what: String)] {
+        timeline.steps.map { ($0.at, scenario.steps[$0.step].what) }
+    }
+
+    package var title: String { scenario.source.name.isEmpty ? "Scenario" : scenario.source.name }
 
     var command: String {
         let name = scenario.source.name.isEmpty ? "FILE" : scenario.source.name

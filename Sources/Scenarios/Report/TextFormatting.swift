@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
 /// Appends spaces to a string until it has at least `width` characters.
-func pad(_ text: String, to width: Int) -> String {
+package func pad(_ text: String, to width: Int) -> String {
     text + String(repeating: " ", count: max(0, width - text.count))
 }

@@ -6,14 +6,14 @@ import FakeConsulLibC
 /// Runs independent simulations on all cores. The results don't depend on the number of cores.
 ///
 /// Each thread takes the next item as soon as it is free, so a slow item doesn't leave the other cores idle.
-enum Parallel {
+package enum Parallel {
     /// Returns the result of `work` for each item, in the order of the items.
     ///
     /// - Parameters:
     ///   - bytesEach: the minimum memory per item, which limits the number of threads.
     ///   - progress: called with the number of completed items, by one thread at a time.
     /// - Throws: the error of the first item that fails. Later items may not run.
-    static func map<Item: Sendable, Output: Sendable, Failure: Error>(
+    package static func map<Item: Sendable, Output: Sendable, Failure: Error>(
         _ items: [Item],
         bytesEach: Int = 0,
         progress: @escaping @Sendable (Int) -> Void,

@@ -58,7 +58,7 @@ public struct ScenarioRun: Sendable {
     let instances: [Testbed.ServiceInstance]
     /// The calls to each instance.
     let calls: [String: [JournalEntry]]
-    let duration: Duration
+    package let duration: Duration
     let commandUnderTest: [String]?
     let healedAt: Duration?
     /// A hash of everything that happened in the cluster.
@@ -208,7 +208,7 @@ extension Scenario {
         _ = try start(on: makeTestbed(seed: 1)) { _ in }
     }
 
-    func makeTestbed(
+    package func makeTestbed(
         seed: UInt64,
         recording: RecordingTarget? = nil,
         isObserved: Bool = true

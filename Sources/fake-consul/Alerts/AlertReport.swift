@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import Scenarios
 
 /// The firing times of each alert in a rule file, across all runs.
-package struct AlertReport: Sendable {
+struct AlertReport: Sendable {
     /// An alert in one scenario, over all seeds. Times count from the first step of the run.
     struct Summary: Sendable {
         let scenario: String
@@ -38,7 +39,7 @@ package struct AlertReport: Sendable {
     let runs: [AlertRun]
 
     /// True if each alert fires when it should, and does not fire before a fault.
-    package var passed: Bool { alerts.allSatisfy { $0.problem == nil } }
+    var passed: Bool { alerts.allSatisfy { $0.problem == nil } }
 
     private var timing: String { ScenarioRun.timing(runs.map(\.raftMultiplier)) }
 
@@ -186,7 +187,7 @@ extension AlertTest {
     /// Runs scenarios with the seeds from 1 to `seeds`, on all cores.
     ///
     /// - Parameter progress: called after each run with the number of completed runs.
-    package func run(
+    func run(
         _ scenarios: [Scenario],
         seeds: Int,
         progress: @escaping @Sendable (Int) -> Void = { _ in }
@@ -200,7 +201,7 @@ extension AlertTest {
 }
 
 extension AlertReport: CustomStringConvertible {
-    package var description: String {
+    var description: String {
         let head = ["", "FIRES AFTER", "CLEARS AFTER", ""]
         var rows: [[String]] = []
         for alert in alerts {
@@ -285,7 +286,7 @@ extension AlertReport: CustomStringConvertible {
 
 extension AlertReport {
     /// One test for each alert. It fails if the alert does not pass.
-    package var junit: String {
+    var junit: String {
         JUnit.xml(
             test.file.name,
             raftMultipliers: runs.map(\.raftMultiplier),
@@ -297,9 +298,9 @@ extension AlertReport {
         )
     }
 
-    package var html: String { HTMLReport.html("alerts.html", value) }
+    var html: String { HTMLReport.html("alerts.html", value) }
 
-    package var json: String { value.prettyJSON }
+    var json: String { value.prettyJSON }
 
     private var value: JSONValue {
         [

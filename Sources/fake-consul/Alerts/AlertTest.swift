@@ -1,24 +1,25 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import Scenarios
 
 /// Runs scenarios in virtual time while a simulated Prometheus scrapes the cluster, and then evaluates the alerts of a
 /// rule file with promtool.
-package struct AlertTest: Sendable {
-    package struct Options: Sendable {
-        package var scraping: Scraping
+struct AlertTest: Sendable {
+    struct Options: Sendable {
+        var scraping: Scraping
         /// The minimum duration of faults. Default: five minutes more than the longest `for` of any alert.
-        package var outage: Duration?
+        var outage: Duration?
         /// The number of servers; nil for each scenario's own.
-        package var servers: Int?
+        var servers: Int?
         /// True if an alert that fires in a scenario has to fire in all its runs. Otherwise, one scenario is enough.
-        package var checksEachScenario = false
+        var checksEachScenario = false
         /// The percentage of a scenario's runs in which alerts have to fire.
-        package var requiredPercentage = 100
+        var requiredPercentage = 100
         /// True to keep the values that alerts compare, for charts.
-        package var keepsCurves = false
+        var keepsCurves = false
 
-        package init(_ scraping: Scraping = Scraping()) {
+        init(_ scraping: Scraping = Scraping()) {
             self.scraping = scraping
         }
     }
@@ -32,7 +33,7 @@ package struct AlertTest: Sendable {
 
     /// - Parameter names: the alerts to test; empty for all that monitor Consul.
     /// - Throws: `FakeConsulError` if promtool is not installed.
-    package init(_ file: RuleFile, alerts names: [String] = [], _ options: Options) throws {
+    init(_ file: RuleFile, alerts names: [String] = [], _ options: Options) throws {
         try Promtool.require()
         for name in names where !file.alerts.contains(where: { $0.name == name }) {
             let suggestion = SpellingSuggestion.hint(for: name, among: file.alerts.map(\.name)) ?? ""
@@ -57,7 +58,7 @@ package struct AlertTest: Sendable {
         }
     }
 
-    package func run(_ scenario: Scenario, seed: UInt64) throws -> AlertRun {
+    func run(_ scenario: Scenario, seed: UInt64) throws -> AlertRun {
         let scenario = prepared(scenario)
         let testbed = try scenario.makeTestbed(seed: seed)
         defer { testbed.cancelTimers() }
@@ -193,9 +194,9 @@ extension JSONValue {
 }
 
 /// The alerts in one run of a scenario. Times count from the first scrape.
-package struct AlertRun: Sendable {
-    package let scenario: String
-    package let seed: UInt64
+struct AlertRun: Sendable {
+    let scenario: String
+    let seed: UInt64
     let raftMultiplier: Int
     /// The moment of the first step.
     let start: Duration
@@ -210,7 +211,7 @@ package struct AlertRun: Sendable {
         scenario = run.title
         seed = run.seed
         raftMultiplier = run.raftMultiplier
-        steps = run.timeline.steps.map { (began + $0.at, run.scenario.steps[$0.step].what) }
+        steps = run.executedSteps.map { (began + $0.at, $0.what) }
         start = steps.first?.at ?? began
         self.length = length
         self.alerts = alerts

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import Scenarios
 
 /// Evaluates alerts with Prometheus' own `promtool test rules`.
 ///

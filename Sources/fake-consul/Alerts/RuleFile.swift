@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import Scenarios
 
-package struct RuleFile: Sendable {
+struct RuleFile: Sendable {
     /// An alert, or a recording rule.
-    package struct Rule: Sendable {
+    struct Rule: Sendable {
         /// The alert's name, or the name of the recorded metric.
-        package let name: String
-        package let isAlert: Bool
-        package let expression: String
+        let name: String
+        let isAlert: Bool
+        let expression: String
         let query: PromQL
         /// The condition; nil for others, such as `absent(...)`.
         let comparison: Comparison?
@@ -31,17 +32,17 @@ package struct RuleFile: Sendable {
         let column: Int
     }
 
-    package let name: String
-    package let rules: [Rule]
+    let name: String
+    let rules: [Rule]
     private let content: JSONValue
-    package var alerts: [Rule] { rules.filter(\.isAlert) }
+    var alerts: [Rule] { rules.filter(\.isAlert) }
     /// The metrics that the file's own rules record.
     var recorded: Set<String> { Set(rules.filter { !$0.isAlert }.map(\.name)) }
 
     /// Reads a rule file, or Kubernetes manifests that contain rules.
     ///
     /// - Throws: `FakeConsulError` with the location: `rules.yml:9:5: exp: unknown field; did you mean expr?`.
-    package init(parsing text: [UInt8], name: String) throws(FakeConsulError) {
+    init(parsing text: [UInt8], name: String) throws(FakeConsulError) {
         self.name = name
         let sources = try RuleSource.all(in: text, name: name)
         var rules: [Rule] = []

@@ -301,7 +301,7 @@ struct TargetLabels: Sendable {
 }
 
 /// The metrics that exist: those of Consul's own telemetry, and those of consul_exporter.
-package struct MetricCatalog: Sendable {
+struct MetricCatalog: Sendable {
     /// The metrics of an agent, by their names in Prometheus. A star stands for any word.
     private let agent: [String: Metric]
     private let exporter = Dictionary(uniqueKeysWithValues: ExporterMetric.allCases.map { ($0.name, $0) })

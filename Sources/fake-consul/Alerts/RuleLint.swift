@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import Scenarios
 
 /// Finds rules that cannot work with the metrics that Consul has.
-package struct RuleLint {
-    package struct Warning: Sendable {
-        package enum Kind: String, Sendable {
+struct RuleLint {
+    struct Warning: Sendable {
+        enum Kind: String, Sendable {
             case neverFires = "never fires"
             case alwaysFires = "always fires"
             /// A part of the expression has no effect.
@@ -14,13 +15,13 @@ package struct RuleLint {
             case emptyLabel = "has an empty label in a template"
         }
 
-        package let rule: String
-        package let kind: Kind
-        package let reason: String
-        package var text: String { "\(kind.rawValue): \(reason)" }
+        let rule: String
+        let kind: Kind
+        let reason: String
+        var text: String { "\(kind.rawValue): \(reason)" }
         /// The location of the expression in the file.
-        package let line: Int
-        package let column: Int
+        let line: Int
+        let column: Int
     }
 
     let catalog: MetricCatalog
@@ -38,7 +39,7 @@ package struct RuleLint {
     /// Checks all rules of a file.
     ///
     /// - Parameter files: the files whose recorded metrics are known; nil for this one only.
-    package static func check(
+    static func check(
         _ file: RuleFile,
         _ scraping: Scraping,
         among files: [RuleFile]? = nil

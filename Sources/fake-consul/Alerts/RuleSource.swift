@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import Scenarios
 
 /// The part of a file that has groups of rules: a plain rule file, the specification of a PrometheusRule, or an entry
 /// of a ConfigMap.

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import Scenarios
 
 /// The jobs and targets of Prometheus that concern Consul.
-package struct Scraping: Sendable {
+struct Scraping: Sendable {
     struct Target: Sendable {
         let instance: String
         var labels: [(name: String, value: String)] = []
@@ -29,20 +30,20 @@ package struct Scraping: Sendable {
     /// True if the user has not specified the job names.
     private(set) var assumesNames = false
     /// The time between two scrapes.
-    package var interval = Duration.seconds(15)
+    var interval = Duration.seconds(15)
     /// The time between two evaluations of the rules.
-    package var evaluationInterval = Duration.seconds(15)
+    var evaluationInterval = Duration.seconds(15)
     /// The Consul release that the servers were first started with; nil for the default.
-    package var release: ConsulRelease?
+    var release: ConsulRelease?
     private(set) var targetLabels = TargetLabels()
     /// True if the agents leave their host name out of the names of gauges (`telemetry.disable_hostname`).
-    package var hidesHostname = false
+    var hidesHostname = false
 
     /// - Parameters:
     ///   - job: the name of the job that scrapes the agents.
     ///   - hasClients: true if it scrapes client agents, too, not only servers.
     ///   - hasExporter: true if Prometheus also scrapes consul_exporter.
-    package init(
+    init(
         job: String? = nil,
         hasClients: Bool = false,
         hasExporter: Bool = false,
@@ -75,7 +76,7 @@ package struct Scraping: Sendable {
 }
 
 extension Scraping: CustomStringConvertible {
-    package var description: String {
+    var description: String {
         let jobs = jobs.map { job in
             let what =
                 switch job.kind {
@@ -108,7 +109,7 @@ extension Scraping {
     /// such jobs target the client agents.
     ///
     /// - Throws: `FakeConsulError` with the location: `prometheus.yml:9:5: ...`.
-    package init(parsing text: [UInt8], name: String) throws(FakeConsulError) {
+    init(parsing text: [UInt8], name: String) throws(FakeConsulError) {
         let document = try LocatedDocument(ofPrometheus: text, name: name)
         do throws(FakeConsulError) {
             try self.init(document.value)
@@ -212,7 +213,7 @@ extension Scraping {
     }
 
     /// The allowed scrape intervals. With more than five minutes, series go stale between scrapes.
-    package static let limits = Duration.seconds(1)...Duration.seconds(300)
+    static let limits = Duration.seconds(1)...Duration.seconds(300)
 }
 
 extension TargetLabels {

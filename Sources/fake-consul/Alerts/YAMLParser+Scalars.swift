@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import Scenarios
 
 /// Values that start on the same line as their key: strings in all styles, numbers, and flow collections.
 extension YAMLParser {

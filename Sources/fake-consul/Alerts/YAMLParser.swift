@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import Scenarios
 
 extension LocatedDocument {
     /// Parses the subset of YAML that Prometheus rule files and unit tests use: one document with mappings, lists and
@@ -23,6 +24,45 @@ extension LocatedDocument {
         } while !parser.cursor.isAtEnd
 
         return documents
+    }
+
+    /// Parses a YAML document that is embedded in one of this document's strings, as in a Kubernetes ConfigMap.
+    ///
+    /// If the string is a literal block (`|`), the result has the positions in the outer file. Otherwise every position
+    /// is that of the value's key.
+    ///
+    /// - Parameter lines: the lines of the outer file.
+    func embeddedYAML(
+        _ text: String,
+        at path: String,
+        lines: [ArraySlice<UInt8>]
+    ) throws(Failure) -> LocatedDocument {
+        let key = locate(FakeConsulError("", field: path))
+        let indentation = Self.indentation(ofBlock: text, in: lines.dropFirst(key.line))
+        let outerPosition = { (line: Int, column: Int) -> TextPosition in
+            guard let indentation else { return TextPosition(line: key.line, column: key.column) }
+            return TextPosition(line: key.line + line, column: indentation + column)
+        }
+
+        do throws(Failure) {
+            let inner = try LocatedDocument(parsingYAML: Array(text.utf8))
+            let positions = inner.positions.mapValues { outerPosition($0.line, $0.column) }
+            return LocatedDocument(value: inner.value, positions: positions)
+        } catch {
+            let position = outerPosition(error.line, error.column)
+            throw Failure(line: position.line, column: position.column, reason: error.reason)
+        }
+    }
+
+    /// Returns the indentation of the block's first non-empty line in `lines`, or nil if `lines` doesn't start with it.
+    private static func indentation(
+        ofBlock text: String,
+        in lines: ArraySlice<ArraySlice<UInt8>>
+    ) -> Int? {
+        let inner = Array(text.utf8.drop { $0 == .newline }.prefix { $0 != .newline })
+        guard let outer = lines.first(where: { !$0.isEmpty }) else { return nil }
+        let indentation = outer.prefix { $0 == .space }.count
+        return outer.dropFirst(indentation).starts(with: inner) ? indentation : nil
     }
 }
 

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import Scenarios
 
 extension ImpactAnalysis {
     private static let maxRows = 25
     private static let maxNames = 8
 
     /// A header, a row for each of the worst failures, and a row for each key that summarizes its harmless failures.
-    package var table: [[String]] {
+    var table: [[String]] {
         let hasDatacenters = nodes.contains { $0.datacenter != nodes[0].datacenter }
         var rows = [["Failure", "Quorum", "Dead instances", "Still listed", "Services down"]]
         for failure in harmfulFailures.prefix(Self.maxRows) {
@@ -55,7 +56,7 @@ extension ImpactAnalysis {
     }
 
     /// The lines below the table: what the analysis leaves out, and the verdict.
-    package var notes: [String] {
+    var notes: [String] {
         var lines: [String] = []
         let harmful = harmfulFailures
         if harmful.count > Self.maxRows {
@@ -94,7 +95,7 @@ extension ImpactAnalysis {
     }
 
     /// The whole report as JSON.
-    package var json: String {
+    var json: String {
         let report: JSONValue = [
             "passed": .bool(passed),
             "warning": isOfCopy ? .string(DatacenterCopy.reportWarning) : .null,

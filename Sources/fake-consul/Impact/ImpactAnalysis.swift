@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import Scenarios
 
 /// Finds out what the failure of each node, rack or zone would take down.
 ///
 /// The lost services and the quorum follow from the catalog and the Raft configuration, which takes linear time. Only
 /// the time for which dead instances stay listed needs a simulation. Each simulation has a new cluster, because
 /// healing would not restore the old one: autopilot removes dead servers, and restarted checks begin as critical.
-package struct ImpactAnalysis: Sendable {
+struct ImpactAnalysis: Sendable {
     /// The failure of all nodes of a datacenter that have the same name, or the same value for a metadata key.
     struct Failure: Sendable {
         let key: String
@@ -53,7 +54,7 @@ package struct ImpactAnalysis: Sendable {
     ///   - keys: `node`, or keys of the node metadata. Nil for `node`, and for `rack` and `zone` if they exist.
     ///   - start: starts the cluster, in the same state each time.
     /// - Throws: `FakeConsulError` if no node has one of the keys, or if the cluster has no leader or healthy service.
-    package init(
+    init(
         by keys: [String]?,
         allowing allowed: [String] = [],
         start: @escaping @Sendable () -> Testbed
@@ -136,7 +137,7 @@ package struct ImpactAnalysis: Sendable {
     }
 
     /// True if no failure takes a service down or loses the quorum, unless that is allowed.
-    package var passed: Bool { failures.allSatisfy { violations(of: $0).isEmpty } }
+    var passed: Bool { failures.allSatisfy { violations(of: $0).isEmpty } }
 
     private mutating func sortFailures() {
         let rated = failures.map { failure in
@@ -180,11 +181,11 @@ package struct ImpactAnalysis: Sendable {
     }
 
     /// The number of simulations that `measure` runs.
-    package var simulationCount: Int { simulations.count }
+    var simulationCount: Int { simulations.count }
 
     /// Simulates the failures that leave enough voters. Measures how long their dead instances stay listed, and
     /// confirms that the remaining servers have a leader.
-    package mutating func measure(progress: @escaping @Sendable (Int) -> Void = { _ in }) {
+    mutating func measure(progress: @escaping @Sendable (Int) -> Void = { _ in }) {
         let groups = simulations
         let instances = Double(nodes.reduce(0) { $0 + $1.instances.count })
         let memory = Memory.minimumBytes(agents: nodes.count, instancesAndClients: instances)

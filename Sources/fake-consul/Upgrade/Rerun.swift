@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsul
+
 /// Replays the requests of a recording against agents of another release.
 ///
 /// The run follows a reference run, which is the recorded run or another rerun. Its clients wait for the same responses
 /// before they continue, and use the IDs and indexes that this run gives them. If an agent rejects a write that the
 /// reference run accepted, the write is executed anyway. Each request therefore sees the same data in both runs, and
 /// any difference in the response is caused by the request itself.
-package final class Rerun {
+final class Rerun {
     private struct OpenRequest {
         let number: Int
         let agent: Int
@@ -20,7 +22,7 @@ package final class Rerun {
     /// The requests to agents, as the clients of this run sent them; nil for DNS.
     private var requests: [Request?] = []
     /// The response to each request to an agent, in request order; nil if there was none.
-    package private(set) var responses: [RerunResponse?] = []
+    private(set) var responses: [RerunResponse?] = []
     /// The completed requests in response order, each with the number of requests sent before its response.
     private var history: [(request: Int, sent: Int)] = []
     /// The number of responses in the reference run's history that the clients have waited for.
@@ -46,7 +48,7 @@ package final class Rerun {
     ///   - reference: the run to follow; nil to replay the recording as it is.
     ///   - wanted: stop once these requests have responses; nil for all.
     /// - Throws: `FakeConsulError` if the recording is damaged.
-    package init(
+    init(
         _ recording: Recording,
         as release: ConsulRelease,
         agents: ConsulRelease? = nil,
@@ -56,7 +58,7 @@ package final class Rerun {
         var recording = recording
         self.release = agents ?? release
         servers = release
-        recording.origin.configuration.release = self.release
+        recording.start(as: self.release)
         replay = try Replay(recording)
         self.reference = reference
         replay.prepare = { [weak self] in self?.prepare($0) ?? $0 }
@@ -82,9 +84,7 @@ package final class Rerun {
     private func prepare(_ input: Input) -> Input {
         // A server may have restarted.
         if servers != release {
-            for agent in cluster.serverAgents {
-                agent.server?.store.release = servers
-            }
+            cluster.storeData(as: servers)
         }
 
         switch input {
@@ -106,21 +106,8 @@ package final class Rerun {
                 return .effectsTaken
             }
             fetchResults[request, default: []].append(result)
-        case .reload(let agent, var record?, let files):
-            record.release = release
-            return .reload(agent: agent, record, files)
-        case .processJoined(let process, var agents):
-            for index in agents.indices {
-                agents[index].configuration.release = release
-            }
-            return .processJoined(process: process, agents)
-        case .checkpoint(var saved?):
-            for index in saved.agents.indices {
-                saved.agents[index].record.configuration.release = release
-            }
-            return .checkpoint(saved)
         default:
-            break
+            return input.running(release)
         }
 
         return input
@@ -143,9 +130,9 @@ package final class Rerun {
     }
 
     private func wait(until condition: () -> Bool) {
-        let end = cluster.now + Self.responseTimeout
+        let end = replay.world.now + Self.responseTimeout
         performEffects()
-        while !condition(), let event = cluster.machines.nextDeadline, event <= end {
+        while !condition(), let event = replay.world.nextDeadline, event <= end {
             cluster.advance(to: event)
             performEffects()
         }
@@ -154,7 +141,7 @@ package final class Rerun {
     // MARK: Responses
 
     private func performEffects() {
-        while !cluster.effects.isEmpty {
+        while replay.hasEffects {
             replay.takeEffects()
         }
         while open[Self.forcedID] == nil, !rejectedWrites.isEmpty {
@@ -219,42 +206,6 @@ package final class Rerun {
         wait { open[Self.forcedID] == nil }
         open[Self.forcedID] = nil
         cluster.behave(as: release, servers: servers)
-    }
-}
-
-extension Rerun {
-    /// The names of a request in a report. Both begin with the method.
-    package typealias RequestName = (route: String, path: String)
-
-    /// Returns the names of the recording's requests to agents, in the order of `responses`.
-    package static func requestNames(in recording: Recording) -> [RequestName] {
-        let router = Router(World.routes)
-        return recording.inputs.map(\.input).compactMap { input -> RequestName? in
-            switch input {
-            case .request(let request, _, agent: .some):
-                let name = "\(request.method.name) \(Redaction.path(request.rawPath))"
-                guard case .route(let route, _) = router.match(GoPath.clean(request.path)) else {
-                    return (name, name)
-                }
-                return ("\(request.method.name) \(route.pattern)", name)
-            case .dns(let packet, _, _, _, _):
-                let question = (try? DNSDecoder.decode(packet))?.questions.first
-                return ("DNS", question.map { "DNS \($0.type.name) \($0.name.text)" } ?? "DNS")
-            default:
-                return nil
-            }
-        }
-    }
-}
-
-extension Cluster {
-    /// Makes all agents behave as another release from now on.
-    fileprivate func behave(as release: ConsulRelease, servers: ConsulRelease) {
-        for agent in agents {
-            agent.identity.release = release
-            agent.server?.store.release = servers
-        }
-        clearBodyCaches()
     }
 }
 

@@ -1,20 +1,22 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsul
+
 /// An agent's response to a recorded request, in one of the runs that are compared.
-package struct RerunResponse {
+struct RerunResponse {
     /// The HTTP status, or the DNS response code.
-    package let status: String
+    let status: String
     /// True if the request failed. A missing key or name is not a failure.
-    package let isError: Bool
+    let isError: Bool
     var headers = HTTPHeaders()
-    package let body: [UInt8]
+    let body: [UInt8]
 }
 
 extension RerunResponse {
     /// The status if there was no response.
-    package static let noResponse = "no response"
+    static let noResponse = "no response"
     /// The result of a request that got no response.
-    package static let missing = RerunResponse(nil)
+    static let missing = RerunResponse(nil)
 
     /// - Parameter response: nil if the connection broke.
     init(_ response: Response?) {
@@ -29,18 +31,14 @@ extension RerunResponse {
 
     /// - Parameter message: the bytes of a DNS message; nil if the agent sent none.
     init(dns message: [UInt8]?) {
-        guard let message, let answer = try? DNSDecoder.decode(message) else {
+        guard let answer = message.flatMap(DNSOutcome.init) else {
             self.init(nil)
             return
         }
 
         // The order of the records is random.
-        let records = answer.answers.map(\.text).sorted().joined(separator: "\n")
-        self.init(
-            status: DNSResponseCode.name(of: answer.responseCode),
-            isError: ![DNSResponseCode.noError, .nameError].map(\.rawValue).contains(answer.responseCode),
-            body: Array(records.utf8)
-        )
+        let records = answer.records.sorted().joined(separator: "\n")
+        self.init(status: answer.status, isError: answer.isError, body: Array(records.utf8))
     }
 
     /// Some agents end JSON with a newline.
@@ -50,7 +48,7 @@ extension RerunResponse {
 
     /// The values in the body with their paths, in order. Elements of a list share a path. Nulls, empty strings and
     /// empty lists are omitted, because they are equivalent to a missing field. Metric values are omitted too.
-    package var fields: [(path: String, value: String)] {
+    var fields: [(path: String, value: String)] {
         var fields: [(path: String, value: String)] = []
         func add(_ value: JSONValue, at path: String) {
             switch value {
@@ -84,7 +82,7 @@ extension RerunResponse {
     }
 
     /// True for `ModifyIndex`, `commit_index` and the like.
-    package static func isIndex(_ name: some StringProtocol) -> Bool {
+    static func isIndex(_ name: some StringProtocol) -> Bool {
         name.hasSuffix("ndex")
     }
 }
@@ -93,7 +91,7 @@ extension [UInt8] {
     /// Returns the text with some of its words replaced. Words have letters, digits, dots and hyphens.
     ///
     /// - Parameter replace: gets the text before a word, and the word. Returns nil to keep the word.
-    package func replacingWords(_ replace: (_ before: ArraySlice<UInt8>, _ word: String) -> String?) -> [UInt8] {
+    func replacingWords(_ replace: (_ before: ArraySlice<UInt8>, _ word: String) -> String?) -> [UInt8] {
         var result: [UInt8] = []
         var start = 0
         while start < count {

@@ -83,7 +83,7 @@ struct UpgradeReport {
         self.agents = agents
         requestCount = before.responses.count
         let after = try Rerun(recording, as: to, agents: agents, following: before)
-        findings = Comparison(requests: Rerun.requestNames(in: recording)).findings(before, after)
+        findings = ResponseComparison(requests: recording.requestNames).findings(before, after)
         try explain(recording, before)
         findings.sort { a, b in
             (a.isHarmful ? 0 : 1, a.difference.kind, a.first) < (b.isHarmful ? 0 : 1, b.difference.kind, b.first)
@@ -180,13 +180,13 @@ extension Rerun {
 }
 
 /// Compares two runs of a recording, and groups what differs.
-private struct Comparison {
+private struct ResponseComparison {
     private struct Key: Hashable {
         let request: String
         let difference: ResponseDifference
     }
 
-    let requests: [Rerun.RequestName]
+    let requests: [Recording.RequestName]
 
     /// Returns the differences in the order in which they first occur.
     func findings(_ before: Rerun, _ after: Rerun) -> [UpgradeReport.Finding] {

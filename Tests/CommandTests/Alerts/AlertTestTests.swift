@@ -5,6 +5,7 @@ import FakeConsulTestSupport
 import Testing
 
 @testable import Scenarios
+@testable import fake_consul
 
 struct AlertTestTests {
     private static func rules(_ alerts: (name: String, expression: String, forDuration: String)...) throws -> RuleFile {

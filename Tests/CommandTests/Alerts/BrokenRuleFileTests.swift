@@ -5,6 +5,7 @@ import FakeConsulTestSupport
 import Testing
 
 @testable import Scenarios
+@testable import fake_consul
 
 /// A hundred errors in rule files. Each is reported with its location.
 struct BrokenRuleFileTests {

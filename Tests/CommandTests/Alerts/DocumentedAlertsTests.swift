@@ -6,6 +6,7 @@ import Foundation
 import Testing
 
 @testable import Scenarios
+@testable import fake_consul
 
 /// The alerts and the dashboard in `docs/alerts` use only what exists.
 struct DocumentedAlertsTests {

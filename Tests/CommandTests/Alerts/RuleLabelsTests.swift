@@ -5,6 +5,7 @@ import FakeConsulTestSupport
 import Testing
 
 @testable import Scenarios
+@testable import fake_consul
 
 /// Wrong labels are found anywhere in a rule.
 struct RuleLabelsTests {

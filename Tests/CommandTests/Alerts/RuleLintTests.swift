@@ -5,6 +5,7 @@ import FakeConsulTestSupport
 import Testing
 
 @testable import Scenarios
+@testable import fake_consul
 
 struct RuleLintTests {
     private func lint(_ expression: String, _ scraping: Scraping = Scraping()) throws -> String {

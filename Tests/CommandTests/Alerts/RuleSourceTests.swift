@@ -5,6 +5,7 @@ import FakeConsulTestSupport
 import Testing
 
 @testable import Scenarios
+@testable import fake_consul
 
 /// Rules in Kubernetes manifests.
 struct RuleSourceTests {

@@ -5,6 +5,7 @@ import FakeConsulTestSupport
 import Testing
 
 @testable import Scenarios
+@testable import fake_consul
 
 struct ScrapingTests {
     private static let agents = "{job_name: a, metrics_path: /v1/agent/metrics"

@@ -5,6 +5,7 @@ import Testing
 
 @testable import FakeConsul
 @testable import Scenarios
+@testable import fake_consul
 
 struct YAMLTests {
     @Test(arguments: [

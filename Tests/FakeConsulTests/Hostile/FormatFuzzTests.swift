@@ -6,6 +6,7 @@ import Scenarios
 import Testing
 
 @testable import FakeConsul
+@testable import fake_consul
 
 /// Fuzzes every external input format with seeded mutations of valid documents. Each must be parsed or rejected,
 /// without a crash, a hang or excessive memory use.

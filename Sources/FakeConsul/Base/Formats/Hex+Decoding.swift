@@ -35,7 +35,7 @@ extension Hex {
 /// UUID strings: `8-4-4-4-12` hexadecimal digits, following the rules of hashicorp/go-uuid.
 package enum UUIDText {
     /// Returns true if Consul accepts the string as a UUID. Upper case is allowed; version and variant don't matter.
-    static func isValid(_ text: String) -> Bool {
+    package static func isValid(_ text: String) -> Bool {
         (try? parse(text)) != nil
     }
 

@@ -50,7 +50,7 @@ package enum HangUp: Equatable, Sendable {
 
     /// Returns the part of the response that reaches the client, or nil if nothing does. Its `Content-Length` shows
     /// whether it is complete.
-    func deliveredPart(of response: Response) -> Response? {
+    package func deliveredPart(of response: Response) -> Response? {
         switch self {
         case .reset, .emptyReply, .garbage:
             return nil

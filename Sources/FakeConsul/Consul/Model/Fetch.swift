@@ -26,7 +26,7 @@ package struct FetchResult: Equatable, Sendable, BinaryRecord {
     var text: String { String(decoding: body, as: UTF8.self) }
 
     /// Returns the result of a request whose connection is refused.
-    static func connectionRefused(_ request: FetchRequest) -> FetchResult {
+    package static func connectionRefused(_ request: FetchRequest) -> FetchResult {
         FetchResult(requestError: ClientURL.connectionRefusedError(to: request.url))
     }
 

@@ -23,8 +23,8 @@ package final class Replay {
     /// The first point at which the trace differs from the recorded one; nil if they match.
     package private(set) var difference: String?
     /// Returns the input to apply in place of a recorded one.
-    var prepare: (Input) -> Input = { $0 }
-    var onEffect: (Effect) -> Void = { _ in }
+    package var prepare: (Input) -> Input = { $0 }
+    package var onEffect: (Effect) -> Void = { _ in }
 
     package init(_ recording: Recording) throws(FakeConsulError) {
         self.recording = recording
@@ -165,7 +165,9 @@ package final class Replay {
         }
     }
 
-    func takeEffects() {
+    package var hasEffects: Bool { !world.cluster.effects.isEmpty }
+
+    package func takeEffects() {
         for effect in world.takeEffects() {
             if case .respond(let id, let response) = effect {
                 recordResponse(id, response)

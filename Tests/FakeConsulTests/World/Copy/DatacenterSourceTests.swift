@@ -5,6 +5,7 @@ import Testing
 
 @testable import FakeConsul
 @testable import Scenarios
+@testable import fake_consul
 
 /// Tests how snapshots and topology files are read, and where a copy can be used.
 struct DatacenterSourceTests {

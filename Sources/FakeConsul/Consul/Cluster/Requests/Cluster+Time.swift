@@ -12,14 +12,14 @@ extension Cluster {
     }
 
     /// Advances the time, and runs every event that is due by then in order.
-    func advance(to time: Instant) {
+    package func advance(to time: Instant) {
         while machines.runNext(upTo: time, in: self) {
             wakeTouched()
         }
     }
 
     /// Runs the events that are due now, such as the immediate consequences of the last input.
-    func settle() {
+    package func settle() {
         wakeTouched()
         advance(to: now)
     }
