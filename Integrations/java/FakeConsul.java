@@ -12,6 +12,7 @@ public final class FakeConsul implements BeforeAllCallback, BeforeEachCallback, 
     private final List<String> command = new ArrayList<>(List.of("fake-consul", "run"));
     private Process process;
     private String control;
+    private String token;
     /** Host and port for clients. */
     public String address;
 
@@ -19,7 +20,7 @@ public final class FakeConsul implements BeforeAllCallback, BeforeEachCallback, 
     public FakeConsul(String... options) {
         command.addAll(List.of(options));
         // Prints the addresses. Exits when its standard input closes, and therefore with the JVM.
-        command.addAll(List.of("--", "sh", "-c", "echo $CONSUL_HTTP_ADDR $CONSUL_SIM_ADDR && cat"));
+        command.addAll(List.of("--", "sh", "-c", "echo $CONSUL_HTTP_ADDR $CONSUL_SIM_ADDR \"$CONSUL_SIM_TOKEN\" && cat"));
     }
 
     @Override
@@ -33,6 +34,7 @@ public final class FakeConsul implements BeforeAllCallback, BeforeEachCallback, 
         }
         address = line.split(" ")[0];
         control = line.split(" ")[1];
+        token = line.split(" ", 3)[2];
     }
 
     @Override
@@ -57,6 +59,7 @@ public final class FakeConsul implements BeforeAllCallback, BeforeEachCallback, 
     /** Posts to the control API: {@code sim("/faults", "{\"kind\":\"crash\",\"selector\":\"leader\"}")}. */
     public String sim(String path, String json) throws IOException, InterruptedException {
         var request = HttpRequest.newBuilder(URI.create("http://" + control + "/sim/v1" + path))
+            .header("X-Sim-Token", token)
             .timeout(Duration.ofMinutes(5)).POST(HttpRequest.BodyPublishers.ofString(json)).build();
         var response = HttpClient.newHttpClient().send(request, HttpResponse.BodyHandlers.ofString());
         if (response.statusCode() != 200) {

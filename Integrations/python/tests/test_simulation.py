@@ -329,6 +329,11 @@ def test_a_copy_warns_if_it_differs_from_its_source(tmp_path):
         assert list(consul.agents) == ["alpha", "beta"]
 
 
+def test_the_token_of_the_simulation_is_sent():
+    with fake_consul.start(options=["-sim-token", "secret"]) as simulation:
+        assert len(simulation.cluster()["agents"]) == 1
+
+
 def test_the_module_is_the_command():
     command = [sys.executable, "-m", "fake_consul", "version"]
     assert subprocess.check_output(command, text=True).startswith("Consul v")

@@ -21,7 +21,7 @@ struct RunningSimulation {
         all.filter { address in
             do throws(IOError) {
                 let response = try sendRequest(address, "/sim/v1/seed", timeout: timeout)
-                // A simulation that other machines can reach requires a token.
+                // A simulation with a token rejects the request.
                 return JSONValue.reading(response.body)?["seed"] != nil
                     || response.status == 403 && response.text.contains("CONSUL_SIM_TOKEN")
             } catch {

@@ -48,7 +48,15 @@ class Control:
         self._process.require_running()
         try:
             text = None if body is None else json.dumps(_without_none(body))
-            response = request(self._address, method, "/sim/v1" + target, text, timeout=_TIMEOUT)
+            response = request(
+                self._address,
+                method,
+                "/sim/v1" + target,
+                text,
+                timeout=_TIMEOUT,
+                token=self._process.environment.get("CONSUL_SIM_TOKEN", ""),
+                token_header="X-Sim-Token",
+            )
         except OSError as error:
             raise FakeConsulError(
                 f"The simulation is not responding ({error}). {self._process.explain()}"

@@ -23,12 +23,13 @@ def request(
     *,
     timeout: float,
     token: str = "",
+    token_header: str = "X-Consul-Token",
 ) -> Response:
     """Returns the response. Raises `OSError` if there is none within `timeout` seconds."""
     connection = http.client.HTTPConnection(address, timeout=timeout)
     try:
         data = body.encode() if isinstance(body, str) else body
-        connection.request(method, target, data, {"X-Consul-Token": token})
+        connection.request(method, target, data, {token_header: token})
         response = connection.getresponse()
         return Response(response.status, response.read(), response.headers)
     except http.client.HTTPException as error:

@@ -2,7 +2,7 @@
 
 const sleep = (seconds) => new Promise((done) => setTimeout(done, seconds * 1000));
 
-// A simulation that other machines can reach needs a token.
+// A simulation that was started with -sim-token needs that token.
 export const headers = () => {
   const token = sessionStorage.getItem("sim-token");
   return token ? { "X-Sim-Token": token } : {};

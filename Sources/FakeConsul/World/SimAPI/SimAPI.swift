@@ -145,8 +145,9 @@ enum SimResult {
 
 /// Decides which requests may control the simulation.
 ///
-/// On a loopback address, every local program is allowed, but other websites are not. A browser sends an `Origin`, and
-/// a site that uses DNS rebinding sends its own name as `Host`. On any other address, requests need a token.
+/// If the simulation has a token, every request needs it. Without one, only a loopback address can be used. There,
+/// every local program is allowed, but other websites are not: a browser sends an `Origin`, and a site that uses DNS
+/// rebinding sends its own name as `Host`.
 struct SimAccess: Sendable {
     /// The value of `simulation.token`; empty for none.
     var token = ""
@@ -161,7 +162,7 @@ struct SimAccess: Sendable {
             return nil
         }
 
-        if isBeyondLoopback {
+        if isBeyondLoopback || !token.isEmpty {
             return token.isEmpty
                 ? "this simulation is reachable from other machines, so it requires a token: start it with -sim-token, "
                     + "and set CONSUL_SIM_TOKEN for its clients"
@@ -184,7 +185,7 @@ struct SimAccess: Sendable {
 
     /// Returns true if the `Host` header names a loopback address, or is missing, which means the client is not a
     /// browser.
-    private static func isLoopback(_ host: String) -> Bool {
+    static func isLoopback(_ host: String) -> Bool {
         if host.isEmpty {
             return true
         }

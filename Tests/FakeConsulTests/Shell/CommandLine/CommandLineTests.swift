@@ -110,6 +110,12 @@ struct CommandLineTests {
         expect(!outcome.output.contains("without a leader 0."), outcome.output)
     }
 
+    @Test func run_passesOnTheTokenThatSimNeeds() async throws {
+        let outcome = try await script("$0 sim seed; CONSUL_SIM_TOKEN= $0 sim seed", "-sim-token=secret", "-sim-seed=7")
+        expectEqual(outcome.output, "7\n")
+        expect(outcome.errors, contains: "this simulation requires a token")
+    }
+
     @Test func run_endsWithTheStatusOfItsCommand() async throws {
         try await expectEqual(script("exit 0").status, 0)
         let failed = try await script("exit 7")

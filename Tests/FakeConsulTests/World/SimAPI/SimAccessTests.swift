@@ -31,7 +31,14 @@ struct SimAccessTests {
     ])
     func loopback_takesProgramsOfThisMachine(_ host: String) throws {
         try expectNil(errorMessage(Self.loopback, [("Host", host)]))
-        try expectNil(errorMessage(SimAccess(token: "secret"), [("Host", host)]))
+    }
+
+    @Test func loopback_needsTheToken_ifThereIsOne() throws {
+        let access = SimAccess(token: "secret")
+        let host = (name: "Host", value: "127.0.0.1:8400")
+        try expect(errorMessage(access, [host]) ?? "", contains: "requires a token")
+        try expect(errorMessage(access, [host, ("X-Sim-Token", "wrong")]) ?? "", contains: "requires a token")
+        try expectNil(errorMessage(access, [host, ("X-Sim-Token", "secret")]))
     }
 
     @Test(arguments: [
