@@ -241,7 +241,7 @@ def check_fixture(snapshot):
     ]
 
     # The catalog shows this port, which the real servers didn't have.
-    with Simulation("-sim-from", snapshot, "-grpc-tls-port=-1") as copy:
+    with Simulation("-sim-from", snapshot, "-sim-keep-tokens", "-grpc-tls-port=-1") as copy:
         compare_responses(copy, pairs, "at once")
         expect("responding instances", call_instances(copy, pairs), 13)
         copy.sim("advance", DURATION)
@@ -356,7 +356,7 @@ def check_live_source(source):
         paths += ["config/service-defaults", "connect/intentions"]
         return {path: without_indexes(simulation.get("/v1/" + path)) for path in paths}
 
-    with Simulation("-sim-from", url, CONSUL_HTTP_TOKEN=MANAGEMENT) as copy:
+    with Simulation("-sim-from", url, "-sim-keep-tokens", CONSUL_HTTP_TOKEN=MANAGEMENT) as copy:
         expect("the copy with a management token", content(copy), content(source))
         response, _ = send(copy.address, "GET", "/v1/kv/config/greeting", token="")
         expect("reading a key without a token", response.status, 403)
@@ -406,7 +406,8 @@ def check_isolation(snapshot, production, folder):
         return base64.urlsafe_b64encode(json.dumps(document).encode()).decode().rstrip("=")
 
     jwt = ".".join(map(encoded, [{"alg": "RS256", "kid": "new"}, {"sub": "web"}, "signature"]))
-    with Simulation("-sim-from", snapshot, "-enable-script-checks", ROLE="copy") as copy:
+    flags = ["-sim-keep-tokens", "-enable-script-checks"]
+    with Simulation("-sim-from", snapshot, *flags, ROLE="copy") as copy:
         expect_text("the banner", copy.log.read_text(), "Peerings and imported services are not")
         expect("peerings", copy.get("/v1/peerings"), [])
 

@@ -19,7 +19,9 @@ extension FakeConsul {
         /// The path of a Consul snapshot or a topology file, instead of ``servers`` and ``clients``. The simulation is
         /// then a copy of that datacenter, with its nodes, services and data.
         ///
-        /// If the source has ACLs, so does the copy, and ``FakeConsul/managementToken`` has all permissions.
+        /// If the source has ACLs, so does the copy, and ``FakeConsul/managementToken`` has all permissions. The
+        /// source's tokens get new secrets, and agents serve only requests for `localhost` or a loopback address. To
+        /// change that, set `keep_tokens` or `allow_remote` in the `simulation` stanza of ``configuration``.
         public var copyOf: String?
         /// The number of simulated instances to run for each service, such as `["web": 5, "db": 2]`. They serve
         /// requests and can fail. A name such as `"web@dc2"` places them in another datacenter than the first.

@@ -334,7 +334,8 @@ def start(
     - `datacenters`: replaces `servers` and `clients`. `{"dc1": 3, "dc2": "3+1"}` has three servers
       in each datacenter, and a client agent in dc2.
     - `copy_of`: a snapshot, a topology file or the URL of an agent. The simulation is then a copy
-      of that datacenter, and `servers` and `clients` are ignored.
+      of that datacenter, and `servers` and `clients` are ignored. Its tokens get new secrets,
+      unless `options` has `-sim-keep-tokens`.
     - `instances`: the number of simulated instances per service: `{"web": 5, "db": 2}`.
     - `consul_version`: the Consul release to simulate, such as `"1.22"`.
     - `seed`: reproduces a run. Random by default.

@@ -36,6 +36,9 @@ extension AgentConfiguration {
         if inputs.copy == nil, let source = tree.table("simulation").string("from"), !source.isEmpty {
             var inputs = inputs
             inputs.copy = try inputs.environment.readDatacenter(source)
+            if tree.table("simulation").bool("keep_tokens") != true {
+                inputs.copy?.replaceTokenSecrets()
+            }
             return try load(inputs)
         }
 

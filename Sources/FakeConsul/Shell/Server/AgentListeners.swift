@@ -60,6 +60,8 @@ package final class AgentListeners {
     /// True if the control API is not on the first default port, because another program is using it.
     package private(set) var isControlPortTaken = false
     private(set) var controlAccess = SimAccess()
+    /// True if agents serve only requests for a loopback name, which keeps out websites that use DNS rebinding.
+    var requiresLocalHost = false
 
     private var entries: [Int: Entry] = [:]
     /// The addresses of the agents whose listeners are only opened on demand.
@@ -128,6 +130,19 @@ package final class AgentListeners {
     /// Returns an agent's addresses as `host:port` or the path of a socket, even while a fault keeps them closed.
     package func addresses(of agent: Int, for service: Service = .http) -> [String] {
         entries[agent]?.ports.filter { $0.service == service }.map(\.address.text) ?? []
+    }
+
+    /// Returns the response that rejects a request to an agent because of its `Host` header; nil if it is allowed.
+    func rejection(of request: Request, at listener: ListenerID) -> Response? {
+        guard requiresLocalHost, let host = request.headers[.host], !SimAccess.isLoopback(host) else { return nil }
+
+        // A browser can't reach a Unix socket, and other clients make up a name for it.
+        if case .unix? = entries[listener.agent]?.ports[listener.number].address {
+            return nil
+        }
+
+        let reason = "the Host header names \(GoQuote.quote(host)), not this machine's loopback address. "
+        return .text(reason + DatacenterCopy.remoteAccessAdvice, .forbidden)
     }
 
     func setMaxConnectionsPerClient(_ limit: Int, of agent: Int) {

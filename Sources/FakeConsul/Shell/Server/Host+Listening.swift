@@ -17,6 +17,12 @@ extension Host {
         httpPort: Int,
         addresses: (_ agent: Int, AgentConfiguration) -> AgentListeners.Addresses
     ) throws(IOError) {
+        listeners.requiresLocalHost = plan.copy != nil && !settings.allowsRemote
+        // A replay has no copy in its settings, and its agents ignore the recorded addresses.
+        if settings.copy != nil, !settings.allowsRemote, let address = plan.agents[0].configuration.remoteAddress {
+            throw IOError("\(address) is not a loopback address. " + DatacenterCopy.remoteAccessAdvice)
+        }
+
         var clients: [String: Int] = [:]
         for (agent, plan) in plan.agents.enumerated() {
             if !plan.identity.isServer {

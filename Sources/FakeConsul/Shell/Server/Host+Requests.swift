@@ -26,6 +26,11 @@ extension Host: HTTPService {
             return world.received(request, id: id, at: listener.agent)
         }
 
+        if let rejection = listeners.rejection(of: request, at: listener) {
+            listeners.http[id]?.respond(rejection)
+            return
+        }
+
         // The request waits in its connection.
         if isJoiningWorld {
             return

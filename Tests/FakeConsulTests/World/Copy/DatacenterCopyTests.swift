@@ -18,9 +18,9 @@ struct DatacenterCopyTests {
 
     static func plan(_ copy: DatacenterCopy? = nil, _ settings: String = "") throws -> WorldPlan {
         let copy = try copy ?? DatacenterSource.read(snapshot())
-        let configuration = try AgentConfiguration.development(settings, simulation: ["from": .string("source")]) { _ in
-            copy
-        }
+        // The recorded responses contain the source's secrets.
+        let simulation: [String: ConfigurationTree.Value] = ["from": .string("source"), "keep_tokens": .bool(true)]
+        let configuration = try AgentConfiguration.development(settings, simulation: simulation) { _ in copy }
         return WorldPlan(configuration, seed: 1)
     }
 

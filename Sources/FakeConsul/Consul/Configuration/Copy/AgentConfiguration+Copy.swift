@@ -1,6 +1,11 @@
 // SPDX-License-Identifier: MIT
 
 extension DatacenterCopy {
+    /// The end of the errors about a copy that other machines or websites could read.
+    static let remoteAccessAdvice =
+        "A copy contains production data. To allow this, pass -sim-allow-remote, "
+        + "or set simulation { allow_remote = true }"
+
     var shape: ClusterShape {
         let count = servers.count
         return ClusterShape(datacenters: [.init(name: datacenter, servers: count, clients: agents.count - count)])
@@ -67,6 +72,15 @@ extension AgentConfiguration.Simulation {
 extension AgentConfiguration {
     /// True if `ACLToken.simulationSecret` is a management token.
     package var usesSimulationToken: Bool { acl.isEnabled && acl.tokens.initialManagement == ACLToken.simulationSecret }
+
+    /// The first address beyond loopback at which clients would be served; nil if there is none.
+    var remoteAddress: IPAddress? {
+        var served = addresses.http + addresses.https + addresses.dns
+        if let address = simulation.address {
+            served.append(address)
+        }
+        return (addresses.clients + served.compactMap(\.ip)).first { !$0.isLoopback }
+    }
 
     /// Makes this the configuration of one of a copy's agents.
     mutating func adopt(_ source: SourceNode) {

@@ -19,6 +19,10 @@ extension AgentConfiguration {
         var source = ""
         /// The datacenter that `source` names.
         @Boxed package var copy: DatacenterCopy? = nil
+        /// True if the copy has the token secrets of its source.
+        var keepsTokens = false
+        /// True if the copy may be served beyond loopback, and to any `Host` name.
+        var allowsRemote = false
         /// The simulated service instances.
         package var instances: [InstanceSettings] = []
         package var startsCold = false
@@ -46,6 +50,8 @@ extension AgentConfiguration {
 .string("ready_file", \.readyFile),
 .string("token", \.token),
 .string("from", \.source),
+.bool("keep_tokens", \.keepsTokens),
+.bool("allow_remote", \.allowsRemote),
 .string("record", \.recording),
 .uint("record_limit", \.recordingLimit),
 .bool("record_tokens", \.recordsTokens),

@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsulTestSupport
+import Testing
+
+@testable import FakeConsul
+
+/// The defaults that protect the production data in a copy.
+@Suite(.live)
+struct CopyAccessTests {
+    private static let source = DatacenterCopyTests.snapshot()
+    private static let webToken = DatacenterCopyTests.webToken
+
+    private func plan(_ settings: String = "") throws -> WorldPlan {
+        WorldPlan(try FakeConsul.Options(copyOf: Self.source, configuration: settings).agentConfiguration(), seed: 1)
+    }
+
+    private func newWebToken(in plan: WorldPlan) throws -> String {
+        let original = try require(DatacenterSource.read(Self.source).state.acl.token(secret: Self.webToken))
+        return try require(plan.copy?.state.acl.tokens.all.first { $0.accessorID == original.accessorID }).secretID
+    }
+
+    @Test func tokens_getNewSecrets_andKeepTheirPermissions() throws {
+        let world = TestWorld(try plan())
+        let token = try newWebToken(in: plan())
+        expectEqual(world.send("GET", "/v1/kv/config/web/greeting?token=\(token)", at: "app-1")?.status, 200)
+        expectEqual(world.send("GET", "/v1/kv/config/binary?token=\(token)", at: "app-1")?.status, 403)
+        expectEqual(world.send("GET", "/v1/kv/config/web/greeting?token=\(Self.webToken)", at: "app-1")?.status, 403)
+    }
+
+    @Test(arguments: [false, true])
+    func secretsOfTheSource_areNowhereInTheCopy_unlessKept(isKept: Bool) throws {
+        let copy = try require(plan("simulation { keep_tokens = \(isKept) }").copy)
+        let text = String(decoding: copy.binaryEncoding, as: UTF8.self)
+        expectEqual(text.contains(Self.webToken), isKept)
+        expectEqual(text.contains(DatacenterCopyTests.managementToken), isKept)
+        expectEqual(copy.notes.contains { $0.hasPrefix("Tokens have new secrets") }, !isKept)
+    }
+
+    @Test func recording_replays_withTheNewSecrets() throws {
+        let recorded = RecordedWorld(try plan())
+        let token = try newWebToken(in: plan())
+        recorded.send("GET", "/v1/kv/config/web/greeting", token: token)
+        recorded.send("GET", "/v1/status/leader")
+
+        let replay = try Replay(Recording(recorded.bytes))
+        while try replay.step() {}
+        expectNil(replay.difference)
+        expectEqual(replay.successes.first, true)
+    }
+
+    /// The address is reserved for documentation, so nothing can listen there.
+    @Test(arguments: [
+        "-sim-addr=192.0.2.1:0",
+        #"-hcl=addresses { http = "192.0.2.1" }"#,
+        #"-hcl=addresses { dns = "192.0.2.1" }"#,
+    ])
+    func copy_doesNotStartBeyondLoopback_unlessAllowed(flag: String) async throws {
+        let run = ["run", "-sim-from", Self.source, flag]
+        let rejected = try await BuiltCommand.run(run + ["true"])
+        expectEqual(rejected.status, 1)
+        expect(rejected.errors, contains: "192.0.2.1 is not a loopback address")
+
+        let allowed = try await BuiltCommand.run(run + ["-sim-allow-remote", "true"])
+        expect(allowed.errors, contains: "assign requested address")
+    }
+
+    @Test func allAddresses_areBeyondLoopback() throws {
+        expectEqual(try plan(#"client_addr = "0.0.0.0""#).agents[0].configuration.remoteAddress, .anyV4)
+    }
+
+    @Test(arguments: [false, true])
+    func agents_serveOnlyLocalHostNames_unlessAllowed(isAllowed: Bool) async throws {
+        let settings = "simulation { allow_remote = \(isAllowed) }"
+        let consul = try await FakeConsul.start(.init(copyOf: Self.source, configuration: settings))
+        for (host, status) in [("localhost:8500", 200), ("127.0.0.1", 200), ("evil.example", isAllowed ? 200 : 403)] {
+            let client = try TestClient(port: TestClient.port(of: consul.agents[0].address))
+            try client.send("GET /v1/status/leader HTTP/1.1\r\nHost: \(host)\r\nConnection: close\r\n\r\n")
+            expect(client.readToEnd(), hasPrefix: "HTTP/1.1 \(status) ", host)
+        }
+
+        await consul.stop()
+    }
+}
