@@ -4,12 +4,14 @@ import FakeConsul
 import FakeConsulLibC
 
 extension Subcommand {
-    /// Returns the available commands. To add one, create a file and list the command here.
+    /// fake-consul's own commands, in the order of the help. To add one, create a file and list the command here.
+    static var own: [Subcommand] { [agent, run, sim, scenario, exam, alerts, impact, topology, replay, upgrade] }
+
+    /// Returns the available commands.
     ///
     /// A group's subcommands are only included if the command line names the group, so that agents start faster.
     static func all(for words: [String]) -> [Subcommand] {
-        [agent, alerts, exam, impact, keygen, replay, run, scenario, sim, topology, upgrade, validate, version]
-            + consul
+        own + [keygen, validate, version] + consul
             + (words.contains("sim") ? simulation : []) + (words.contains("scenario") ? scenarios : [])
             + (words.contains("alerts") ? alertCommands : [])
     }
@@ -34,25 +36,6 @@ extension Subcommand {
         } catch {
             throw CommandError("Failed to write the report: \(error.message)")
         }
-    }
-
-    /// Determines the format of each file in `-report` from its extension.
-    static func reports<Run>(
-        _ files: String,
-        _ html: KeyPath<Run, String>,
-        _ json: KeyPath<Run, String>,
-        _ junit: KeyPath<Run, String>
-    ) throws(CommandError) -> [(file: String, content: KeyPath<Run, String>)] {
-        let kinds = ["html": html, "json": json, "xml": junit]
-        var reports: [(file: String, content: KeyPath<Run, String>)] = []
-        for file in files.split(separator: ",").map(String.init) {
-            guard let content = kinds[String(file.split(separator: ".").last ?? "")] else {
-                throw CommandError("-report: \(file) must end with .html, .json or .xml")
-            }
-            reports.append((file, content))
-        }
-
-        return reports
     }
 }
 
@@ -110,15 +93,24 @@ enum CommandLineTool {
         return 1
     }
 
-    private static func usage(of commands: [Subcommand]) -> String {
-        "Usage: fake-consul [--version] [--help] <command> [<args>]\n\nAvailable commands are:\n"
-            + list(commands.filter { !$0.name.contains(" ") }.sorted { $0.name < $1.name }) + "\n"
+    static func usage(of commands: [Subcommand]) -> String {
+        let own = Subcommand.own.map(\.name)
+        let others = commands.filter { !$0.name.contains(" ") && !own.contains($0.name) }.sorted { $0.name < $1.name }
+        return "Usage: fake-consul [--version] [--help] <command> [<args>]\n\n"
+            + list([("Simulation commands", Subcommand.own), ("Consul's commands", others)]) + "\n"
     }
 
-    /// The commands' names and summaries, one per line.
-    static func list(_ commands: [Subcommand]) -> String {
-        let rows = commands.map { ["    " + ($0.name.split(separator: " ").last ?? ""), $0.summary()] }
-        return Terminal.table(rows, gap: 4).joined(separator: "\n")
+    /// Returns the commands' names and summaries, one per line, below their headings.
+    static func list(_ sections: [(title: String, commands: [Subcommand])]) -> String {
+        let rows = sections.flatMap(\.commands).map { ["    " + $0.lastName, $0.summary()] }
+        var lines = Terminal.table(rows, gap: 4)[...]
+        var parts: [String] = []
+        for (title, commands) in sections {
+            parts.append("\(title):\n" + lines.prefix(commands.count).joined(separator: "\n"))
+            lines = lines.dropFirst(commands.count)
+        }
+
+        return parts.joined(separator: "\n\n")
     }
 }
 

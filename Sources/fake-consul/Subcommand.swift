@@ -20,7 +20,7 @@ struct CommandError: Error, CustomStringConvertible {
 /// A command of `fake-consul`. Its parser, `-help`, shell completion and docs/commands.md are derived from its help
 /// text.
 ///
-/// To add a command, write a section in `commands.txt` and a function, and list it in `Subcommand.all`.
+/// To add a command, write a section in `commands.txt` and a function, and list it in `Subcommand.own`.
 struct Subcommand: Sendable {
     /// The command's name, including that of its parent: `sim crash`.
     let name: String
@@ -31,6 +31,9 @@ struct Subcommand: Sendable {
     let usage: @Sendable () -> String
     /// - Returns: the exit status.
     let run: @Sendable ([String]) -> Int32
+
+    /// The name without that of the parent.
+    var lastName: String { String(name.split(separator: " ").last ?? "") }
 
     /// Describes a command that parses its arguments itself.
     init(
@@ -84,6 +87,10 @@ struct Subcommand: Sendable {
                     flagsFirst: apiOptions != nil
                 )
             } catch {
+                if apiOptions == nil, let message = CommonFlags.explanation(of: error, in: name, set) {
+                    Terminal.printError(message)
+                    return 1
+                }
                 return CommandLineTool.reject(error, of: set, usage())
             }
 
@@ -104,22 +111,32 @@ struct Subcommand: Sendable {
     }
 
     /// Describes a group of commands, which only lists them.
+    ///
+    /// - Parameter sections: the headings of the list, with the names of their subcommands. A section without names
+    ///   gets all remaining subcommands.
     static func group(
         _ name: String,
         of program: String = "fake-consul",
+        sections: [(title: String, names: [String])] = [("Subcommands", [])],
         subcommands: @escaping @Sendable @autoclosure () -> [Subcommand]
     ) -> Subcommand {
         let usage = { @Sendable in
             let text = CommandHelp(of: name).text
             let hint =
                 text.contains("subcommand help") ? "" : "\n\n  To learn more about a subcommand, run it with -help."
+            let all = subcommands()
+            let listed = sections.flatMap(\.names)
+            let rest = all.filter { !listed.contains($0.lastName) }
+            let lists = sections.map { title, names in
+                (title, names.isEmpty ? rest : names.compactMap { name in all.first { $0.lastName == name } })
+            }
+
             return """
                 Usage: \(program) \(name) <subcommand> [options] [args]
 
                 \(text)\(hint)
 
-                Subcommands:
-                \(CommandLineTool.list(subcommands()))
+                \(CommandLineTool.list(lists))
                 """
         }
 
@@ -192,7 +209,9 @@ extension CommandHelp {
 
         for line in lines[end...] where !line.isEmpty {
             // An option's description continues on indented lines.
-            if line.hasPrefix("- ") {
+            if line == "- {cluster}" {
+                options += Self.section("cluster options").filter { $0.hasPrefix("- ") }.map { String($0.dropFirst(2)) }
+            } else if line.hasPrefix("- ") {
                 options.append(String(line.dropFirst(2)))
             } else {
                 options[options.count - 1] += line.dropFirst()
@@ -220,6 +239,12 @@ extension CommandHelp {
     private static func flag(_ option: String) -> FlagSet.Flag {
         guard let (head, text) = option.cut(at: ": ") else { return shared(option) }
 
+        if head.hasSuffix(" +") {
+            var flag = shared(String(head.dropLast(2)))
+            flag.help += " " + values.reduce(text) { $0.replacing($1.0, with: $1.1) }
+            return flag
+        }
+
         let words = head.split(separator: " ").map(String.init)
         let kind = words.count > 1 ? words[1] : "switch"
         return FlagSet.Flag(
@@ -236,7 +261,19 @@ extension CommandHelp {
 
     /// Returns one of the options that several commands have.
     static func shared(_ name: String) -> FlagSet.Flag {
-        sharedFlags.first { $0.name == name } ?? FlagSet.Flag(name, "")
+        if let flag = sharedFlags.first(where: { $0.name == name }) {
+            return flag
+        }
+        guard var flag = CommonFlags.all.first(where: { $0.name == name || CommonFlags.prefix + $0.name == name })
+        else {
+            return FlagSet.Flag(name, "")
+        }
+
+        if flag.name != name {
+            flag.name = name
+            flag.help = "fake-consul: \(flag.help.prefix(1).lowercased())\(flag.help.dropFirst())"
+        }
+        return flag
     }
 }
 
@@ -248,7 +285,8 @@ struct CommandCall {
     var arguments: [String] = []
     /// The flags' values by name; the last one if a flag is repeated.
     var values: [String: String] = [:]
-    private var all: [(flag: String, value: String)] = []
+    /// All flags, in order.
+    private(set) var all: [(flag: String, value: String)] = []
 
     init(command: [String]? = nil, usage: @escaping () -> String = { "" }) {
         self.command = command

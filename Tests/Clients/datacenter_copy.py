@@ -477,13 +477,14 @@ def check_taken_port(folder):
 
 def check_commands(folder):
     snapshot = FIXTURES[-1]
-    text = command("topology", snapshot).stdout
+    text = command("topology", "-from", snapshot).stdout
     for secret in [MANAGEMENT, "config/web", "HTTP GET"]:
         expect(f"{secret} in the topology", secret in text, False)
 
     topology = folder / "topology.json"
     topology.write_text(text)
-    expect("the topology of a topology file", command("topology", topology).stdout, text)
+    again = command("topology", "-from", topology).stdout
+    expect("the topology of a topology file", again, text)
 
     for source in (snapshot, topology):
         done = command("run", "-sim-from", source, "--", BINARY, "catalog", "services")

@@ -18,6 +18,49 @@ struct CommandTableTests {
         }
     }
 
+    /// Returns the names below each heading at the end of a help text.
+    private func sections(of usage: String) -> [[String]] {
+        usage.split(separator: "\n\n").filter { !$0.hasPrefix(" ") && !$0.hasPrefix("Usage") }.map { section in
+            section.split(separator: "\n").dropFirst().map { String($0.split(separator: " ")[0]) }
+        }
+    }
+
+    @Test func help_listsOurCommandsFirst() {
+        let lists = sections(of: CommandLineTool.usage(of: Subcommand.all(for: [])))
+        expectEqual(lists.map { Array($0.prefix(2)) }, [["agent", "run"], ["acl", "catalog"]])
+        expectEqual(lists.first, Subcommand.own.map(\.name))
+    }
+
+    @Test func helpOfSim_listsEverySubcommandOnce_inShortGroups() {
+        let lists = sections(of: Subcommand.sim.usage())
+        expectEqual(lists.joined().sorted(), Subcommand.simulation.map(\.lastName).sorted())
+        expectAtMost(lists.map(\.count).max() ?? 0, 8)
+    }
+
+    @Test(arguments: Subcommand.own.map(\.name))
+    func commonFlags_haveOneSpellingAndDescription_orAdvice(parent: String) {
+        for command in Subcommand.all(for: [parent]) where (command.name + " ").hasPrefix(parent + " ") {
+            let flags = FlagSet(command.flags())
+            for common in CommonFlags.all {
+                let isConsuls = AgentFlags.table.contains { $0.flag.name == common.name }
+                let name = (["agent", "run"].contains(parent) && !isConsuls ? "sim-" : "") + common.name
+                for typed in [common.name, "sim-" + common.name] {
+                    guard let flag = flags.flags.first(where: { $0.name == typed }) else {
+                        let advice = CommonFlags.advice(for: typed, in: command.name, flags)
+                        expect(advice ?? "", contains: "use ", "\(command.name) -\(typed)")
+                        continue
+                    }
+
+                    expectEqual(flag.name, name, command.name)
+                    // The flags of `sim` are the fields of faults, such as the two sides of a partition.
+                    if parent != "sim" {
+                        expect(flag.help, contains: String(common.help.dropFirst()), command.name)
+                    }
+                }
+            }
+        }
+    }
+
     @Test func usage_hasNoSectionWithoutOptions() {
         let help = CommandHelp(summary: "Does it")
         expectEqual(help.usage(of: "x", [("Command Options", [])]), "Usage: x [options]\n\n  Does it.")

@@ -30,6 +30,8 @@ public struct Exam: Sendable {
     public var copyOf: String?
     /// The Consul release that the agents simulate; nil for each test case's own.
     public var consulVersion: ConsulRelease?
+    /// The random seed of the first test case. The others get the following numbers.
+    public var seed: UInt64 = 1
     /// A shell command that runs before the program, to load the data that it needs into Consul.
     public var setupCommand = ""
     /// A shell command that prints the program's current state. The exam runs it every second.
@@ -152,7 +154,7 @@ public struct Exam: Sendable {
 
     private func runTestCase(_ number: Int) async throws -> ExamReport.ExamCase {
         let testCase = testCases[number]
-        let consul = try await FakeConsul.start(options(for: testCase, seed: UInt64(number + 1)))
+        let consul = try await FakeConsul.start(options(for: testCase, seed: seed &+ UInt64(number)))
         let agent = consul.agents.first { !$0.isServer } ?? consul.agents[0]
         let isCancelled = Locked(false)
         let result: ExamReport.ExamCase? = await withTaskCancellationHandler {
@@ -286,6 +288,7 @@ extension ExamReport {
         }
 
         self.init(program: load.name, testCases: results, duration: clock.now - start)
+        isOfCopy = testCases.contains { !$0.copyOf.isEmpty }
     }
 }
 

@@ -8,6 +8,8 @@ extension Scenario {
     package struct Source: Sendable {
         /// The file, or the name of a built-in scenario.
         package var name = ""
+        /// The flags that have changed the scenario, for the command that repeats a run.
+        package var flags: [String] = []
         fileprivate var document: LocatedDocument?
 
         /// Prefixes the error with its location: `outage.hcl:12:8: crash: must be a string`.

@@ -217,11 +217,13 @@ extension Scenario: CodecRepresentable {
             (name: group.text("name"), value: JSONValue.object(group.members.filter { $0.name != "name" }))
         }
         let config = JSONValue.reading(Array(configuration.utf8)) ?? .object([])
-        return config.changing(["simulation", "instances"]) { _ in .object(groups) }.compact
+        return config.changing(["simulation", "instances"]) { configured in
+            .object(groups.filter { configured[$0.name] == nil } + configured.members)
+        }.compact
     }
 
-    static let serverRange = 1...9
-    static let clientRange = 0...10_000
+    package static let serverRange = 1...9
+    package static let clientRange = 0...10_000
     package static let durationRange = Duration.seconds(1)...Duration.seconds(604_800)
 }
 

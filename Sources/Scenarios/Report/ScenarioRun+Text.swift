@@ -90,7 +90,8 @@ extension ScenarioRun: CustomStringConvertible {
         let name = scenario.source.name.isEmpty ? "FILE" : scenario.source.name
         let rest = commandUnderTest.map { " -- " + $0.map(Self.quoted).joined(separator: " ") } ?? ""
         let source = scenario.copyOf.isEmpty ? "" : " -from " + Self.quoted(scenario.copyOf)
-        return "fake-consul scenario run \(Self.quoted(name))\(source) -seed \(seed)\(rest)"
+        let flags = scenario.source.flags.map { " " + Self.quoted($0) }.joined()
+        return "fake-consul scenario run \(Self.quoted(name))\(source)\(flags) -seed \(seed)\(rest)"
     }
 
     /// Quotes a word for the shell, if necessary.

@@ -184,16 +184,16 @@ extension AlertReport.Summary {
 }
 
 extension AlertTest {
-    /// Runs scenarios with the seeds from 1 to `seeds`, on all cores.
+    /// Runs scenarios with each seed, on all cores.
     ///
     /// - Parameter progress: called after each run with the number of completed runs.
     func run(
         _ scenarios: [Scenario],
-        seeds: Int,
+        seeds: ClosedRange<UInt64>,
         progress: @escaping @Sendable (Int) -> Void = { _ in }
     ) throws -> AlertReport {
         let jobs = scenarios.flatMap { scenario in
-            (1...seeds).map { (scenario: scenario, seed: UInt64($0)) }
+            seeds.map { (scenario: scenario, seed: $0) }
         }
         let runs = try Parallel.map(jobs, progress: progress) { try run($0.scenario, seed: $0.seed) }
         return AlertReport(self, runs, RuleLint.check(file, options.scraping))

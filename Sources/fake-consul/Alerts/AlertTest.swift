@@ -62,7 +62,8 @@ struct AlertTest: Sendable {
         let scenario = prepared(scenario)
         let testbed = try scenario.makeTestbed(seed: seed)
         defer { testbed.cancelTimers() }
-        let log = ScrapeLog(testbed, plan(token: scenario.token))
+        let token = scenario.token.isEmpty && testbed.copy != nil ? testbed.managementToken : scenario.token
+        let log = ScrapeLog(testbed, plan(token: token))
         let start = testbed.now
         testbed.advance(by: quietPeriod)
         var ended: (run: ScenarioRun, at: Duration)?
@@ -184,10 +185,12 @@ extension RuleFile.Rule {
 }
 
 extension JSONValue {
-    /// Returns a configuration with these settings as its `telemetry`.
+    /// Returns a configuration with these settings in its `telemetry`.
     fileprivate func asTelemetry(of configuration: String) -> String {
         if case .object(let members)? = JSONValue.reading(Array(configuration.utf8)) {
-            return JSONValue.object(members.filter { $0.name != "telemetry" } + [("telemetry", self)]).prettyJSON
+            let others = JSONValue.object(members)["telemetry"]?.members.filter { self[$0.name] == nil } ?? []
+            let telemetry = JSONValue.object(others + self.members)
+            return JSONValue.object(members.filter { $0.name != "telemetry" } + [("telemetry", telemetry)]).prettyJSON
         }
         return configuration + "\ntelemetry = \(hcl)\n"
     }

@@ -81,10 +81,15 @@ enum AgentCommand {
         case .help:
             usage
         case .invalid(let message):
-            flags.explanation(of: error) + "==> error parsing flags: \(message)"
+            flags.explanation(of: error) + "==> error parsing flags: \(message)" + advice(for: error)
         case .extra(let arguments):
             "==> Unexpected extra arguments: [\(arguments.joined(separator: " "))]"
         }
+    }
+
+    private static func advice(for error: FlagSet.ParseError) -> String {
+        let advice = FlagSet.unknownName(in: error).flatMap { CommonFlags.advice(for: $0, in: "agent", flags) }
+        return advice.map { "; " + $0 } ?? ""
     }
 
     fileprivate static func run(_ arguments: [String]) -> Int32 {
@@ -162,9 +167,7 @@ enum RunCommand {
     }
 
     private static func explain(_ error: FlagSet.ParseError) -> String {
-        guard case .invalid(let message) = error else { return AgentCommand.explanation(of: error) }
-        let hint = AgentCommand.flags.hint(for: error) ?? ". `fake-consul agent -help` lists the options"
-        return "fake-consul run: \(message)\(hint)"
+        CommonFlags.explanation(of: error, in: "run", AgentCommand.flags) ?? AgentCommand.explanation(of: error)
     }
 
     // MARK: Several releases

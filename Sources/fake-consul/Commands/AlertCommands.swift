@@ -15,7 +15,8 @@ extension Subcommand {
     private static func lint(_ call: CommandCall) throws {
         guard !call.arguments.isEmpty else { throw CommandError("Expected at least one rule file") }
 
-        let scraping = try scraping(of: call)
+        let cluster = try ClusterOptions(call)
+        let scraping = try scraping(of: call, cluster)
         var count = 0
         let files = try call.arguments.map(readRules)
         for file in files {
@@ -27,7 +28,7 @@ extension Subcommand {
         }
 
         if count > 0 {
-            throw CommandError(assumptions(of: call), status: 2)
+            throw CommandError(assumptions(of: call, scraping), status: 2)
         }
 
         Terminal.print("No problems found.")
@@ -39,35 +40,36 @@ extension Subcommand {
             throw CommandError("\(file.name) has no alerts")
         }
 
-        var options = AlertTest.Options(try scraping(of: call))
-        options.keepsCurves = call.values["html"] != nil
+        let cluster = try ClusterOptions(call)
+        let reports = try ReportFiles(call, json: \AlertReport.json, html: \.html, junit: \.junit)
+        var options = AlertTest.Options(try scraping(of: call, cluster))
+        options.keepsCurves = reports.hasHTML
         options.outage = try call.duration("outage", in: .zero...Duration.seconds(7_200))
-        options.servers = try call.integer("servers", in: 1...9)
+        options.servers = cluster.servers
         options.requiredPercentage = try call.integer("share", in: 1...100) ?? options.requiredPercentage
         options.checksEachScenario = call.values["scenario"] != nil
-        let seeds = try call.integer("seeds", in: 1...10_000) ?? (options.checksEachScenario ? 10 : 1)
+
+        let defaultSeeds: ClosedRange<UInt64> = options.checksEachScenario ? 1...10 : 1...1
+        let seeds = try call.seeds() ?? cluster.seed.map { $0...$0 } ?? defaultSeeds
+        guard seeds.count <= 10_000 else { throw CommandError("-seeds: must be at most 10000 seeds") }
+
+        try cluster.announceCopy(for: call)
         let names = { (flag: String) in call.values[flag]?.split(separator: ",").map(String.init) }
-        let scenarios = try (names("scenario") ?? Scenario.names).map(ScenarioCommand.read)
+        let scenarios = try cluster.applied(to: (names("scenario") ?? Scenario.names).map(ScenarioCommand.read))
         let test = try AlertTest(file, alerts: names("alert") ?? [], options)
-        let report = try ProgressReporter.show(Progress(total: scenarios.count * seeds, unit: "run")) {
+        let report = try ProgressReporter.show(Progress(total: scenarios.count * seeds.count, unit: "run")) {
             try test.run(scenarios, seeds: seeds, progress: $0.record)
         }
 
-        if let name = call.values["junit"] {
-            try write(report.junit, to: name)
-        }
-        if let name = call.values["html"] {
-            try write(report.html, to: name)
-        }
-
+        try reports.write(report)
         Terminal.print(call.isOn("json") ? report.json : "\(report)")
         if !report.passed {
-            throw CommandError(assumptions(of: call), status: 2)
+            throw CommandError(assumptions(of: call, options.scraping), status: 2)
         }
     }
 
     /// Lists the assumptions about Prometheus and the agents, because a wrong assumption can make alerts fail.
-    private static func assumptions(of call: CommandCall) -> String {
+    private static func assumptions(of call: CommandCall, _ scraping: Scraping) -> String {
         var lines: [String] = []
         if call.values["prometheus"] == nil, call.values["job"] == nil {
             lines.append("If the job that scrapes Consul is not named consul, add -job or -prometheus.")
@@ -78,36 +80,39 @@ extension Subcommand {
         if call.values["prometheus"] == nil, !call.isOn("exporter") {
             lines.append("If Prometheus also scrapes consul_exporter, add -exporter.")
         }
-        if !call.isOn("disable-hostname") {
+        if !scraping.hidesHostname {
             lines.append("If the agents set telemetry.disable_hostname, add -disable-hostname.")
         }
 
-        if call.values["sim-consul-version"] == nil, Environment[ConsulRelease.environmentVariable] == nil {
+        if scraping.release == nil {
             lines.append(
-                "If your servers did not start out on Consul \(ConsulRelease.defaultRelease), add -sim-consul-version."
+                "If your servers did not start out on Consul \(ConsulRelease.defaultRelease), add -consul-version."
             )
         }
 
         return lines.joined(separator: "\n")
     }
 
-    private static func scraping(of call: CommandCall) throws -> Scraping {
+    private static func scraping(of call: CommandCall, _ cluster: ClusterOptions) throws -> Scraping {
         var scraping: Scraping
         if let name = call.values["prometheus"] {
-            for flag in ["job", "exporter", "clients"] where call.values[flag] != nil {
-                throw CommandError("-\(flag): cannot be combined with -prometheus")
+            for flag in ["job", "exporter", "scrape-clients"] where call.values[flag] != nil {
+                throw CommandError(
+                    "-\(flag): cannot be combined with -prometheus; describe that job in \(name) instead"
+                )
             }
             scraping = try Scraping(parsing: try read(name), name: name)
         } else {
-            let hasClients = call.isOn("clients")
+            let hasClients = call.isOn("scrape-clients")
             let hasExporter = call.isOn("exporter")
             scraping = Scraping(job: call.values["job"], hasClients: hasClients, hasExporter: hasExporter)
         }
 
-        scraping.hidesHostname = call.isOn("disable-hostname")
-        scraping.release = try (call.values["sim-consul-version"] ?? Environment[ConsulRelease.environmentVariable]).map
-        {
-            try Subcommand.release($0, of: "sim-consul-version")
+        let isConfigured = cluster.settings["telemetry"]?["disable_hostname"] == .bool(true)
+        scraping.hidesHostname = call.isOn("disable-hostname", byDefault: isConfigured)
+        scraping.release = cluster.release ?? ClusterOptions.releaseOfEnvironment
+        if scraping.release == nil, let source = cluster.source {
+            scraping.release = try copy(of: source).release
         }
 
         if let interval = try call.duration("interval", in: Scraping.limits) {

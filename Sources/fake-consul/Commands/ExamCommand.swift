@@ -26,7 +26,12 @@ private enum ExamRunner {
         }
 
         var exam = Exam(command: call.command ?? [])
-        exam.testCases = try testCases(call)
+        let cluster = try ClusterOptions(call)
+        let cases = try testCases(call)
+        // The exam of a program lists the test cases that can't run on a copy as skipped.
+        exam.testCases = try knownClient == nil ? cases.map { try cluster.applied(to: $0) } : cluster.applied(to: cases)
+        exam.copyOf = cluster.source
+        exam.seed = cluster.seed ?? exam.seed
         exam.jobs = try call.integer("jobs") ?? 15 * Threads.processors
         guard exam.jobs > 0 else { throw CommandError("-jobs: must be at least 1") }
 
@@ -40,7 +45,8 @@ private enum ExamRunner {
         }
 
         try configure(&exam, from: call)
-        let reports = try reportFiles(call)
+        try cluster.announceCopy(for: call)
+        let reports = try ReportFiles(call, json: \ExamReport.json, html: \.html, junit: \.junit)
         let baseline = try call.values["baseline"].map(read)
         if let baseline {
             do {
@@ -51,10 +57,9 @@ private enum ExamRunner {
         }
 
         let report = try knownClient.map { try simulate($0, in: exam) } ?? run(exam)
-        Terminal.print("\(report)")
-        for (file, content) in reports {
-            try Subcommand.write(report[keyPath: content], to: file)
-        }
+        Terminal.print(call.isJSON ? report.json : "\(report)")
+        try reports.write(report)
+        let note = { (text: String) in call.isJSON ? Terminal.printError(text) : Terminal.print(text) }
 
         let failures = report.testCases.filter { $0.failure != nil }
         if !failures.isEmpty {
@@ -65,20 +70,19 @@ private enum ExamRunner {
 
         let weak = report.testCases.filter { $0.verdict > .good }.map(\.name).joined(separator: ",")
         if !weak.isEmpty, knownClient == nil {
-            let flags = programFlags.compactMap { flag in
+            var flags = cluster.arguments.map { ScenarioRun.quoted($0) + " " }
+            flags += programFlags.compactMap { flag in
                 call.values[flag].map { "-\(flag) \(ScenarioRun.quoted($0)) " }
             }
-            Terminal.print("To rerun these: fake-consul exam -only \(weak) \(flags.joined())-- \(report.program)")
+            note("To rerun these: fake-consul exam -only \(weak) \(flags.joined())-- \(report.program)")
         }
 
         if knownClient == nil, exam.stateCommand.isEmpty {
-            Terminal.print(
-                "To also check the program's own state, add: -state COMMAND"
-            )
+            note("To also check the program's own state, add: -state COMMAND")
         }
 
         if reports.isEmpty {
-            Terminal.print("For an HTML report with a diagram of each test case, add: -report exam.html")
+            note("For an HTML report with a diagram of each test case, add: -report exam.html")
         }
 
         if let baseline {
@@ -95,14 +99,12 @@ private enum ExamRunner {
         }
 
         if baseline != nil {
-            Terminal.print("No regressions since the baseline report.")
+            note("No regressions since the baseline report.")
         }
     }
 
     /// The flags that apply only to a real program, not to a simulated client.
-    private static let programFlags = [
-        "setup", "state", "from", "config-file", "sim-consul-version", "jobs", "baseline-duration",
-    ]
+    private static let programFlags = ["setup", "state", "jobs", "baseline-duration"]
 
     private static func read(_ file: String) throws -> String {
         String(decoding: try Subcommand.read(file), as: UTF8.self)
@@ -123,17 +125,6 @@ private enum ExamRunner {
     private static func configure(_ exam: inout Exam, from call: CommandCall) throws {
         exam.setupCommand = call.values["setup"] ?? ""
         exam.stateCommand = call.values["state"] ?? ""
-        exam.copyOf = call.values["from"]
-        if let source = exam.copyOf {
-            try Subcommand.announceCopy(of: source, call)
-        }
-
-        exam.configuration = try call.values["config-file"].map(read) ?? ""
-        exam.consulVersion = try (call.values["sim-consul-version"] ?? Environment[ConsulRelease.environmentVariable])
-            .map {
-                try Subcommand.release($0, of: "sim-consul-version")
-            }
-
         if let file = call.values["rules"] {
             do {
                 exam.rules = try ExamRule.rules(overriddenBy: read(file))
@@ -143,26 +134,6 @@ private enum ExamRunner {
         }
     }
 
-    /// Returns the reports to write. Throws now if a file is not writable, and not after the exam.
-    private static func reportFiles(
-        _ call: CommandCall
-    ) throws -> [(file: String, content: KeyPath<ExamReport, String>)] {
-        let reports =
-            try call.values["report"].map {
-                try Subcommand.reports($0, \ExamReport.html, \.json, \.junit)
-            } ?? []
-
-        for (file, _) in reports {
-            do {
-                try Files.requireReplaceable(file)
-            } catch {
-                throw CommandError("-report: \(error)")
-            }
-        }
-
-        return reports
-    }
-
     private static func simulate(_ client: ClientKind, in exam: Exam) throws -> ExamReport {
         try ProgressReporter.show(Progress(total: exam.testCases.count, unit: "test case")) {
             try ExamReport(
@@ -170,6 +141,7 @@ private enum ExamRunner {
                 services: ["web", "api"],
                 in: exam.testCases,
                 rules: exam.rules,
+                seed: exam.seed,
                 progress: $0.record
             )
         }

@@ -7,23 +7,22 @@ extension Subcommand {
     static let impact: Subcommand = Subcommand("impact", action: analyzeImpact)
 
     private static func analyzeImpact(_ call: CommandCall) throws {
-        try call.rejectArguments()
-        guard call.values["from"] != nil || call.values["hcl"] != nil else {
+        try call.rejectSourceArgument()
+        let cluster = try ClusterOptions(call)
+        guard !cluster.settings.members.isEmpty else {
             throw CommandError("Expected a cluster to analyze: pass a snapshot with -from")
         }
-        guard let seed = UInt64(exactly: try call.integer("seed") ?? 1) else {
-            throw CommandError("-seed: must not be negative")
-        }
 
-        if let source = call.values["from"] {
-            try announceCopy(of: source, call)
-        }
+        let reports = try ReportFiles(call, json: \ImpactAnalysis.json)
+        try cluster.announceCopy(for: call)
 
+        let seed = cluster.seed ?? 1
+        let release = cluster.release ?? ClusterOptions.releaseOfEnvironment
         let configuration: AgentConfiguration
         do throws(FakeConsulError) {
             configuration = try Testbed.configuration(
-                call.list("hcl").joined(separator: "\n"),
-                simulation: .object(call.values["from"].map { [("from", .string($0))] } ?? []),
+                cluster.settings.compact,
+                simulation: .object(release.map { [("consul_version", .string($0.description))] } ?? []),
                 readDatacenter: DatacenterSource.read
             )
         } catch {
@@ -39,6 +38,7 @@ extension Subcommand {
             analysis.measure(progress: $0.record)
         }
 
+        try reports.write(analysis)
         let lines = call.isJSON ? [analysis.json] : Terminal.table(analysis.table) + [""] + analysis.notes
         lines.forEach(Terminal.print)
         if !analysis.passed {

@@ -116,12 +116,14 @@ extension Subcommand {
 
         let to = try release(target, of: "to")
         let recording = try Recording(path: path)
-        let from = try call.values["from"].map { try release($0, of: "from") } ?? recording.release()
+        let from = try ClusterOptions(call).release ?? recording.release()
         if from == to {
-            throw CommandError("The recording was made with Consul \(to). Use -from to set the release to compare with")
+            throw CommandError("Both releases are \(to). Use -consul-version to set the release before the upgrade")
         }
 
+        let reports = try ReportFiles(call, json: \UpgradeReport.json)
         let report = try UpgradeReport(recording, from: from, to: to)
+        try reports.write(report)
         Terminal.print(call.isOn("json") ? report.json : "\(report)")
 
         if report.isHarmful {

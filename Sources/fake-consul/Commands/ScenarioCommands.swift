@@ -31,10 +31,11 @@ extension Subcommand {
     private static let validateScenarios: Subcommand = Subcommand("scenario validate") { call in
         guard !call.arguments.isEmpty else { throw CommandError("Expected at least one scenario file") }
 
+        let cluster = try ClusterOptions(call)
         var errors: [String] = []
         for file in call.arguments {
             do {
-                try ScenarioCommand.read(file).check()
+                try cluster.applied(to: ScenarioCommand.read(file)).check()
             } catch {
                 errors.append("\(error)")
             }
@@ -70,45 +71,29 @@ extension Subcommand {
 enum ScenarioCommand {
     fileprivate static func execute(_ call: CommandCall) throws {
         var scenario = try read(try call.requiredArgument("the name of a scenario, or a file"))
-        // The file takes precedence over the environment, as it does for agents.
-        let environment = scenario.consulVersion == nil ? Environment[ConsulRelease.environmentVariable] : nil
-        if let text = call.values["sim-consul-version"] ?? environment {
-            scenario.consulVersion = try Subcommand.release(text, of: "sim-consul-version")
+        let cluster = try ClusterOptions(call)
+        try cluster.checkSize(source: scenario.copyOf, datacenters: scenario.datacenters)
+        scenario = try cluster.applied(to: scenario)
+        try cluster.announceCopy(for: call, in: scenario)
+        if call.isJSON, call.command != nil || call.isOn("shrink") {
+            throw CommandError("-json: a command and -shrink print their own output; use -report FILE.json")
         }
 
-        scenario.copyOf = call.values["from"] ?? scenario.copyOf
-        if !scenario.copyOf.isEmpty {
-            try Subcommand.announceCopy(of: scenario.copyOf, call)
-        }
-
-        let seed = try call.integer("seed").map { number in
-            guard let seed = UInt64(exactly: number) else {
-                throw CommandError("-seed: must not be negative")
-            }
-            return seed
-        }
-
+        let seed = cluster.seed
         if call.values["vary"] != nil {
             return try compare(scenario, seed: seed ?? 1, call)
         }
 
-        let reports =
-            try call.values["report"].map {
-                try Subcommand.reports($0, \ScenarioRun.html, \.json, \.junit)
-            } ?? []
-
-        let recording = call.values["sim-record"]
+        let reports = try ReportFiles(call, json: \ScenarioRun.json, html: \.html, junit: \.junit)
+        let recording = call.values["record"]
         let run: ScenarioRun
         if let command = call.command {
             for flag in ["seeds", "shard", "shrink"] where call.values[flag] != nil {
                 throw CommandError("-\(flag): cannot be combined with a command")
             }
             run = try execute(scenario, for: command, seed: seed ?? 1, recording: recording)
-        } else if let text = call.values["seeds"] {
-            if seed != nil {
-                throw CommandError("-seed: cannot be combined with -seeds")
-            }
-            let found = try searchSeeds(scenario, seeds: text, shard: call.values["shard"])
+        } else if let seeds = try call.seeds() {
+            let found = try searchSeeds(scenario, in: seeds, call)
             run = recording == nil ? found : try scenario.run(seed: found.seed, recording: recording)
         } else {
             if call.values["shard"] != nil {
@@ -117,8 +102,10 @@ enum ScenarioCommand {
             run = try scenario.run(seed: seed ?? 1, recording: recording)
         }
 
-        for (file, content) in reports {
-            try Subcommand.write(run[keyPath: content], to: file)
+        try reports.write(run)
+        if call.isJSON {
+            Terminal.print(run.json)
+            throw CommandError("", status: status(of: run))
         }
 
         if run.passed {
@@ -159,7 +146,7 @@ enum ScenarioCommand {
 
     /// Runs the scenario with each value of the `-vary` fields, and prints a table of the results.
     private static func compare(_ scenario: Scenario, seed: UInt64, _ call: CommandCall) throws {
-        for flag in ["shard", "shrink", "sim-record"] where call.values[flag] != nil {
+        for flag in ["shard", "shrink", "record"] where call.values[flag] != nil {
             throw CommandError("-\(flag): cannot be combined with -vary")
         }
 
@@ -167,12 +154,8 @@ enum ScenarioCommand {
             throw CommandError("-vary: cannot be combined with a command")
         }
 
-        let files = call.values["report"]?.split(separator: ",").map(String.init) ?? []
-        if let file = files.first(where: { !$0.hasSuffix(".json") }) {
-            throw CommandError("-report: \(file) must end with .json when used with -vary")
-        }
-
-        let seeds = try call.values["seeds"].map(range).map { UInt64($0.0)...UInt64($0.1) } ?? seed...seed
+        let reports = try ReportFiles(call, json: \ScenarioComparison.json)
+        let seeds = try call.seeds() ?? seed...seed
         let variations = try call.list("vary").map { text in
             if !scenario.copyOf.isEmpty, text.hasPrefix("servers=") || text.hasPrefix("clients=") {
                 throw CommandError("-vary: a copy has the agents of its source")
@@ -190,8 +173,9 @@ enum ScenarioCommand {
             try ScenarioComparison(scenario, variations, seeds: seeds, progress: $0.record)
         }
 
-        for file in files {
-            try Subcommand.write(comparison.json, to: file)
+        try reports.write(comparison)
+        if call.isJSON {
+            return Terminal.print(comparison.json)
         }
 
         if seeds.count > 1 {
@@ -202,19 +186,13 @@ enum ScenarioCommand {
         Terminal.print("Clusters ran with \(comparison.timing).")
     }
 
-    private static func range(_ text: String) throws -> (Int, Int) {
-        guard let bounds = numbers(text, around: ".."), bounds.0 <= bounds.1 else {
-            throw CommandError("-seeds: must be a range such as 1..1000, not \(text)")
-        }
-        return bounds
-    }
-
     private static func searchSeeds(
         _ scenario: Scenario,
-        seeds text: String,
-        shard: String?
+        in range: ClosedRange<UInt64>,
+        _ call: CommandCall
     ) throws -> ScenarioRun {
-        let bounds = try range(text)
+        let bounds = (Int(range.lowerBound), Int(range.upperBound))
+        let shard = call.values["shard"]
         let part = shard.map { numbers($0, around: "/") } ?? (1, 1)
         guard let part, (1...part.1).contains(part.0) else {
             throw CommandError("-shard: must be INDEX/COUNT, such as 3/20, not \(shard ?? "")")
@@ -228,7 +206,7 @@ enum ScenarioCommand {
             try scenario.run(seeds: seeds.lazy.map { UInt64($0) }, progress: $0.record)
         }
 
-        if run.passed, count > 1 {
+        if run.passed, count > 1, !call.isJSON {
             Terminal.print("All \(count) seeds passed. Last run:")
         }
 

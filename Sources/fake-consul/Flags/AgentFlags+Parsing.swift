@@ -24,7 +24,7 @@ extension AgentFlags {
         }
     }
 
-    private mutating func set(_ entry: Entry, _ value: String) throws(FormatError) {
+    mutating func set(_ entry: Entry, _ value: String) throws(FormatError) {
         let key = entry.setting[0]
         switch entry.target {
         case .dev:

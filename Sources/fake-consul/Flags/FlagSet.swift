@@ -6,8 +6,8 @@ import FakeConsul
 /// two hyphens. Switches take a value only after `=`.
 struct FlagSet: Sendable {
     struct Flag: Sendable {
-        let name: String
-        let help: String
+        var name: String
+        var help: String
         let isSwitch: Bool
         /// The name of the value. A name in backquotes in the help text overrides it, as in Go. Switches that Consul
         /// parses itself have the name `bool`, and report a detailed error for an invalid value.
@@ -128,16 +128,14 @@ struct FlagSet: Sendable {
     /// Returns the suffix for an unknown-flag error, such as `; did you mean -sim-servers?`, or nil if no flag is
     /// similar.
     func hint(for error: ParseError) -> String? {
-        guard case .invalid(let message) = error,
-            message.hasPrefix(Self.unknownFlag)
-        else {
-            return nil
-        }
+        guard let name = Self.unknownName(in: error) else { return nil }
+        return SpellingSuggestion.hint(for: "-" + name, among: flags.map { "-" + $0.name })
+    }
 
-        return SpellingSuggestion.hint(
-            for: "-" + message.dropFirst(Self.unknownFlag.count),
-            among: flags.map { "-" + $0.name }
-        )
+    /// Returns the flag's name if the error is about an unknown flag.
+    static func unknownName(in error: ParseError) -> String? {
+        guard case .invalid(let message) = error, message.hasPrefix(unknownFlag) else { return nil }
+        return String(message.dropFirst(unknownFlag.count))
     }
 
     private static let unknownFlag = "flag provided but not defined: -"

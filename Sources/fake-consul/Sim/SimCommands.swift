@@ -6,7 +6,23 @@ import FakeConsulLibC
 extension Subcommand {
     static var simulation: [Subcommand] { statusCommands + faultCommands + clockCommands + wireCommands }
 
-    static let sim = group("sim", subcommands: simulation)
+    static let sim = group(
+        "sim",
+        sections: [
+            ("Inspect the simulation", ["status", "instances", "journal", "trace", "seed"]),
+            ("Inject, list and undo faults", []),
+            ("Processes", ["crash", "restart", "pause", "resume", "leave", "upgrade"]),
+            ("Network", ["partition", "slow", "lose", "gray", "dns"]),
+            (
+                "Raft, disks and clocks",
+                ["elect", "transfer", "lag", "recover", "fill-disk", "slow-disk", "skew"]
+            ),
+            ("Service instances", ["scale", "deploy"]),
+            ("Virtual time", ["clock", "advance", "sleep"]),
+            ("Manage the simulation", ["listen", "reset"]),
+        ],
+        subcommands: simulation
+    )
 
     /// Describes a subcommand of `sim`. Each one calls the simulation's HTTP API.
     static func sim(

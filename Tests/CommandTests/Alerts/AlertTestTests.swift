@@ -160,14 +160,14 @@ struct AlertTestTests {
     private static func run(
         _ file: RuleFile,
         in scenario: String,
-        seeds: Int,
+        seeds: UInt64,
         share: Int = 100,
         _ scraping: Scraping = Scraping(hidesHostname: true)
     ) throws -> AlertReport {
         var options = AlertTest.Options(scraping)
         options.requiredPercentage = share
         options.checksEachScenario = true
-        return try AlertTest(file, options).run([Scenario(named: scenario)], seeds: seeds)
+        return try AlertTest(file, options).run([Scenario(named: scenario)], seeds: 1...seeds)
     }
 
     /// The servers elect a new leader within seconds, but the crashed one stays down.

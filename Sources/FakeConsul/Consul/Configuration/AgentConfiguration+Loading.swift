@@ -14,23 +14,9 @@ extension AgentConfiguration {
     /// defaults, those of `-dev`, lists from flags, files in order, other flags, `-hcl` fragments.
     static func load(_ inputs: Inputs) throws(FormatError) -> (configuration: AgentConfiguration, warnings: [String]) {
         let report = ConfigurationReport(warnings: inputs.flags.warnings + inputs.warnings)
-        let fragments = inputs.flags.fragments.enumerated().map { index, text in
-            ConfigurationSource(name: "flags-\(index).hcl", format: .hcl, text: Array(text.utf8))
-        }
-        let configuredRelease = try release(inputs.files, inputs.flags, fragments)
+        let configuredRelease = try release(inputs.files, inputs.flags, inputs.flags.fragmentSources)
         let release = configuredRelease ?? inputs.copy?.release ?? .defaultRelease
-        var tree = inputs.flags.lists
-
-        for source in inputs.files {
-            tree.merge(try source.read(report, release))
-        }
-
-        inputs.flags.values.warnAboutIgnoredKeys(report)
-        tree.merge(inputs.flags.values)
-
-        for source in fragments {
-            tree.merge(try source.read(report, release))
-        }
+        var tree = try inputs.flags.settings(with: inputs.files, release, report)
 
         // The copy determines the release, and the release how the files are read.
         if inputs.copy == nil, let source = tree.table("simulation").string("from"), !source.isEmpty {

@@ -28,6 +28,33 @@ package struct AgentFlags: Sendable {
         return flags
     }
 
+    var fragmentSources: [ConfigurationSource] {
+        fragments.enumerated().map { index, text in
+            ConfigurationSource(name: "flags-\(index).hcl", format: .hcl, text: Array(text.utf8))
+        }
+    }
+
+    /// Merges the lists from flags, the files, the other flags and the `-hcl` fragments, in this order.
+    func settings(
+        with files: [ConfigurationSource],
+        _ release: ConsulRelease,
+        _ report: ConfigurationReport
+    ) throws(FormatError) -> ConfigurationTree {
+        var tree = lists
+        for source in files {
+            tree.merge(try source.read(report, release))
+        }
+
+        values.warnAboutIgnoredKeys(report)
+        tree.merge(values)
+
+        for source in fragmentSources {
+            tree.merge(try source.read(report, release))
+        }
+
+        return tree
+    }
+
     /// Validates `-config-format`. As in Consul, this happens when the files are loaded.
     package func checkFormat() throws(FormatError) {
         guard formatName.isEmpty || format != nil else {

@@ -53,6 +53,20 @@ package enum Machine {
         return loaded
     }
 
+    /// Merges the settings of flags, and of the files that they name, in the same order as an agent.
+    ///
+    /// - Parameter base: settings in HCL or JSON, which the others override.
+    package static func settings(of flags: AgentFlags, over base: String = "") throws(FormatError) -> JSONValue {
+        var warnings: [String] = []
+        let format = ConfigurationFormat(guessing: base)
+        var files = [ConfigurationSource(name: "config", format: format, text: Array(base.utf8))]
+        for path in flags.configurationPaths {
+            files += try sources(at: path, as: flags.format, &warnings)
+        }
+
+        return try flags.settings(with: files, .newest, ConfigurationReport()).json
+    }
+
     /// Returns true if the warning is about a setting that a real Consul rejects.
     package static func isRejectedByConsul(_ warning: String) -> Bool {
         warning.hasPrefix(ConfigurationReport.rejectionWarning(""))

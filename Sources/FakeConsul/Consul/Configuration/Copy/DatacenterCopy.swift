@@ -33,7 +33,7 @@ package struct DatacenterCopy: BinaryRecord, Sendable {
     var hasACLs: Bool { state.acl.token(secret: ACLToken.anonymousSecret) != nil }
 
     /// The oldest release among the servers.
-    var release: ConsulRelease { servers.compactMap(\.release).min() ?? .defaultRelease }
+    package var release: ConsulRelease { servers.compactMap(\.release).min() ?? .defaultRelease }
 
     /// The size of the copy, such as `dc1: 5 servers, 35 client agents, ... Consul 1.20.6`, followed by its notes.
     package var summary: [String] {

@@ -1,0 +1,157 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+import Scenarios
+
+/// The cluster that a command simulates: its seed, source, Consul release, size and agent settings.
+///
+/// The flags are those of `agent` without the `-sim-` prefix. The agent's own parser reads them, so that they have the
+/// same meaning and precedence in every command. Their help texts are under "common options" in `commands.txt`.
+struct ClusterOptions {
+    let seed: UInt64?
+    let source: String?
+    let release: ConsulRelease?
+    let servers: Int?
+    let clients: Int?
+    let datacenters: String?
+    /// All settings, as in a configuration file.
+    let settings: JSONValue
+    /// The flags as the user would type them again.
+    let arguments: [String]
+
+    private let agentFlags: AgentFlags
+
+    /// The release to simulate if neither a flag nor a file names one.
+    static var releaseOfEnvironment: ConsulRelease? {
+        Environment[ConsulRelease.environmentVariable].flatMap { ConsulRelease($0) }
+    }
+
+    init(_ call: CommandCall) throws {
+        var flags = AgentFlags()
+        var arguments: [String] = []
+        for (name, value) in call.all where name != "record" && CommonFlags.contains(name) {
+            let entry = AgentFlags.table.first { $0.flag.name == name || $0.flag.name == CommonFlags.prefix + name }
+            guard let entry else { continue }
+
+            do {
+                try flags.set(entry, value)
+            } catch {
+                let expected = entry.flag.isSwitch ? "true or false" : "a non-negative integer"
+                throw CommandError("-\(name): must be \(expected), not \(value)")
+            }
+            arguments.append("-\(name)=\(value)")
+        }
+
+        self.arguments = arguments
+        agentFlags = flags
+        settings = try Self.merge(flags, over: "")
+
+        let simulation = settings["simulation"] ?? .null
+        seed = UInt64(simulation.text("seed"))
+        source = simulation["from"]?.text
+        release = try simulation["consul_version"].map { try Subcommand.release($0.text, of: "consul-version") }
+        servers = Int(simulation.text("servers"))
+        clients = Int(simulation.text("clients"))
+        datacenters = simulation["datacenters"].map { value in
+            // In HCL, this can be a map, which is a list of objects.
+            let members = value.members + value.elements.flatMap(\.members)
+            return members.isEmpty ? value.text : members.map { "\($0.name)=\($0.value.text)" }.joined(separator: ",")
+        }
+
+        try checkSize(source: source ?? "", datacenters: datacenters ?? "")
+    }
+
+    private static func merge(_ flags: AgentFlags, over base: String) throws -> JSONValue {
+        do {
+            return try Machine.settings(of: flags, over: base)
+        } catch {
+            throw CommandError(error.message)
+        }
+    }
+
+    /// Throws if the flags for the size would have no effect on a cluster with this source or these datacenters.
+    func checkSize(source: String, datacenters: String) throws {
+        let flag = servers != nil ? "servers" : clients != nil ? "clients" : nil
+        if !source.isEmpty, flag != nil || self.datacenters != nil {
+            throw CommandError(
+                "-\(flag ?? "datacenters"): a copy has the agents of its source. "
+                    + "To change them, edit the output of: fake-consul topology -from \(source)"
+            )
+        }
+        if let flag, !datacenters.isEmpty {
+            throw CommandError("-\(flag): set the size of each datacenter instead, as in -datacenters dc1=3+2,dc2=3")
+        }
+    }
+
+    /// Returns a scenario on this cluster. If it lists its own datacenters, only `datacenters` changes their size.
+    func applied(to scenario: Scenario) throws -> Scenario {
+        try checkSize(source: scenario.copyOf, datacenters: "")
+        let limits = [("servers", servers, Scenario.serverRange), ("clients", clients, Scenario.clientRange)]
+        for case (let flag, let count?, let range) in limits where !range.contains(count) {
+            throw CommandError("-\(flag): must be from \(range.lowerBound) to \(range.upperBound)")
+        }
+
+        var scenario = scenario
+        scenario.copyOf = source ?? scenario.copyOf
+        scenario.consulVersion = release ?? scenario.consulVersion ?? Self.releaseOfEnvironment
+        scenario.servers = servers ?? scenario.servers
+        scenario.clients = clients ?? scenario.clients
+        scenario.datacenters = datacenters ?? scenario.datacenters
+        // A run names its own seed and source.
+        scenario.source.flags = arguments.filter { !$0.hasPrefix("-seed=") && !$0.hasPrefix("-from=") }
+
+        if !Self.withoutScenarioFields(settings).members.isEmpty {
+            let merged = try Self.merge(agentFlags, over: scenario.configuration)
+            scenario.configuration = Self.withoutScenarioFields(merged).prettyJSON
+        }
+
+        return scenario
+    }
+
+    /// Returns several scenarios on this cluster. Those that can't run on a copy are left out, with a note.
+    func applied(to scenarios: [Scenario]) throws -> [Scenario] {
+        var result: [Scenario] = []
+        for scenario in scenarios {
+            if source != nil, !scenario.datacenters.isEmpty {
+                Terminal.printError("Skipping \(scenario.source.name), which needs its own datacenters.")
+            } else {
+                result.append(try applied(to: scenario))
+            }
+        }
+
+        guard !result.isEmpty else { throw CommandError("There is no scenario to run") }
+        return result
+    }
+
+    /// Removes the settings that a scenario keeps outside its configuration.
+    private static func withoutScenarioFields(_ settings: JSONValue) -> JSONValue {
+        let fields = ["seed", "from", "consul_version", "servers", "clients", "datacenters"]
+        let simulation = (settings["simulation"]?.members ?? []).filter { !fields.contains($0.name) }
+        var members = settings.members.filter { $0.name != "simulation" }
+        if !simulation.isEmpty {
+            members.append(("simulation", .object(simulation)))
+        }
+
+        return .object(members)
+    }
+
+    /// Describes the datacenter that the command copies, if any, on standard error. Warns about the files that the
+    /// command writes.
+    func announceCopy(for call: CommandCall, in scenario: Scenario? = nil) throws {
+        guard let source = source ?? scenario?.copyOf, !source.isEmpty else { return }
+
+        var copy = try Subcommand.copy(of: source)
+        let merged = try Self.merge(agentFlags, over: scenario?.configuration ?? "")
+        if merged["simulation"]?["keep_tokens"] != .bool(true) {
+            copy.replaceTokenSecrets()
+        }
+
+        copy.summary.forEach(Terminal.printError)
+        if call.values["report"] != nil {
+            Terminal.printError(DatacenterCopy.reportWarning)
+        }
+        if call.values["record"] != nil {
+            Terminal.printError(DatacenterCopy.recordingWarning)
+        }
+    }
+}

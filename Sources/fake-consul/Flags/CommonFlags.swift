@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+
+/// The flags that are the same in all of fake-consul's own commands.
+enum CommonFlags {
+    /// `agent` and `run` share their flags with Consul, so ours have a prefix there.
+    static let prefix = "sim-"
+
+    static let all = CommandHelp(of: "common options").flags
+
+    static func contains(_ name: String) -> Bool {
+        all.contains { $0.name == name }
+    }
+
+    /// Returns what to type instead of a flag that a command doesn't have; nil if no other command suggests it.
+    static func advice(for name: String, in command: String, _ flags: FlagSet) -> String? {
+        func spelling(_ name: String) -> String? {
+            flags.flags.first { $0.name == name || $0.name == prefix + name }.map { "-" + $0.name }
+        }
+
+        let bare = name.hasPrefix(prefix) ? String(name.dropFirst(prefix.count)) : name
+        if let spelling = spelling(bare) {
+            return "use \(spelling)"
+        }
+        if bare == "seeds", let seed = spelling("seed") {
+            return "use \(seed), because this command runs with one seed"
+        }
+        if bare == "html" || bare == "junit", spelling("report") != nil {
+            return "use -report FILE.\(bare == "html" ? "html" : "xml")"
+        }
+
+        guard contains(bare) else { return nil }
+
+        switch (command, bare) {
+        case ("upgrade", "from"):
+            return "use -consul-version for the release before the upgrade"
+        case ("replay", "consul-version"):
+            return "use `fake-consul upgrade FILE -to RELEASE`"
+        case ("replay", _), ("upgrade", _), ("scenario record", _):
+            return "to run a recording with -\(bare), convert it with `fake-consul scenario record`, "
+                + "and use `fake-consul scenario run`"
+        default:
+            let names = (Subcommand.own + Subcommand.scenarios + Subcommand.alertCommands).flatMap { other in
+                other.flags().filter { $0.name == bare || $0.name == prefix + bare }.map {
+                    "`\(other.name) -\($0.name)`"
+                }
+            }
+            return "it doesn't apply to this command, but you can use " + names.joined(separator: ", ")
+        }
+    }
+
+    /// Returns the message for an invalid flag of one of fake-consul's own commands.
+    static func explanation(of error: FlagSet.ParseError, in command: String, _ flags: FlagSet) -> String? {
+        guard case .invalid(let message) = error else { return nil }
+
+        let advice = FlagSet.unknownName(in: error).flatMap { Self.advice(for: $0, in: command, flags) }
+        let help = ". `fake-consul \(command == "run" ? "agent" : command) -help` lists the options"
+        let hint: String = advice.map { "; " + $0 } ?? flags.hint(for: error) ?? help
+        return "fake-consul \(command): \(message)\(hint)"
+    }
+}
+
+extension CommandCall {
+    /// Reads `-seeds`: a range such as `5..10`, or a count, which stands for the seeds from 1.
+    func seeds() throws -> ClosedRange<UInt64>? {
+        guard let text = values["seeds"] else { return nil }
+        guard values["seed"] == nil else { throw CommandError("-seed: cannot be combined with -seeds") }
+
+        let (start, end) = text.cut(at: "..") ?? ("1", text)
+        guard let first = UInt64(start), let last = UInt64(end), first <= last, last < Int.max / 2 else {
+            throw CommandError("-seeds: must be a count such as 100, or a range such as 1..100, not \(text)")
+        }
+        return first...last
+    }
+
+    /// Rejects the arguments of a command that reads a datacenter, which are probably meant as its source.
+    func rejectSourceArgument() throws {
+        if let first = arguments.first {
+            throw CommandError("Unexpected argument: \(first). To read a datacenter, use -from \(first)")
+        }
+    }
+}
+
+/// The files of `-report`. Each one's extension determines its format.
+struct ReportFiles<Report> {
+    typealias Format = KeyPath<Report, String>
+
+    private var files: [(path: String, format: Format)] = []
+
+    var isEmpty: Bool { files.isEmpty }
+    var hasHTML: Bool { files.contains { $0.path.hasSuffix(".html") } }
+
+    /// Throws if a file can't be written, so that the error comes before a long run and not after it.
+    init(_ call: CommandCall, json: Format, html: Format? = nil, junit: Format? = nil) throws {
+        let formats: [(ending: String, format: Format?)] = [(".html", html), (".json", json), (".xml", junit)]
+        for path in call.list("report").flatMap({ $0.split(separator: ",").map(String.init) }) {
+            guard let format = formats.first(where: { path.hasSuffix($0.ending) })?.format else {
+                let endings = formats.filter { $0.format != nil }.map(\.ending)
+                throw CommandError("-report: \(path) must end with \(endings.joined(separator: " or "))")
+            }
+
+            do {
+                try Files.requireReplaceable(path)
+            } catch {
+                throw CommandError("-report: \(error)")
+            }
+            files.append((path, format))
+        }
+    }
+
+    func write(_ report: Report) throws {
+        for (path, format) in files {
+            try Subcommand.write(report[keyPath: format], to: path)
+        }
+    }
+}

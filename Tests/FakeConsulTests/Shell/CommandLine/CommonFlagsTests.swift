@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsulTestSupport
+import Foundation
+import Testing
+
+@testable import FakeConsul
+@testable import fake_consul
+
+/// A flag that is carried over from one command to another works there, or the error says what to type.
+@Suite(.live)
+struct CommonFlagsTests {
+    private let folder = TemporaryDirectory()
+
+    private static let hasPromtool = (try? Promtool.require()) != nil
+    private static let commands =
+        ["scenario run short.hcl", "exam -like traefik -only short.hcl", "impact"]
+        + (hasPromtool ? ["alerts test rules.yml -scenario short.hcl"] : [])
+
+    private static let files = [
+        "short.hcl": #"servers = 1  clients = 1  duration = "1s"  config { performance { raft_multiplier = 2 } }"#,
+        "rules.yml": "groups:\n- name: a\n  rules:\n  - alert: Down\n    expr: up == 0\n",
+        "slow.json": #"{"performance": {"raft_multiplier": 7}}"#,
+        "source.json": #"{"Nodes": [{"Node": "alpha", "Role": "server", "Services": [{"Service": "db"}]}]}"#,
+    ]
+
+    private func run(_ line: String) async throws -> BuiltCommand.Outcome {
+        for (name, text) in Self.files {
+            folder.write(Array(text.utf8), to: name)
+        }
+
+        let arguments = line.split(separator: " ").map(String.init)
+        return try await BuiltCommand.run(arguments, in: URL(fileURLWithPath: folder.path))
+    }
+
+    /// Some rows provoke an error that only a cluster with the flag's value reports.
+    @Test(
+        arguments: commands,
+        [
+            ("-instances db=1 -hcl performance{raft_multiplier=3}", "raft_multiplier 3"),
+            ("-instances db=1 -config-file slow.json", "raft_multiplier 7"),
+            ("-from source.json", "dc1: 1 server, 0 client agents"),
+            (#"-from source.json -hcl datacenter="dc9""#, #"datacenter must be "dc1", as in the source"#),
+            ("-consul-version 1.16 -hcl disable_kv_key_validation=true", "invalid config key"),
+            (#"-servers 4 -hcl simulation{agent_versions="s4=2.0,s5=2.0"}"#, #"unknown agent "s5""#),
+            (#"-clients 4 -hcl simulation{agent_versions="c4=2.0,c5=2.0"}"#, #"unknown agent "c5""#),
+            ("-datacenters east=0", #"datacenter "east" must have at least 1 server"#),
+            ("-from source.json -servers 5", "edit the output of: fake-consul topology -from source.json"),
+            ("-seed x", "-seed: must be a non-negative integer"),
+            ("-sim-servers 3", "; use -servers"),
+        ]
+    )
+    func flag_hasTheSameEffectInEveryCommand(command: String, row: (String, String)) async throws {
+        let outcome = try await run("\(command) -seed 1 \(row.0)")
+        expect(outcome.output + outcome.errors, contains: row.1)
+    }
+
+    @Test(arguments: commands)
+    func report_isWrittenAndPrinted(command: String) async throws {
+        let outcome = try await run(command + " -seed 1 -instances db=1 -json -report out.json")
+        let written = try require(JSONValue.reading(folder.content("out.json")))
+        expectEqual(try JSONValue(parsing: Array(outcome.output.utf8)), written)
+    }
+
+    @Test(arguments: [
+        ("scenario run short.hcl -seeds 3", "All 3 seeds passed"),
+        ("scenario run short.hcl -seeds 5..7 -json", #""seed":7"#),
+        ("scenario run short.hcl -seed 4 -servers 3 -json", "scenario run short.hcl -servers=3 -seed 4"),
+        ("scenario run short.hcl -sim-record a", "; use -record"),
+        ("alerts test rules.yml -seeds 3..1", "a count such as 100, or a range such as 1..100"),
+        ("alerts test rules.yml -junit a.xml", "; use -report FILE.xml"),
+        ("topology -from source.json", #""Node": "alpha""#),
+        ("topology source.json", "use -from source.json"),
+        ("impact -from source.json -report a.html", "must end with .json"),
+        ("exam -seeds 10", "; use -seed,"),
+        ("upgrade a -from 1.16", "; use -consul-version"),
+        ("replay a -consul-version 2.0", "fake-consul upgrade FILE -to RELEASE"),
+        ("run -seed 1 -- true", "; use -sim-seed"),
+        ("agent -from source.json", "; use -sim-from"),
+    ])
+    func commandLine_worksOrSaysWhatToType(line: String, expected: String) async throws {
+        let outcome = try await run(line)
+        expect(outcome.output + outcome.errors, contains: expected)
+    }
+}
